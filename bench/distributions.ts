@@ -49,7 +49,7 @@ export function versionsOf({ confetd: [program, ...args] }: Distribution): { con
   const output = execFileSync(program, [...args, '--version'], { encoding: 'utf8' });
   const [confetd, node] = output.match(/\d+\.\d+\.[\w.-]+/g) ?? [];
   if (confetd === undefined || node === undefined)
-    throw new Error(`${program} isn’t confetd: it printed ${output}`);
+    throw new Error(`${program} isn't confetd: it printed ${output}`);
   return { confetd, node };
 }
 

@@ -121,7 +121,7 @@ function readKinds(etcdVersion: string | undefined): ServerKind[] {
   const requested = process.env.BENCH_KINDS?.split(',');
   if (requested === undefined) {
     if (etcdVersion !== undefined) return ['confetd', 'etcd'];
-    process.stderr.write('etcd isn’t installed: measuring only confetd\n');
+    process.stderr.write("etcd isn't installed: measuring only confetd\n");
     return ['confetd'];
   }
   return requested.map((kind) => {

@@ -175,7 +175,7 @@ export class Server {
   #statusBytes(field: string): number {
     const status = readFileSync(`/proc/${this.pid}/status`, 'utf8');
     const kilobytes = new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)?.[1];
-    if (kilobytes === undefined) throw new Error(`this kernel doesn’t report ${field}`);
+    if (kilobytes === undefined) throw new Error(`this kernel doesn't report ${field}`);
     return Number(kilobytes) * 1024;
   }
 

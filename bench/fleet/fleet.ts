@@ -51,7 +51,7 @@ export async function fleet(bench: Bench): Promise<void> {
       for (const [what, field] of [
         ['a put with a wait', 'wait'],
         ['a rollout', 'rollout'],
-        ['a cluster hook’s first run', 'firstHook'],
+        ["a cluster hook's first run", 'firstHook'],
         ['a later run', 'nextHook'],
       ] as const)
         lines.push(

@@ -90,7 +90,7 @@ function requireNode(distribution: Distribution): void {
   const { node } = versionsOf(distribution);
   if (!existsSync(distribution.node) || programVersion(distribution.node) !== node)
     throw new Error(
-      `Node.js ${node} isn’t at ${distribution.node}: build with npm run executable in this checkout`,
+      `Node.js ${node} isn't at ${distribution.node}: build with npm run executable in this checkout`,
     );
 }
 
@@ -99,7 +99,7 @@ function findPeers({ kinds }: Bench): Programs['peers'] {
   if (!kinds.includes('etcd')) return undefined;
   const [confdPath, etcdctl] = [confd(), peer('etcdctl')];
   if (confdPath === undefined || etcdctl === undefined)
-    throw new Error('confd or etcdctl isn’t installed: BENCH_KINDS=confetd measures without them');
+    throw new Error("confd or etcdctl isn't installed: BENCH_KINDS=confetd measures without them");
   return { confd: confdPath, etcdctl };
 }
 

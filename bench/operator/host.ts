@@ -99,7 +99,7 @@ export class Host {
   }
 
   get renderer(): Renderer {
-    if (this.#renderer === undefined) throw new Error('the host hasn’t been started');
+    if (this.#renderer === undefined) throw new Error("the host hasn't been started");
     return this.#renderer;
   }
 
@@ -213,7 +213,7 @@ export async function runTrial(trial: Trial, options: TrialOptions): Promise<Out
     for (const step of prepare) await step(host);
     const prepared = await host.outcome(setup.checks);
     if (notice(started) !== undefined || notice(prepared) === 'error' || prepared.harm !== undefined)
-      throw new Error(`the setup doesn’t work: ${JSON.stringify({ started, prepared })}`);
+      throw new Error(`the setup doesn't work: ${JSON.stringify({ started, prepared })}`);
 
     for (const step of steps) await step(host);
     const outcome = await host.outcome(checks, patienceMs);

@@ -114,7 +114,7 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
     checks: [PAGES, BLOG_ANSWERS],
   },
   {
-    name: 'a server is drained while another team’s new template still lacks its key',
+    name: "a server is drained while another team's new template still lacks its key",
     setup: SHOP,
     prepare: [add(MOTD), bySomebodyElse(LOAD)],
     steps: [drain('/shop/servers/a'), stopServer('127.0.1.1')],
@@ -153,17 +153,17 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
     steps: [ctl('put /shop/gzip off')],
   },
   {
-    name: 'the servers’ directory is renamed: the keys first',
+    name: "the servers' directory is renamed: the keys first",
     setup: SHOP,
     steps: [...COPY_SERVERS, RENAME_DIRECTORY, LOAD, OBSERVE, ctl('del --prefix /shop/servers/')],
   },
   {
-    name: 'the servers’ directory is renamed: the template first',
+    name: "the servers' directory is renamed: the template first",
     setup: SHOP,
     steps: [RENAME_DIRECTORY, LOAD, OBSERVE, ...COPY_SERVERS, ctl('del --prefix /shop/servers/')],
   },
   {
-    name: 'an upstream gets its own file: the site’s edit arrives first',
+    name: "an upstream gets its own file: the site's edit arrives first",
     setup: SHOP,
     steps: [DROP_UPSTREAM, LOAD, add(SHOP_UPSTREAM), LOAD],
   },
@@ -217,7 +217,7 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
     checks: [answers({ path: '/', answer: 404, harm: 'the site is online' })],
   },
   {
-    name: 'a new host with the package’s main file gets a template whose deny list is empty',
+    name: "a new host with the package's main file gets a template whose deny list is empty",
     setup: NEW_NGINX,
     prepare: [withoutWait('del /deny/0')],
     steps: [add(WHOLE_NGINX), LOAD],
@@ -320,7 +320,7 @@ export const HAPROXY_OPERATIONS: readonly Trial[] = [
     checks: [PAGES, SEARCH_IS_EMPTY],
   },
   {
-    name: 'a new host with the package’s main file gets the template while the API has no server',
+    name: "a new host with the package's main file gets the template while the API has no server",
     setup: NEW_BALANCER,
     prepare: [withoutWait('del /api/a')],
     steps: [...BALANCER.resources.map(add), LOAD],

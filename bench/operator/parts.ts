@@ -64,7 +64,7 @@ async function compare(
     }
   }
   await runAll(jobs);
-  if (failures.length > 0) throw new Error(`these rows couldn’t be tried: ${failures.join('; ')}`);
+  if (failures.length > 0) throw new Error(`these rows couldn't be tried: ${failures.join('; ')}`);
   const tables = [...results]
     .map(([title, rows]) => [title, rows.filter((row) => row !== undefined)] as const)
     .filter(([, rows]) => rows.length > 0);

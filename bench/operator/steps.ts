@@ -137,7 +137,7 @@ function replaceIn({ expand }: Host, path: string, [from, to]: Replacement): voi
   const before = readFileSync(path, 'utf8');
   const pattern = typeof from === 'string' ? expand(from) : from;
   const after = before.replace(pattern, expand(to));
-  if (after === before) throw new Error(`${path} doesn’t contain ${String(from)}`);
+  if (after === before) throw new Error(`${path} doesn't contain ${String(from)}`);
   writeFileSync(path, after);
 }
 

@@ -189,7 +189,7 @@ class Confd extends Daemon {
     const confd = new ProcessGroup(requireConfd(), flags, this.place.directory);
     this.#process = confd;
     await until(
-      'a result in confd’s log',
+      "a result in confd's log",
       () => CONFD_SUCCESS.test(confd.output) || CONFD_ERROR.test(confd.output) || !confd.running,
     );
     return this.#readLog(0);
@@ -202,7 +202,7 @@ class Confd extends Daemon {
   }
 
   settle(): Promise<void> {
-    return until('the end of confd’s work', async () => {
+    return until("the end of confd's work", async () => {
       const before = this.#log;
       await untilIdle([this.#process?.pid, this.place.servicePid()]);
       return this.#log === before && (this.#process?.children().length ?? 0) === 0;

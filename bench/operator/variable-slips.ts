@@ -55,7 +55,7 @@ export async function tryVariableSlip(tool: Tool, variables: VariableSlip['varia
       ...ENVIRONMENT,
       ...variables,
     });
-    if (result.failed) return { harm: 'doesn’t start', feedback: [result] };
+    if (result.failed) return { harm: "doesn't start", feedback: [result] };
     const isRight = INTENDED.every((line) => result.stdout.split('\n').includes(line));
     return { harm: isRight ? undefined : 'runs with a wrong setting', feedback: [result] };
   } finally {

@@ -9,17 +9,17 @@ import { type PartName, SECTIONS } from './sections.js';
 
 const PAGE = join(root, 'docs/benchmarks.md');
 const CHART = join(root, 'docs/images/benchmarks.svg');
-const CHART_TITLE = 'confetd’s cost ÷ the other program’s: less is better';
+const CHART_TITLE = "confetd's cost ÷ the other program's: less is better";
 const CHART_LINK = `![${CHART_TITLE}](images/benchmarks.svg)`;
 
 const INTRODUCTION = `# Benchmarks
-This page compares confetd’s store with etcd, and its rendering with confd 0.16.0 from 2018, the original’s last release. Some sections also measure [confd’s maintained fork](#the-maintained-fork-of-confd) or consul-template.
+This page compares confetd's store with etcd, and its rendering with confd 0.16.0 from 2018, the original's last release. Some sections also measure [confd's maintained fork](#the-maintained-fork-of-confd) or consul-template.
 
-**Every ratio is confetd’s cost divided by the other program’s, so less is better.** At 0.50, confetd needs half the time or memory. For a rate, the cost is the time per request, so half the rate gives a ratio of 2.0. The chart shows the main ratios on a logarithmic scale, and the sections below have their figures.
+**Every ratio is confetd's cost divided by the other program's, so less is better.** At 0.50, confetd needs half the time or memory. For a rate, the cost is the time per request, so half the rate gives a ratio of 2.0. The chart shows the main ratios on a logarithmic scale, and the sections below have their figures.
 `;
 
 const METHOD = `## How we measure
-All programs and their clients share one machine. In each *round*, we measure the programs one after the other, and the tables show the median of all rounds. A ratio is the median of the rounds’ ratios, so it can differ from the quotient of the figures beside it. On a quiet machine, ratios vary by about a tenth between runs.
+All programs and their clients share one machine. In each *round*, we measure the programs one after the other, and the tables show the median of all rounds. A ratio is the median of the rounds' ratios, so it can differ from the quotient of the figures beside it. On a quiet machine, ratios vary by about a tenth between runs.
 
 The last line of each section gives its number of rounds, the load average before it began, and the time that the disk then took for one synced write. **A load above the number of cores means that other work competed for the processor,** which makes the times longer and the ratios less exact.
 
@@ -33,7 +33,7 @@ The tables use these terms:
 - *Private* or *anonymous memory* leaves out the pages of files, which the kernel can share between processes or drop.
 - The unit *×* compares a program with itself under other conditions.
 
-Rows about watches, and rows that name a number of connections, are measured with etcd’s Go client, which can need more processor time than the server. The other rows use small clients written for Node.js.
+Rows about watches, and rows that name a number of connections, are measured with etcd's Go client, which can need more processor time than the server. The other rows use small clients written for Node.js.
 
 You can [repeat the measurements](CONTRIBUTING.md#benchmarks) on your own machine.
 `;

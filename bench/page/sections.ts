@@ -8,9 +8,9 @@ interface Section {
 export const SECTIONS = {
   'bad-changes': {
     title: 'Bad changes',
-    about: `We write a key that adds a syntax error, the name of a missing file, or a port that is in use. Then we imitate a reboot, with the bad key still stored. “Can’t start again” means that the service then fails to start, because the broken file was left on the disk. “The program exits” means that no further change is applied until somebody restarts it.
+    about: `We write a key that adds a syntax error, the name of a missing file, or a port that is in use. Then we imitate a reboot, with the bad key still stored. “Can't start again” means that the service then fails to start, because the broken file was left on the disk. “The program exits” means that no further change is applied until somebody restarts it.
 
-confetd uses its built-in support for both services. confd checks the new file with \`haproxy -c\` or \`nginx -t\`. consul-template has no check, so it only reloads. The reload commands come from Debian’s systemd units.`,
+confetd uses its built-in support for both services. confd checks the new file with \`haproxy -c\` or \`nginx -t\`. consul-template has no check, so it only reloads. The reload commands come from Debian's systemd units.`,
   },
   slips: {
     title: 'Ordinary slips',
@@ -24,9 +24,9 @@ The second half says whether the operator was told. For confetd, only the exit c
   },
   operations: {
     title: 'Correct operations',
-    about: `confetd’s [guards](explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file even where correct work only looks like an accident. Here an operator makes no mistake. **[This list](../bench/operator/operations.ts) is our own too, and isn’t a random sample:** it includes the operations that we knew confetd obstructed. We have removed guards since the first run, in which 7 operations stayed wrong.
+    about: `confetd's [guards](explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file even where correct work only looks like an accident. Here an operator makes no mistake. **[This list](../bench/operator/operations.ts) is our own too, and isn't a random sample:** it includes the operations that we knew confetd obstructed. We have removed guards since the first run, in which 7 operations stayed wrong.
 
-The method is that of the slips, with [other setups](../bench/operator/operation-setups.ts). confetd has its default settings, except for \`keep_expired\` where servers have leases, and its one-shots have a state directory. confd can’t drain or pause, and has no hooks, so we delete the key, remove the resource, or use a \`reload_cmd\` instead.
+The method is that of the slips, with [other setups](../bench/operator/operation-setups.ts). confetd has its default settings, except for \`keep_expired\` where servers have leases, and its one-shots have a state directory. confd can't drain or pause, and has no hooks, so we delete the key, remove the resource, or use a \`reload_cmd\` instead.
 
 If something is wrong, we wait for 70 s, which includes the scan that confetd makes each minute. If it is right by then, it was wrong “for a while”. Otherwise it is *wrong until somebody intervenes*, and the cell is bold. The second half of a cell has the most severe message of all steps.`,
   },
@@ -46,7 +46,7 @@ Finally, confetd gets a bad change. “Not affected” means that it logged the 
   },
   deployment: {
     title: 'A rolling deployment',
-    about: `We replace 20 servers one by one, behind an nginx and a HAProxy that don’t retry requests. The servers exit immediately on SIGTERM. In the first two rows, confetd [drains each server](how-to/deploy.md). In the others, the server is stopped 2 s after its key is deleted. The delay is the time from the last request that could reach a server until that server has exited.
+    about: `We replace 20 servers one by one, behind an nginx and a HAProxy that don't retry requests. The servers exit immediately on SIGTERM. In the first two rows, confetd [drains each server](how-to/deploy.md). In the others, the server is stopped 2 s after its key is deleted. The delay is the time from the last request that could reach a server until that server has exited.
 
 Clients send 500 requests a second over new connections, as well as requests that take 10 s, uploads that take 8 s, and requests that begin after 3 s of silence. Others reuse their connections, with HTTP/1.1 and HTTP/2. No client retries, and **every request without a good response counts as failed.** That includes a request that is sent just as [a reload closes its idle connection](how-to/deploy.md#what-a-reload-does-to-idle-clients), which no drain prevents. A longer deployment has more requests, so compare the counts with their totals.
 
@@ -58,23 +58,23 @@ In the second table, one load balancer switches four times between two pairs of 
   },
   'list-sync': {
     title: 'One change in a long list',
-    about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, the daemon and HAProxy, and compare it with the same script. The second row includes confetd’s drain, which the script doesn’t have.`,
+    about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, the daemon and HAProxy, and compare it with the same script. The second row includes confetd's drain, which the script doesn't have.`,
   },
   'long-list': {
     title: 'Applying 100,000 keys',
-    about: `\`confetctl apply --prune\` gets a JSON file of 100,000 keys that the store already has. Both rows show processor time. The first compares the store’s work with that for one \`get --prefix\` of the same keys. The second compares a file that has spaces, as Python writes it, with a compact one.`,
+    about: `\`confetctl apply --prune\` gets a JSON file of 100,000 keys that the store already has. Both rows show processor time. The first compares the store's work with that for one \`get --prefix\` of the same keys. The second compares a file that has spaces, as Python writes it, with a compact one.`,
   },
   rollouts: {
     title: 'Rollouts in Docker and Consul',
     about: `We run the examples for [Docker](../examples/docker/README.md) and [Consul](../examples/consul/README.md), and count the requests that fail. Clients send 20 requests a second, half of them POSTs.
 
-A container finishes its requests at SIGTERM. In the first row, the old container is stopped when the new one is in use. The other rollouts don’t wait for confetd: each restart follows the previous one at once, and Consul’s old instances stop 1 s after they are deregistered.`,
+A container finishes its requests at SIGTERM. In the first row, the old container is stopped when the new one is in use. The other rollouts don't wait for confetd: each restart follows the previous one at once, and Consul's old instances stop 1 s after they are deregistered.`,
   },
   render: {
     title: 'Rendering',
     about: `The first rows measure from writing a key until a file of 20 keys is replaced, without a check or a reload. The one-shots write 500 upstreams with a loop for each, which is [slow in confd](#one-change-in-a-large-file), from a Go template (\`.tmpl\`) or a Handlebars template (\`.hbs\`).
 
-The remaining rows show whether other templates delay a change, whether a slow template delays the store, and whether unrelated keys slow down \`getvs\`. That function is measured in the benchmark’s own process.`,
+The remaining rows show whether other templates delay a change, whether a slow template delays the store, and whether unrelated keys slow down \`getvs\`. That function is measured in the benchmark's own process.`,
   },
   'large-file': {
     title: 'One change in a large file',
@@ -86,7 +86,7 @@ The remaining rows show whether other templates delay a change, whether a slow t
   },
   fork: {
     title: 'The maintained fork of confd',
-    about: `These rows repeat measurements of other sections against [abtreece/confd](https://github.com/abtreece/confd), with its default settings. confetd is measured again beside it, so compare the ratios with those of other sections, not the times. The memory is that of one process each. The second table has the bad changes. We haven’t tried the slips and the correct operations with the fork.`,
+    about: `These rows repeat measurements of other sections against [abtreece/confd](https://github.com/abtreece/confd), with its default settings. confetd is measured again beside it, so compare the ratios with those of other sections, not the times. The memory is that of one process each. The second table has the bad changes. We haven't tried the slips and the correct operations with the fork.`,
   },
   scale: {
     title: 'Ten thousand files',
@@ -96,7 +96,7 @@ The remaining rows show whether other templates delay a change, whether a slow t
     title: 'One site among a thousand',
     about: `We run [the example with many sites](../examples/many-sites/README.md), with a certificate for each site. The processor time leaves out nginx and \`nginx -t\`, which always read all sites. A *change* is measured until six seconds after the reload, and a *check* is \`confetctl apply --dry-run\`. Among 1,000 sites, a garbage collection makes some changes cost two to four times the median.
 
-For the broken site, one transaction changes 128 sites, and we count nginx’s reloads. The last rows are from a cluster of three without nginx, in which one member has 3,000 more files than the others.`,
+For the broken site, one transaction changes 128 sites, and we count nginx's reloads. The last rows are from a cluster of three without nginx, in which one member has 3,000 more files than the others.`,
   },
   waits: {
     title: 'Waiting for one file among thousands',
@@ -104,28 +104,28 @@ For the broken site, one transaction changes 128 sites, and we count nginx’s r
   },
   monitoring: {
     title: 'Scrapes and health checks',
-    about: `All files belong to one \`for_each\`, and are up to date. Rows with the unit × divide the time with 2,100 files by the time with 10. The last row counts how often the daemon’s threads wake in the 15 seconds after these requests.`,
+    about: `All files belong to one \`for_each\`, and are up to date. Rows with the unit × divide the time with 2,100 files by the time with 10. The last row counts how often the daemon's threads wake in the 15 seconds after these requests.`,
   },
   hooks: {
     title: 'Hooks',
     about: `We compare a hook with \`etcdctl watch -- sh -c …\` on etcd, which starts a shell for each change. The first row measures from writing a key until the command has written the value to a file. For the second, 20 clients put 500 values, and the hook has \`batch = true\`.
 
-In a *burst*, 200 changes are delivered one by one. We count the processor time of etcdctl, \`confetctl exec-watch\` or the daemon, including their shells. The daemon’s time also includes its store, and a synced write after each change. etcdctl has no webhooks, so it starts a shell in that row too.`,
+In a *burst*, 200 changes are delivered one by one. We count the processor time of etcdctl, \`confetctl exec-watch\` or the daemon, including their shells. The daemon's time also includes its store, and a synced write after each change. etcdctl has no webhooks, so it starts a shell in that row too.`,
   },
   fleet: {
     title: 'A thousand hosts',
-    about: `We connect hosts to one etcd, and count requests and bytes rather than time. The rows about *growth* show how much a put adds to etcd’s database, with a process of confetd for each host.
+    about: `We connect hosts to one etcd, and count requests and bytes rather than time. The rows about *growth* show how much a put adds to etcd's database, with a process of confetd for each host.
 
-For the other rows, 500 hosts share one process. Each has its own connection and runs confetd’s real code, but its disk, service and commands are simulated. A host reports 2,000 files and renders two. As in the starters, its resources have no \`keys\`. The rollout has \`parallel = 1\`. These hosts delay each other, so their timeouts are much longer than real ones. With the real timers, a hook’s later run that takes over a second costs each host about 7 more requests and events.
+For the other rows, 500 hosts share one process. Each has its own connection and runs confetd's real code, but its disk, service and commands are simulated. A host reports 2,000 files and renders two. As in the starters, its resources have no \`keys\`. The rollout has \`parallel = 1\`. These hosts delay each other, so their timeouts are much longer than real ones. With the real timers, a hook's later run that takes over a second costs each host about 7 more requests and events.
 
 *Requests* are the gRPC messages that etcd receives, and *events* are the changes that it sends to watchers. *Heartbeats* renew leases and check watches; they are counted, but not sent.
 
-The last column is calculated in proportion to the number of hosts, not measured. The table leaves out etcd’s processor time, a part of which grows with the square of that number.`,
+The last column is calculated in proportion to the number of hosts, not measured. The table leaves out etcd's processor time, a part of which grows with the square of that number.`,
   },
   kv: {
     title: 'Puts, ranges and transactions',
     about:
-      'A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step. These small calls can’t be as cheap as etcd’s: a bare `node:http2` server without a store already costs about as much as etcd.',
+      "A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step. These small calls can't be as cheap as etcd's: a bare `node:http2` server without a store already costs about as much as etcd.",
   },
   'new-clients': {
     title: 'New clients of a busy member',
@@ -138,7 +138,7 @@ The last column is calculated in proportion to the number of hosts, not measured
   },
   footprint: {
     title: 'Footprint',
-    about: `Part of confetd’s cost is Node.js itself, so the last column shows a Node.js that runs no code. The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a Go template with two keys, from environment variables unless the row says otherwise. The last row measures a daemon’s first start, until all files exist.
+    about: `Part of confetd's cost is Node.js itself, so the last column shows a Node.js that runs no code. The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a Go template with two keys, from environment variables unless the row says otherwise. The last row measures a daemon's first start, until all files exist.
 
 The idle programs have rendered one file, and are measured for 60 s after 130 s of rest. A *member that renders* also runs the store, so we compare it with etcd and confd together. A *render-only host* gets its keys from another process, as confd does. [A design decision](decisions/0035-optimizations-that-we-rejected.md) lists what we have tried to lower these costs.`,
   },
@@ -154,7 +154,7 @@ The idle programs have rendered one file, and are measured for 60 s after 130 s 
   users: {
     title: 'Users',
     about:
-      'These rows show what authentication costs. “× open” divides the processor time of a logged-in user’s put by the time with authentication turned off. “× without” is the share of its usual rate of puts that the server keeps while somebody on the same host tries 200 wrong passwords a second. etcd has no figure there, because its puts time out.',
+      "These rows show what authentication costs. “× open” divides the processor time of a logged-in user's put by the time with authentication turned off. “× without” is the share of its usual rate of puts that the server keeps while somebody on the same host tries 200 wrong passwords a second. etcd has no figure there, because its puts time out.",
   },
   watch: {
     title: 'Watches',
@@ -163,12 +163,12 @@ The idle programs have rendered one file, and are measured for 60 s after 130 s 
   v2: {
     title: 'Clients of the v2 API',
     about:
-      'confetd also serves etcd’s old HTTP API, v2. We compare it with an older etcd, because etcd 3.6 no longer has that API. In the last two rows, clients wait for a change with `?wait=true`. These rows show the memory for each client, and the processor time of a put divided by the time without waiting clients.',
+      "confetd also serves etcd's old HTTP API, v2. We compare it with an older etcd, because etcd 3.6 no longer has that API. In the last two rows, clients wait for a change with `?wait=true`. These rows show the memory for each client, and the processor time of a put divided by the time without waiting clients.",
   },
   million: {
     title: 'A million keys',
     about:
-      'We write a million keys to a single member, measure its memory, and restart it. A start ends when the first read succeeds. etcd’s start includes a random wait of up to a second before it elects itself leader.',
+      "We write a million keys to a single member, measure its memory, and restart it. A start ends when the first read succeeds. etcd's start includes a random wait of up to a second before it elects itself leader.",
   },
   cluster: {
     title: 'Clusters of three',
@@ -178,8 +178,8 @@ The idle programs have rendered one file, and are measured for 60 s after 130 s 
     title: 'Failures in a cluster of three',
     about: `We cause three failures:
 - The leader is killed, and we measure until a write succeeds again. The unit is the election timeout: the time that members wait for a silent leader before they elect another.
-- A member returns after it has missed a million keys. We measure how long it needs to catch up, and how that delays other clients’ puts.
-- A member other than the leader (a follower) stays down. We measure how the leader’s memory and its log of writes grow meanwhile.`,
+- A member returns after it has missed a million keys. We measure how long it needs to catch up, and how that delays other clients' puts.
+- A member other than the leader (a follower) stays down. We measure how the leader's memory and its log of writes grow meanwhile.`,
   },
 } as const satisfies Record<string, Section>;
 

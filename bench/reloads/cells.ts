@@ -97,7 +97,7 @@ function describeOutcome(alike: readonly BadChangeResult[]): string {
   const failedSeconds = median(alike.map((round) => round.failedSeconds));
   const problems = [
     ...(failedSeconds > 0 ? [`requests fail for ${failedSeconds.toFixed(1)} s`] : []),
-    ...(alike.every(({ restarts }) => restarts) ? [] : ['can’t start again']),
+    ...(alike.every(({ restarts }) => restarts) ? [] : ["can't start again"]),
     ...(alike.every(({ reported }) => reported) ? [] : ['no error logged']),
     ...(alike.some(({ exited }) => exited) ? ['the program exits'] : []),
   ];

@@ -57,7 +57,7 @@ function badChanges(): readonly string[] {
   const bad = rows('Bad changes');
   const besideFork = rows(FORK, '', 1);
   const broken = (table: readonly Row[], program: string) =>
-    table.filter((row) => row(program).includes('can’t start again')).length;
+    table.filter((row) => row(program).includes("can't start again")).length;
   const [ours, confd] = [broken(bad, 'confetd'), broken(bad, 'confd 0.16')];
   const ratios = [ours / confd, broken(besideFork, 'confetd') / broken(besideFork, 'fork')].map(formatRatio);
   return [`${ours} / ${bad.length}`, `${confd} / ${bad.length}`, ...ratios];

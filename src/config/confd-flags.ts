@@ -58,16 +58,16 @@ export const BACKEND_FLAGS = {
     }),
     password: flag.string('password for --username'),
     'auth-token': flag.string(
-      'for the vault or consul backend, the secret token, as in confd; for confetd’s own store, the type of its login tokens, as in etcd: simple (default) or jwt,…',
+      "for the vault or consul backend, the secret token, as in confd; for confetd's own store, the type of its login tokens, as in etcd: simple (default) or jwt,…",
     ),
     'auth-type': flag.string('authentication method for vault', {
       oneOf: ['', 'token', 'app-role', 'app-id', 'github', 'userpass', 'kubernetes', 'cert'],
     }),
-    'app-id': flag.string('app ID for vault’s app-id method'),
-    'user-id': flag.string('user ID for vault’s app-id method'),
-    'role-id': flag.string('role ID for vault’s app-role and kubernetes methods'),
-    'secret-id': flag.string('secret ID for vault’s app-role method'),
-    path: flag.string('mount path of vault’s authentication method'),
+    'app-id': flag.string("app ID for vault's app-id method"),
+    'user-id': flag.string("user ID for vault's app-id method"),
+    'role-id': flag.string("role ID for vault's app-role and kubernetes methods"),
+    'secret-id': flag.string("secret ID for vault's app-role method"),
+    path: flag.string("mount path of vault's authentication method"),
   }),
 } satisfies FlagSet;
 
@@ -93,7 +93,7 @@ export const CONFD_FLAGS = {
     ),
     prefix: flag.string('replaces the prefix of every resource; see --prefix-mode'),
     'prefix-mode': flag.string(
-      'replace: --prefix replaces the prefix of every resource; join: --prefix is put before the resource’s prefix; join is the default if the backend is the first argument',
+      "replace: --prefix replaces the prefix of every resource; join: --prefix is put before the resource's prefix; join is the default if the backend is the first argument",
       { default: 'replace', oneOf: PREFIX_MODES },
     ),
     interval: flag.seconds(
@@ -119,10 +119,10 @@ export const CONFD_FLAGS = {
       },
     ),
     'keep-stage-file': flag.boolean(
-      'keep the temporary copy of a new file that didn’t replace its destination, so that you can inspect it',
+      "keep the temporary copy of a new file that didn't replace its destination, so that you can inspect it",
     ),
   }),
-  ...under('confd’s spellings of render and validate', {
+  ...under("confd's spellings of render and validate", {
     noop: flag.boolean('alias of confetd render --diff'),
     diff: flag.boolean('alias of confetd render --diff', { isAction: true }),
   }),

@@ -21,7 +21,7 @@ export const CONFD_FORK_FLAGS = {
     ),
     'reload-cmd-timeout': flag.seconds('time limit for reload commands, unless the resource sets one', 60),
   }),
-  ...under('confd’s spellings of render and validate', {
+  ...under("confd's spellings of render and validate", {
     'check-config': flag.boolean('alias of confetd validate --check-dest', { isAction: true }),
     validate: flag.boolean('alias of confetd validate --sync-only', { isAction: true }),
     'mock-data': flag.list('with --validate: alias of confetd validate --mock'),
@@ -31,13 +31,13 @@ export const CONFD_FORK_FLAGS = {
   }),
   ...under('Logs and monitoring', {
     'log-format': flag.string(
-      'text (confd’s format) or json; default: text, but json for a member, except in the journal',
+      "text (confd's format) or json; default: text, but json for a member, except in the journal",
       {
         oneOf: ['', 'text', 'json'],
       },
     ),
     'watchdog-interval': flag.seconds(
-      'interval between keep-alives to systemd’s watchdog; at most, and by default (0), half of WatchdogSec',
+      "interval between keep-alives to systemd's watchdog; at most, and by default (0), half of WatchdogSec",
     ),
     'metrics-addr': flag.string(
       'address, such as :9100, on which to serve /metrics, /health, /ready and /readyz/render',

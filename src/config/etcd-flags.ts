@@ -15,7 +15,7 @@ export const ETCD_FLAGS = {
     cors: flag.values(
       'origins whose web pages may use the HTTP API, such as http://example.com; *: all. By default, none',
     ),
-    'enable-v2': flag.boolean('serve etcd’s v2 API', { default: true }),
+    'enable-v2': flag.boolean("serve etcd's v2 API", { default: true }),
     'grpc-keepalive-interval': flag.seconds('interval between pings to a gRPC client; 0: none', 7_200),
     'grpc-keepalive-timeout': flag.seconds(
       'how long to wait for the response to a ping before the connection is closed',
@@ -41,7 +41,7 @@ export const ETCD_FLAGS = {
       default: 300,
     }),
     'host-whitelist': flag.values(
-      'hosts to which HTTP clients may send requests without TLS; *: all. By default, IP addresses, names without a dot, names that end in .svc or .svc.cluster.local, and this host’s own and advertised names',
+      "hosts to which HTTP clients may send requests without TLS; *: all. By default, IP addresses, names without a dot, names that end in .svc or .svc.cluster.local, and this host's own and advertised names",
     ),
     'enable-grpc-gateway': flag.boolean('serve the v3 API as JSON, too', { default: true }),
   }),
@@ -51,7 +51,7 @@ export const ETCD_FLAGS = {
       default: ['default'],
     }),
     'listen-metrics-urls': flag.values(
-      'like --metrics-addr, but takes URLs, and on a member also serves etcd’s /livez and /readyz; https:// uses --cert-file',
+      "like --metrics-addr, but takes URLs, and on a member also serves etcd's /livez and /readyz; https:// uses --cert-file",
     ),
   }),
   ...ETCD_IGNORED_FLAGS,
@@ -97,6 +97,6 @@ export const PROXY_FLAGS = under('Store proxy', {
     { aliases: ['proxy-writer-timeout'] },
   ),
   'proxy-read-timeout': flag.milliseconds(
-    'how long a store proxy waits for a member’s response; 0: no limit',
+    "how long a store proxy waits for a member's response; 0: no limit",
   ),
 });

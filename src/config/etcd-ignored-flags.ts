@@ -2,7 +2,7 @@ import { type FlagSet, flag, parseFlagValue } from '../lib/flags/index.js';
 import { ConfetdError } from '../lib/index.js';
 import { closestMatch } from '../lib/text/index.js';
 
-const V3_DISCOVERY = 'it is for etcd’s discovery with the v3 API: use --discovery';
+const V3_DISCOVERY = "it is for etcd's discovery with the v3 API: use --discovery";
 
 /** Boolean flags, and why they have no effect here. */
 const BOOLEAN_FLAGS = {
@@ -20,12 +20,12 @@ const BOOLEAN_FLAGS = {
   'unsafe-no-fsync': 'writes are always synced to disk',
   'peer-skip-client-san-verification': 'members may always connect from other addresses than their own',
   'next-cluster-version-compatible': 'members of different versions work together',
-  'experimental-initial-corrupt-check': 'a member always compares its state with the leader’s after a start',
+  'experimental-initial-corrupt-check': "a member always compares its state with the leader's after a start",
   'experimental-compact-hash-check-enabled': 'members compare their states every --corrupt-check-time',
   'experimental-enable-lease-checkpoint': 'a new leader renews all leases',
   'experimental-enable-lease-checkpoint-persist': 'a new leader renews all leases',
   'experimental-stop-grpc-service-on-defrag': 'members keep serving while they defragment',
-  'experimental-txn-mode-write-with-shared-buffer': 'the state isn’t stored in bbolt',
+  'experimental-txn-mode-write-with-shared-buffer': "the state isn't stored in bbolt",
 } as const;
 
 /** Flags with a value, and why they have no effect here. */
@@ -59,7 +59,7 @@ const VALUE_FLAGS = {
   'distributed-tracing-sampling-rate': 'confetd sends no traces',
   'backend-batch-interval': 'writes are batched automatically',
   'backend-batch-limit': 'writes are batched automatically',
-  'backend-bbolt-freelist-type': 'the state isn’t stored in bbolt',
+  'backend-bbolt-freelist-type': "the state isn't stored in bbolt",
   'bootstrap-defrag-threshold-megabytes': 'run confetctl defrag: members keep serving meanwhile',
   'compact-hash-check-time': 'members compare their states every --corrupt-check-time',
   'compaction-batch-limit': 'compaction runs in small steps automatically',
@@ -97,12 +97,12 @@ export const FEATURE_GATES: Readonly<Record<string, string>> = {
   AllAlpha: 'confetd has no experimental features',
   AllBeta: 'confetd has no experimental features',
   CompactHashCheck: 'members compare their states every --corrupt-check-time',
-  InitialCorruptCheck: 'a member always compares its state with the leader’s after a start',
+  InitialCorruptCheck: "a member always compares its state with the leader's after a start",
   LeaseCheckpoint: 'a new leader renews all leases',
   LeaseCheckpointPersist: 'a new leader renews all leases',
   SetMemberLocalAddr: 'the kernel chooses the address from which a member connects to others',
   StopGRPCServiceOnDefrag: 'members keep serving while they defragment',
-  TxnModeWriteWithSharedBuffer: 'the state isn’t stored in bbolt',
+  TxnModeWriteWithSharedBuffer: "the state isn't stored in bbolt",
 };
 
 /**

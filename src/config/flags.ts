@@ -15,7 +15,7 @@ const GiB = 2 ** 30;
 export const DAEMON_FLAGS = {
   ...under('Member and cluster', {
     // The aliases of the URL flags are the names in etcd 0.4.
-    name: flag.string('this member’s name, unique in the cluster', { default: 'default' }),
+    name: flag.string("this member's name, unique in the cluster", { default: 'default' }),
     'data-dir': flag.string('data directory; default NAME.etcd, under systemd in $STATE_DIRECTORY'),
     'listen-client-urls': flag.values('URLs to listen on for clients', {
       aliases: ['bind-addr'],
@@ -43,7 +43,7 @@ export const DAEMON_FLAGS = {
       oneOf: ['new', 'existing'],
     }),
     'force-new-cluster': flag.boolean(
-      'start a one-member cluster from this member’s data, removing all other members',
+      "start a one-member cluster from this member's data, removing all other members",
     ),
     'strict-reconfig-check': flag.boolean('reject membership changes that could lose the quorum', {
       default: true,
@@ -61,13 +61,13 @@ export const DAEMON_FLAGS = {
     'max-txn-ops': flag.integer('maximum operations in a transaction', { min: 1, default: 128 }),
     'max-request-bytes': flag.integer('maximum size of a request in bytes', { min: 1, default: 1_572_864 }),
     'admin-group': flag.string(
-      'while authentication is disabled, serve only these accounts of this host: root, confetd’s own, and the accounts in this Unix group',
+      "while authentication is disabled, serve only these accounts of this host: root, confetd's own, and the accounts in this Unix group",
     ),
     'root-password-file': flag.string('reset the password of the user root to the one in this file'),
   }),
   ...under('History, storage and snapshots', {
     'corrupt-check-time': flag.seconds(
-      'interval between comparisons of the members’ states; 0: never',
+      "interval between comparisons of the members' states; 0: never",
       3_600,
       {
         aliases: ['experimental-corrupt-check-time'],
@@ -102,7 +102,7 @@ export const DAEMON_FLAGS = {
     ),
     'no-render': flag.boolean('only run the store, without rendering'),
     'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),
-    report: flag.boolean('report this host’s render status to the cluster, for `confetctl status`', {
+    report: flag.boolean("report this host's render status to the cluster, for `confetctl status`", {
       default: true,
     }),
     'report-ttl': flag.seconds(
@@ -129,7 +129,7 @@ export const DAEMON_FLAGS = {
   }),
   ...under('Store proxy', {
     'proxy-restrict-render': flag.boolean(
-      'apply --admin-group to this host’s files and checks even with authentication, so that the cluster can’t admit another local account',
+      "apply --admin-group to this host's files and checks even with authentication, so that the cluster can't admit another local account",
     ),
   }),
   ...under('Logs and monitoring', {

@@ -14,7 +14,7 @@ export const HEADINGS = [
   'TLS for both',
   'Store proxy',
   'Logs and monitoring',
-  'confd’s spellings of render and validate',
+  "confd's spellings of render and validate",
 ] as const;
 
 /** Puts flags under a heading. */

@@ -56,7 +56,7 @@ export const RENDER_FLAGS = {
   'state-dir': {
     ...stateDir,
     usage:
-      'the renderer’s state directory (for a member DATA-DIR/render), to show files that are paused or would be removed',
+      "the renderer's state directory (for a member DATA-DIR/render), to show files that are paused or would be removed",
   },
   ...CONNECTION_FLAGS,
 } satisfies FlagSet;
@@ -74,7 +74,7 @@ export const VALIDATE_FLAGS = {
   ),
   'state-dir': {
     ...stateDir,
-    usage: 'with --check-backend: the renderer’s state directory, if it isn’t in its default place',
+    usage: "with --check-backend: the renderer's state directory, if it isn't in its default place",
   },
   output: OUTPUT,
   resource: flag.string('only check this file; one outside conf.d replaces the resource with the same dest'),

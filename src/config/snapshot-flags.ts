@@ -28,7 +28,7 @@ export function checkSnapshotFlags(
   } else if (!isMember) {
     throw new ConfetdError(
       'usage',
-      '--snapshot-dir works only on a member, and this daemon isn’t one: remove it',
+      "--snapshot-dir works only on a member, and this daemon isn't one: remove it",
     );
   } else if (flags['snapshot-every'] < MIN_INTERVAL_MS) {
     throw new ConfetdError('usage', `--snapshot-every must be at least ${MIN_INTERVAL_MS / 1_000}s`);

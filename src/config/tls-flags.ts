@@ -44,12 +44,12 @@ export const TLS_FLAGS = {
       'accept only members whose certificate is for one of these hosts',
     ),
     'peer-auto-tls': flag.boolean(
-      'create a self-signed certificate for https:// peer URLs if there is no --peer-cert-file; encrypts, but doesn’t authenticate',
+      "create a self-signed certificate for https:// peer URLs if there is no --peer-cert-file; encrypts, but doesn't authenticate",
     ),
   }),
   ...under('TLS for both', {
     'insecure-listen': flag.boolean(
-      'don’t warn about ports that are open to the network without TLS or authentication, nor that their clients can crash an old Node.js',
+      "don't warn about ports that are open to the network without TLS or authentication, nor that their clients can crash an old Node.js",
     ),
     'self-signed-cert-validity': flag.integer(
       'years for which certificates of --auto-tls and --peer-auto-tls are valid',

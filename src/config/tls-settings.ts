@@ -80,7 +80,7 @@ function rejectConflictingTlsFlags(flags: DaemonFlags): void {
   if (flags['peer-auto-tls'] && flags['peer-cert-file'] === '' && requiresPeerCertificate(flags)) {
     throw new ConfetdError(
       'config',
-      '--peer-auto-tls makes certificates that no CA has signed, so members can’t verify each other: use --peer-cert-file and --peer-key-file, or remove --peer-trusted-ca-file and --peer-client-cert-auth',
+      "--peer-auto-tls makes certificates that no CA has signed, so members can't verify each other: use --peer-cert-file and --peer-key-file, or remove --peer-trusted-ca-file and --peer-client-cert-auth",
     );
   }
 }

@@ -28,10 +28,10 @@ const MAIN_FLAGS: Sections = {
       '--backend NAME[=LOCATION]',
       `where the keys are: ${BACKENDS.join(', ')}; if repeated, the later one wins`,
     ],
-    ['--endpoints URL,…', 'the backend’s address; see also --cacert, --cert, --key, --user'],
+    ['--endpoints URL,…', "the backend's address; see also --cacert, --cert, --key, --user"],
   ],
   'Store keys': [
-    ['--name NAME, --data-dir DIR', 'this member’s name, and where it keeps its data'],
+    ['--name NAME, --data-dir DIR', "this member's name, and where it keeps its data"],
     ['--listen-client-urls URL,…', 'where clients connect; needs --advertise-client-urls'],
     ['--initial-cluster NAME=URL,…', 'the members of a new cluster; default: only this one'],
   ],
@@ -51,7 +51,7 @@ confetd <command> --help describes a command, and confetd --help-all lists all f
 See also confetd --version. To read and change keys, use confetctl.
 `;
 
-export const FLAG_SYNTAX = `A flag can be written with one dash or two. You can also set it in --config-file, or in the environment: --data-dir is CONFETD_DATA_DIR. A member or a store proxy also reads etcd’s variables, such as ETCD_DATA_DIR. The names after "also" work only on the command line.\n`;
+export const FLAG_SYNTAX = `A flag can be written with one dash or two. You can also set it in --config-file, or in the environment: --data-dir is CONFETD_DATA_DIR. A member or a store proxy also reads etcd's variables, such as ETCD_DATA_DIR. The names after "also" work only on the command line.\n`;
 
 /** The flags by their headings; those without one are under "Other". Omits headings without flags. */
 export function flagSections(flags: FlagSet): Sections {

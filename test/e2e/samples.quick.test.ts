@@ -169,7 +169,7 @@ describe('the samples', () => {
     expect(existsSync(join(directory, 'data/member/wal'))).toBe(true);
   });
 
-  test('confetctl names the endpoint if it can’t reach the daemon', async () => {
+  test("confetctl names the endpoint if it can't reach the daemon", async () => {
     const { code, stderr } = await runConfetctl([
       '--endpoints',
       '127.0.0.1:1',

@@ -144,7 +144,7 @@ export class Subject {
 
 async function untilStarted({ process, kind }: Service, ports: Ports, host: string): Promise<void> {
   while (process.children().length === 0) {
-    if (!process.running) throw new Error(`${kind.name} can’t start:\n${process.output.slice(-1_000)}`);
+    if (!process.running) throw new Error(`${kind.name} can't start:\n${process.output.slice(-1_000)}`);
     await sleep(WORKERS_POLL_MS);
   }
   await new Client(ports).untilResponse(host, '/', () => true);

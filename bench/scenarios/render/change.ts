@@ -55,8 +55,8 @@ export async function changeAgainst(
     const afterResponse = percentiles(fromResponse);
     bench.report.add(middle, program, total.p50Ms);
     bench.report.add(figure('p99'), program, total.p99Ms);
-    bench.report.add(figure('median, from the put’s response'), program, afterResponse.p50Ms);
-    bench.report.add(figure('p99, from the put’s response'), program, afterResponse.p99Ms);
+    bench.report.add(figure("median, from the put's response"), program, afterResponse.p50Ms);
+    bench.report.add(figure("p99, from the put's response"), program, afterResponse.p99Ms);
   };
   const programs = renderers(confd);
   const start = async (program: string): Promise<Daemon> => {

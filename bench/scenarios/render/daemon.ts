@@ -46,7 +46,7 @@ export class Daemon {
   async renders(): Promise<Map<string, number>> {
     const response = this.client.call(PATHS.renderStatus, Buffer.alloc(0));
     const { resources } = RenderStatusResponse.decode(
-      await withTimeout(10_000, 'the renderer’s status', response),
+      await withTimeout(10_000, "the renderer's status", response),
     );
     return new Map(resources.map(({ dest, renders }) => [dest, renders]));
   }

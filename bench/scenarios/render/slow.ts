@@ -38,8 +38,8 @@ export async function slow(bench: Bench): Promise<void> {
     const add = (name: string, unit: string, value: number) =>
       bench.report.add({ name: `a 2-second render: ${name}`, unit, better: 'lower' }, 'confetd', value);
     add('it took', 's', took / 1000);
-    add('puts’ p99 without it', 'ms', idle.p99Ms);
-    add('puts’ p99 during it', 'ms', busy.p99Ms);
+    add("puts' p99 without it", 'ms', idle.p99Ms);
+    add("puts' p99 during it", 'ms', busy.p99Ms);
     add('longest pause between responses', 'ms', busy.longestPauseMs);
   });
 }

@@ -122,7 +122,7 @@ export async function confetctlManual(): Promise<Manual> {
       section(
         'Commands of API 2',
         paragraph(
-          `These commands exist for scripts that use etcd’s old v2 API: ${(await api2Names()).join(', ')}. Run one with --help to see what it does, and its flags.`,
+          `These commands exist for scripts that use etcd's old v2 API: ${(await api2Names()).join(', ')}. Run one with --help to see what it does, and its flags.`,
         ),
         paragraph(
           'A command that exists only in API 2, such as `ls`, works as it is. A command that exists in both APIs uses API 2 if you set `ETCDCTL_API=2`, or give it a flag that only API 2 has, as in `watch KEY --forever`. The key `foo` of API 2 is `/foo` in API 3.',

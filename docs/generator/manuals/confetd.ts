@@ -24,13 +24,13 @@ const TEMPLATE_WITHOUT_CONFD = section(
     'What causes the warning `TemplateMistake` in a resource, such as printing an unset `.Env.PORT`, is an error here. Only a word such as `off` in a condition remains a warning.',
   ),
   paragraph(
-    'The template sees all keys, and finds its partials and includes next to IN, or in the working directory if IN is `-`. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host’s store, and fails at once if that isn’t running.',
+    "The template sees all keys, and finds its partials and includes next to IN, or in the working directory if IN is `-`. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host's store, and fails at once if that isn't running.",
   ),
   paragraph(
     'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. If keys come from Vault, it gets no permissions for other accounts. With --diff or --exit-code, confetd only compares OUT with the result.',
   ),
   paragraph(
-    'If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs`, `.tmpl` or `.template`. A `.template` that has only envsubst’s placeholders, such as `$PORT`, is refused. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.',
+    "If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs`, `.tmpl` or `.template`. A `.template` that has only envsubst's placeholders, such as `$PORT`, is refused. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.",
   ),
 );
 
@@ -40,16 +40,16 @@ const SUPERVISED_COMMAND = section(
     'confetd can start a service as its child process. Put the command after `--`, as in `confetd -- ./server`, or into the table `[exec]` of confd.toml.',
   ),
   paragraph(
-    'confetd starts the command once every file is up to date. A blocked file doesn’t delay the start if confetd has rendered it earlier, and neither does a paused file that exists. An error in conf.d delays it, unless that file has a last valid version, or declares only hooks. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that confetd has rendered all of them and they pass their checks.',
+    "confetd starts the command once every file is up to date. A blocked file doesn't delay the start if confetd has rendered it earlier, and neither does a paused file that exists. An error in conf.d delays it, unless that file has a last valid version, or declares only hooks. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that confetd has rendered all of them and they pass their checks.",
   ),
   paragraph(
     'The command counts as the service of every file whose resource has neither `service` nor `reload_cmd`. When such a file changes, confetd restarts the command, or sends it the `reload_signal`. That happens at most once a second, and never with `--sync-only`. If the command then exits within `healthy_for`, or fails its `probe`, confetd restores the previous files and starts the command again. A signal proves nothing, so after a signal the files are up to date with a warning.',
   ),
   paragraph(
-    'When confetd or the command exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command was ended by its `kill_signal`.',
+    "When confetd or the command exits, so does the other. confetd exits with the command's exit code, or with 0 if the command was ended by its `kill_signal`.",
   ),
   paragraph(
-    'If standard input is a terminal, the command shares the terminal, and gets Ctrl-C directly. Signals that would go to the command’s process group then go to the command and its descendants.',
+    "If standard input is a terminal, the command shares the terminal, and gets Ctrl-C directly. Signals that would go to the command's process group then go to the command and its descendants.",
   ),
   paragraph('The table `[exec]` has these settings:'),
   terms([
@@ -59,7 +59,7 @@ const SUPERVISED_COMMAND = section(
     ],
     [
       'reload_signal',
-      'the signal that confetd sends when files have changed, instead of restarting the command. If the command runs a `service`, the signal goes to that service’s main process. With `"none"`, the command is neither signalled nor restarted',
+      'the signal that confetd sends when files have changed, instead of restarting the command. If the command runs a `service`, the signal goes to that service\'s main process. With `"none"`, the command is neither signalled nor restarted',
     ],
     [
       'kill_signal',
@@ -86,10 +86,10 @@ const SUPERVISED_COMMAND = section(
   section(
     'Render once, then run a command',
     paragraph(
-      '`confetd --onetime -- COMMAND` renders the files, and then replaces its own process with the command, as `exec` does in a shell. The table `[exec]` is ignored. If a file fails, or conf.d has no resource, confetd exits with 1 and doesn’t run the command. The exit code is 127 if the command isn’t found, and 126 if it can’t be executed.',
+      "`confetd --onetime -- COMMAND` renders the files, and then replaces its own process with the command, as `exec` does in a shell. The table `[exec]` is ignored. If a file fails, or conf.d has no resource, confetd exits with 1 and doesn't run the command. The exit code is 127 if the command isn't found, and 126 if it can't be executed.",
     ),
     paragraph(
-      'The command’s soft limit of open files is raised to the hard limit. Inherited descriptors other than the standard streams may be closed.',
+      "The command's soft limit of open files is raised to the hard limit. Inherited descriptors other than the standard streams may be closed.",
     ),
   ),
 );
@@ -111,11 +111,11 @@ const SIGNALS = section(
     ],
     [
       'SIGQUIT for a supervised nginx, SIGUSR1 for HAProxy',
-      'confetd shuts down as at SIGTERM, but passes this signal to the program’s main process within a second, and waits for its exit without `kill_timeout`. A later SIGTERM ends that wait. A program that hasn’t started yet is not started',
+      "confetd shuts down as at SIGTERM, but passes this signal to the program's main process within a second, and waits for its exit without `kill_timeout`. A later SIGTERM ends that wait. A program that hasn't started yet is not started",
     ],
   ]),
   paragraph(
-    'SIGUSR1 doesn’t open the inspector of Node.js: with the npm package, use `NODE_OPTIONS=--inspect`.',
+    "SIGUSR1 doesn't open the inspector of Node.js: with the npm package, use `NODE_OPTIONS=--inspect`.",
   ),
 );
 
@@ -128,7 +128,7 @@ const ENVIRONMENT = section(
     ],
     [
       'CONFD_X',
-      'as in confd 0.16.0, only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY` apply if --backend, --node or the configuration file selects a backend other than confetd’s own store. If the backend is the first argument, as in `confetd env`, all of the variables apply',
+      "as in confd 0.16.0, only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY` apply if --backend, --node or the configuration file selects a backend other than confetd's own store. If the backend is the first argument, as in `confetd env`, all of the variables apply",
     ],
     [
       'CONFETD_RUNTIME_DIR',
@@ -153,7 +153,7 @@ const ENVIRONMENT = section(
     ['NODE_EXTRA_CA_CERTS', 'additional CAs for connections without a configured CA'],
     [
       'SSL_CERT_FILE, SSL_CERT_DIR',
-      'the host’s CAs, by default in /etc/ssl/certs, which are read once. Without a configured CA, they verify endpoints, backends and webhooks, but never peers or clients. The npm package needs Node.js 22.15 for this',
+      "the host's CAs, by default in /etc/ssl/certs, which are read once. Without a configured CA, they verify endpoints, backends and webhooks, but never peers or clients. The npm package needs Node.js 22.15 for this",
     ],
     [
       'UV_THREADPOOL_SIZE',
@@ -193,7 +193,7 @@ async function commands(): Promise<readonly Block[]> {
     const blocks = [...helpText(usage.replace(/^Usage:\n/m, '')), terms(flagRows(own))];
     if (Object.keys(others).length > 0)
       blocks.push(
-        paragraph('This command also takes the daemon’s flags for conf.d and the backend: see --help-all.'),
+        paragraph("This command also takes the daemon's flags for conf.d and the backend: see --help-all."),
       );
     sections.push(section(`confetd ${name}`, ...blocks));
   }
@@ -213,7 +213,7 @@ function compatibilityFlags(): readonly Block[] {
       paragraph('Each of these flags is also accepted under the names that follow it.'),
       terms(aliases),
       paragraph(
-        '--batch-interval of confd’s fork is accepted too. It is like --debounce, but further changes don’t prolong the wait.',
+        "--batch-interval of confd's fork is accepted too. It is like --debounce, but further changes don't prolong the wait.",
       ),
     ),
     section(
@@ -223,7 +223,7 @@ function compatibilityFlags(): readonly Block[] {
       ),
       paragraph(`Flags of etcd, also with \`experimental-\` before the name: ${ignored[0]}.`),
       paragraph(
-        `Names in etcd’s --feature-gates: ${Object.keys(FEATURE_GATES)
+        `Names in etcd's --feature-gates: ${Object.keys(FEATURE_GATES)
           .map((gate) => `\`${gate}\``)
           .join(', ')}.`,
       ),
@@ -234,10 +234,10 @@ function compatibilityFlags(): readonly Block[] {
     section(
       'Flags that are refused',
       paragraph(
-        'confetd refuses etcd’s --discovery-token, --discovery-endpoints, --ca-file and --peer-ca-file, with an error that says what to use instead.',
+        "confetd refuses etcd's --discovery-token, --discovery-endpoints, --ca-file and --peer-ca-file, with an error that says what to use instead.",
       ),
       paragraph(
-        `confetd also refuses the flags of confd’s backends that it doesn’t have: ${flagList(Object.keys(UNSUPPORTED_BACKEND_FLAGS))}. In the configuration file or the environment, these flags only cause a warning, unless you add --strict.`,
+        `confetd also refuses the flags of confd's backends that it doesn't have: ${flagList(Object.keys(UNSUPPORTED_BACKEND_FLAGS))}. In the configuration file or the environment, these flags only cause a warning, unless you add --strict.`,
       ),
     ),
   ];

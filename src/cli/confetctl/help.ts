@@ -53,7 +53,7 @@ export const EXAMPLES: Sections[string] = [
   ['confetctl get /app/ --prefix', 'read all keys below /app/'],
   ['confetctl export /app > keys.yaml', 'save them, to edit them or keep them in git'],
   ['confetctl apply keys.yaml --dry-run', 'show and check what the file would change'],
-  ['confetctl why /etc/app.conf', 'find out why a file has changed, or hasn’t'],
+  ['confetctl why /etc/app.conf', "find out why a file has changed, or hasn't"],
 ];
 
 const FURTHER_HELP = `
@@ -110,7 +110,7 @@ function fullHelp(): string {
   const groups = Object.entries(COMMANDS_BY_HEADING).map(([heading, group]) => [heading, summaryRows(group)]);
   const sections = formatSections({
     ...Object.fromEntries(groups),
-    'Commands of etcd’s API 2, all of which ETCDCTL_API=2 selects': summaryRows(API_2.commands),
+    "Commands of etcd's API 2, all of which ETCDCTL_API=2 selects": summaryRows(API_2.commands),
     'Global flags, which CONFETCTL_NAME or ETCDCTL_NAME in the environment also set': flagRows(GLOBAL_FLAGS),
   });
   return INTRODUCTION + sections;

@@ -46,9 +46,9 @@ export const DAEMON_COMMANDS: Commands = {
   pause: lazyCommand(controls, 'pause', 'pauses a file or a hook, or all of them'),
   resume: lazyCommand(controls, 'resume', 'resumes paused files and hooks'),
   retry: lazyCommand(controls, 'retry', 'retries files that have failed'),
-  status: lazyCommand(status, 'status', 'shows this host’s files, and the problems of all hosts'),
+  status: lazyCommand(status, 'status', "shows this host's files, and the problems of all hosts"),
   wait: lazyCommand(wait, 'waitForHosts', 'waits until the files and hooks of all hosts are up to date'),
-  why: lazyCommand(why, 'why', 'explains why a file has changed, or hasn’t'),
+  why: lazyCommand(why, 'why', "explains why a file has changed, or hasn't"),
 };
 
 /** All commands, under their headings in --help-all and the manual. Their modules are loaded when they run. */
@@ -96,7 +96,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     register: lazyCommand(
       register,
       'register',
-      'keeps a server’s key in the store as long as the server is healthy',
+      "keeps a server's key in the store as long as the server is healthy",
     ),
   },
   'Members and backups': {

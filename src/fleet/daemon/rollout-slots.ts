@@ -40,7 +40,7 @@ export class FleetSlots implements RolloutSlots {
     return (
       coordinator?.acquire(request) ?? {
         status: 'pending',
-        reason: 'the store isn’t open yet',
+        reason: "the store isn't open yet",
         retryMs: RETRY_MS,
       }
     );

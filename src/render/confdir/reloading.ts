@@ -127,7 +127,7 @@ function readRollout(fields: Fields, service: string | undefined): Rollout | und
   if (!fields.has('service'))
     return fields.error(
       'rollout',
-      'rollout requires a service, such as service = "nginx": a reload_cmd doesn’t show whether the service stays healthy',
+      'rollout requires a service, such as service = "nginx": a reload_cmd doesn\'t show whether the service stays healthy',
     );
   if (name.includes('/'))
     return rollout.error('name', `name = ${JSON.stringify(name)} must not contain a slash`);

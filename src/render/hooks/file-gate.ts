@@ -286,7 +286,7 @@ export class FileGate {
     if (count > events.length)
       log.info(
         { hook: hook().name, revision, count: count - events.length },
-        'a hook doesn’t get values that were replaced before their files were applied',
+        "a hook doesn't get values that were replaced before their files were applied",
       );
     this.#examined = undefined;
     this.#checkpoint = checkpoint;

@@ -222,7 +222,7 @@ async function* scanTable(
 function readVersion(state: ExportOptions['state'], key: ByteString, revision: number): KeyValue {
   const record = recordAt(state, key, revision);
   if (record === undefined) {
-    throw new ConfetdError('data_loss', `the state lacks a key’s version of revision ${revision}`);
+    throw new ConfetdError('data_loss', `the state lacks a key's version of revision ${revision}`);
   }
   return { ...decodeRecord(key, record), key: toBytes(key) };
 }

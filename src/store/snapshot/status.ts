@@ -62,6 +62,6 @@ function decodeKey(value: Buffer): string {
   try {
     return KeyValue.decode(value).key.toString('latin1');
   } catch (error) {
-    throw new ConfetdError('data_loss', 'its bucket "key" has a row that can’t be read', { cause: error });
+    throw new ConfetdError('data_loss', 'its bucket "key" has a row that can\'t be read', { cause: error });
   }
 }

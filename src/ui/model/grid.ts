@@ -33,7 +33,7 @@ const MAX_COLUMNS = 8;
 const MAX_ROWS = 12;
 
 /** The first header row of files that are in another directory on each host. */
-const VARYING_DIRECTORY = 'In each host’s directory';
+const VARYING_DIRECTORY = "In each host's directory";
 
 /** If more of the names in the hosts' directories are distinct, the few equal ones are a coincidence. */
 const MAX_DISTINCT_SHARE = 2 / 3;

@@ -13,7 +13,7 @@ export function ErrorBoundary({ name, children }: ErrorBoundaryProps) {
   if (error === undefined) return <>{children}</>;
   return (
     <p class="alert" role="alert">
-      {name} can’t be shown{error instanceof Error && `: ${error.message}`}.{' '}
+      {name} can't be shown{error instanceof Error && `: ${error.message}`}.{' '}
       <button type="button" class="text" onClick={reset}>
         Try again
       </button>

@@ -18,7 +18,7 @@ export function ReadOnlyHelp() {
         <>
           <p>
             To change keys here, create a user and sign in. From then on, every client needs a user, including
-            root’s scripts and backups by cron: give them <code>ETCDCTL_USER=NAME:PASSWORD</code>.
+            root's scripts and backups by cron: give them <code>ETCDCTL_USER=NAME:PASSWORD</code>.
           </p>
           <pre class="output setup">{CREATE_ROOT}</pre>
         </>
@@ -44,7 +44,7 @@ export function ReadOnlyButton() {
         Read-only
       </button>
       <dialog ref={dialog} aria-labelledby="read-only">
-        <h2 id="read-only">This page can’t change keys</h2>
+        <h2 id="read-only">This page can't change keys</h2>
         <ReadOnlyHelp />
         <form method="dialog">
           <button type="submit">Close</button>

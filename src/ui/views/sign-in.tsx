@@ -14,10 +14,10 @@ export function SignIn() {
   if (isSignInDown.value)
     return (
       <section>
-        <h1>The state of the files can’t be shown</h1>
+        <h1>The state of the files can't be shown</h1>
         <p>The cluster has no leader, and nobody can sign in without one. Hosts keep their current files.</p>
         <p class="muted">
-          To see a host’s present state, run <code>sudo confetctl status</code> there.
+          To see a host's present state, run <code>sudo confetctl status</code> there.
         </p>
       </section>
     );

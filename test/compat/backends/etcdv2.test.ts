@@ -70,7 +70,7 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
     expect(await runOnce(['-config-file', 'confd.toml'], {}, { 'confd.toml': toml })).toMatchObject(expected);
   });
 
-  test('prefers v2 where both have keys; the fork’s form and etcdv3 read v3', async () => {
+  test("prefers v2 where both have keys; the fork's form and etcdv3 read v3", async () => {
     const commonArgs = ['-prefix', '/both', ...node(etcd)];
     expect((await runOnce(['-backend', 'etcd', ...commonArgs])).text).toBe('a=v2 \n');
     expect((await runOnce(['etcd', ...commonArgs])).text).toBe('a=v3 \n');

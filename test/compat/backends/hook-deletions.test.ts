@@ -73,7 +73,7 @@ test.skipIf(peer('redis-server') === undefined)(
 );
 
 test.skipIf(hashicorp('consul') === undefined)(
-  'Consul doesn’t say why the key of a session is gone',
+  "Consul doesn't say why the key of a session is gone",
   async () => {
     const consul = await startConsul(hashicorp('consul') ?? '');
     onTestFinished(async () => {
@@ -95,7 +95,7 @@ test.skipIf(hashicorp('consul') === undefined)(
   60_000,
 );
 
-test.skipIf(etcdWithV2() === undefined)('etcd’s v2 API tells expiry from deletion', async () => {
+test.skipIf(etcdWithV2() === undefined)("etcd's v2 API tells expiry from deletion", async () => {
   const etcd = await startEtcdProgram(etcdWithV2() ?? '', '--enable-v2');
   onTestFinished(() => etcd.stop());
   const call = async (method: string, path: string) =>
@@ -113,7 +113,7 @@ test.skipIf(etcdWithV2() === undefined)('etcd’s v2 API tells expiry from delet
   );
 });
 
-test.skipIf(peer('etcd') === undefined)('etcd’s v3 API doesn’t say why a leased key is gone', async () => {
+test.skipIf(peer('etcd') === undefined)("etcd's v3 API doesn't say why a leased key is gone", async () => {
   const etcd = await startEtcdProgram(peer('etcd') ?? '');
   onTestFinished(() => etcd.stop());
   const ctl = (...args: readonly string[]) => confetctl(['--endpoints', etcd.endpoint, ...args]);

@@ -45,7 +45,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     await redis.command('FLUSHALL');
   });
 
-  test('preserves the bytes of keys, values and hash fields that aren’t UTF-8', async () => {
+  test("preserves the bytes of keys, values and hash fields that aren't UTF-8", async () => {
     const bytes = (text: string) => Buffer.from(text, 'latin1');
     const client = createClient({ url: `redis://${redis.node}` });
     await client.connect();

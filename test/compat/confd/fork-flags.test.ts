@@ -14,7 +14,7 @@ import {
 import { PORT_IN_USE } from '../../support/messages.js';
 import { checkFailed } from '../../support/reasons.js';
 
-describe('the validation flags of confd’s active fork', () => {
+describe("the validation flags of confd's active fork", () => {
   test('--check-config reports the errors in each file, including a missing directory', async () => {
     const directory = confdir();
     const good = await confetd(directory, ['--check-config']);
@@ -95,7 +95,7 @@ describe('the validation flags of confd’s active fork', () => {
     expect(existsSync(join(directory, 'a.json'))).toBe(false);
   });
 
-  test('--prefix-mode join prepends --prefix to a resource’s prefix, with --onetime and with --validate', async () => {
+  test("--prefix-mode join prepends --prefix to a resource's prefix, with --onetime and with --validate", async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/app.tmpl': '{{getv "/port"}}\n',
@@ -123,7 +123,7 @@ describe('the validation flags of confd’s active fork', () => {
     expect((await validate('--prefix-mode=join')).code).toBe(0);
   });
 
-  test('--preflight reads each resource’s keys from the backend', async () => {
+  test("--preflight reads each resource's keys from the backend", async () => {
     const directory = confdir();
     const good = await confetd(directory, ['env', '--preflight'], { APP_A: '1' });
     expect([good.code, good.stdout]).toEqual([0, '1 file from 1 template: no problems\n']);
@@ -138,7 +138,7 @@ describe('the validation flags of confd’s active fork', () => {
   });
 });
 
-describe('the daemon of confd’s active fork', () => {
+describe("the daemon of confd's active fork", () => {
   const file = (directory: string) => [
     'file',
     '--file',
@@ -174,7 +174,7 @@ describe('the daemon of confd’s active fork', () => {
     }
   });
 
-  test('--metrics-addr also serves a member’s metrics', async () => {
+  test("--metrics-addr also serves a member's metrics", async () => {
     const port = await claimPort();
     const daemon = await Daemon.start({ args: ['--no-render', `--metrics-addr=127.0.0.1:${port}`] });
     const text = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
@@ -264,7 +264,7 @@ test.each([
   ['file -onetime', 'a=joined \n'],
   ['file -onetime -prefix-mode replace', 'a=replaced \n'],
   ['-backend file -onetime', 'a=replaced \n'],
-])('with a global prefix and the resource’s own, confetd %s writes %j', async (line, text) => {
+])("with a global prefix and the resource's own, confetd %s writes %j", async (line, text) => {
   const directory = confdir('prefix = "/own"', {
     'k.yaml': 'prod: {own: {app: {a: joined}}, app: {a: replaced}}',
   });

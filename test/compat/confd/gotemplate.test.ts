@@ -86,7 +86,7 @@ describe('output recorded from the fork of confd and from consul-template', () =
   );
 });
 
-test('files with .tmpl and the other extensions of confd’s users are Go templates', async () => {
+test("files with .tmpl and the other extensions of confd's users are Go templates", async () => {
   const ports = renderDeps(new NodeClock(), silentLog);
   for (const extension of ['.tmpl', '.cfg', '.conf', ''])
     expect(await ports.engine(extension)).toBeInstanceOf(GoTemplateEngine);
@@ -110,7 +110,7 @@ function convertsNumber({ tmpl, err }: Golden): boolean {
     : new RegExp(`\\((atoi|fromJson) ${number}\\)`).test(tmpl);
 }
 
-describe('output recorded from Go’s text/template', () => {
+describe("output recorded from Go's text/template", () => {
   const { keys, env } = JSON.parse(fixture('generator/data.json')) as Required<
     Pick<RenderSetup, 'keys' | 'env'>
   >;

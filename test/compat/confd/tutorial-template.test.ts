@@ -12,7 +12,7 @@ const fixture = (name: string): string => readFileSync(`test/support/fixtures/go
 const DEST = '/tmp/myapp.conf';
 
 /** Runs the tutorial's confd section with its files unchanged, and with `confetd` in place of `confd`. */
-describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
+describe.each(KINDS)("the tutorial's confd section, from %s", (kind) => {
   let server: Server & { stop(): Promise<void> };
   let directory: string;
 
@@ -57,7 +57,7 @@ describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
     expect(stdout).toBe(fixture('tutorial-nginx.conf'));
   });
 
-  test('logs confd’s messages on standard error, and only the start-up messages if nothing changes', async () => {
+  test("logs confd's messages on standard error, and only the start-up messages if nothing changes", async () => {
     rmSync(DEST, { force: true });
     const first = await shell(confetd('-log-level info'));
     const messages = (text: string) =>

@@ -163,7 +163,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     },
   );
 
-  test('a leased item stays, and doesn’t end the list', async () => {
+  test("a leased item stays, and doesn't end the list", async () => {
     await put({ '/l/0': 'a', '/l/2': 'c' });
     await put({ '/l/1': 'b' }, await newLease());
     expect((await apply('l: []')).stdout).toMatch(/2 deleted, 0 unchanged\n$/);
@@ -201,7 +201,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     expect(await stored()).toEqual({ '/app/up': '1' });
   });
 
-  test('put --check writes nothing, because etcd can’t run a check', async () => {
+  test("put --check writes nothing, because etcd can't run a check", async () => {
     expect(await ctl(['put', '--check', '/app/a', '1'])).toMatchObject({ exitCode: 1 });
     expect(await stored()).toEqual({});
   });

@@ -117,7 +117,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect((await etcdctl('get', 'm1', '--prefix')).stdout).toBe('');
   });
 
-  test('lock: passes its command’s exit code on, and releases the lock', async () => {
+  test("lock: passes its command's exit code on, and releases the lock", async () => {
     expect(await run('lock', 'm2', '--', 'sh', '-c', 'exit 3')).toMatchObject({
       exitCode: 3,
       stderr: 'Error: exit status 3\n',
@@ -175,7 +175,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     );
   });
 
-  test('exec-watch exits if its command can’t be started, or if changes have been compacted', async () => {
+  test("exec-watch exits if its command can't be started, or if changes have been compacted", async () => {
     await etcdctl('put', '/gone', '1');
     const args = ['exec-watch', 'gone', '--rev', await currentRevision(), '--'];
     expect(await run(...args, './missing')).toMatchObject({ exitCode: 1 });
@@ -226,7 +226,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect(await run('del', 'mykey')).toMatchObject({ exitCode: 0, stdout: '0\n', stderr });
   });
 
-  test('exec-watch leaves out the hosts’ records, unless it is given their directory', async () => {
+  test("exec-watch leaves out the hosts' records, unless it is given their directory", async () => {
     const args = ['--prefix', '--after-index', await currentRevision(), '--', 'printenv', 'CONFETD_KEY'];
     for (const key of ['/_confetd/hosts/web', '/Before', '/past']) await etcdctl('put', key, '1');
     const [all, records] = [start('exec-watch', '/', ...args), start('exec-watch', '/_confetd/', ...args)];

@@ -127,7 +127,7 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
     expect((await store.confetctl('get', '/h/a')).stdout).toBe('/h/a\n2\n');
   });
 
-  test('without a key, lists the latest changes except for confetd’s own', async () => {
+  test("without a key, lists the latest changes except for confetd's own", async () => {
     await store.confetctl('put', 'latest', '1');
     await store.confetctl('put', '/_confetd/other', '1');
     const latest = await history();
@@ -154,7 +154,7 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
     expect(stderr).toContain(`rollback /h/a --revision ${revision - 1}`);
   });
 
-  test.skipIf(isEtcd)('doesn’t name the account of a proxy as the author', async () => {
+  test.skipIf(isEtcd)("doesn't name the account of a proxy as the author", async () => {
     await proxy.confetctl('put', '/proxied', '1');
     await fetch(`${proxy.url}/v3/kv/put`, {
       method: 'POST',

@@ -189,7 +189,7 @@ function withoutTimes({ exitCode, stdout, stderr }: Run) {
   };
 }
 
-describe('member commands against confetd’s API', () => {
+describe("member commands against confetd's API", () => {
   let harness: Harness;
   const run = (...argv: readonly string[]) =>
     confetctl(['--endpoints', `127.0.0.1:${harness.port}`, ...argv]);

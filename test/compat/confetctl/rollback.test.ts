@@ -119,7 +119,7 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     expect(await all()).toEqual(['a', '1', 'server', 'up']);
   });
 
-  test('reports missing arguments and the server’s errors', async () => {
+  test("reports missing arguments and the server's errors", async () => {
     expect((await ctl('rollback', prefix)).stderr).toContain('found no change at or below');
     expect((await ctl('rollback', '--revision=3')).stderr).toContain('rollback needs a key or a prefix');
     const future = await ctl('rollback', prefix, '--revision=999999');

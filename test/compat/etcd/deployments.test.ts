@@ -42,11 +42,11 @@ const KUBEADM = `--name=node --listen-client-urls=https://127.0.0.1:CLIENT --adv
   --listen-metrics-urls=http://127.0.0.1:METRICS`;
 
 const DEPLOYMENTS: Readonly<Record<string, Deployment>> = {
-  'Debian’s unit': {
+  "Debian's unit": {
     env: `${DEBIAN}\nETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:CLIENT\nETCD_ADVERTISE_CLIENT_URLS=http://127.0.0.1:CLIENT
 ETCD_LISTEN_PEER_URLS=http://127.0.0.1:PEER\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:PEER`,
   },
-  'Debian’s unit as in guides for Patroni': { env: PATRONI },
+  "Debian's unit as in guides for Patroni": { env: PATRONI },
   'the compose file of Patroni': {
     env: `ETCD_LISTEN_PEER_URLS=http://0.0.0.0:PEER
 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:CLIENT
@@ -61,7 +61,7 @@ ETCD_UNSUPPORTED_ARCH=arm64`,
       ...OLD_NGHTTP2,
     ],
   },
-  'the unit in etcd’s repository': {
+  "the unit in etcd's repository": {
     args: `--name my-etcd-1 --data-dir DIR --listen-client-urls http://127.0.0.1:CLIENT
   --advertise-client-urls http://127.0.0.1:CLIENT --listen-peer-urls http://127.0.0.1:PEER
   --initial-advertise-peer-urls http://127.0.0.1:PEER --initial-cluster my-etcd-1=http://127.0.0.1:PEER
@@ -77,7 +77,7 @@ ETCD_UNSUPPORTED_ARCH=arm64`,
   },
 };
 
-describe('etcd’s command lines and environment files', () => {
+describe("etcd's command lines and environment files", () => {
   let files: Certificates;
   let paths: Readonly<Record<string, string>>;
   beforeAll(async () => {
@@ -138,7 +138,7 @@ describe('etcd’s command lines and environment files', () => {
 });
 
 test.skipIf(peer('etcd') === undefined)(
-  'rejects etcd’s data directory, and prints the command that migrates its keys',
+  "rejects etcd's data directory, and prints the command that migrates its keys",
   async () => {
     const etcd = await startEtcd();
     try {

@@ -89,7 +89,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         expect(await ctl('member', ...args)).toEqual(rejectedWith('member not found'));
     });
 
-    test('adds at most one learner, and doesn’t promote it before it has caught up', async () => {
+    test("adds at most one learner, and doesn't promote it before it has caught up", async () => {
       fourth = await cluster.createMember('m4');
       const { code, stdout } = await ctl('member', 'add', 'm4', `--peer-urls=${fourth.peerUrl}`, '--learner');
       expect(code).toBe(0);

@@ -122,7 +122,7 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
     expect(stuckAtZero).toEqual([]);
   });
 
-  test('types and labels are etcd’s', () => {
+  test("types and labels are etcd's", () => {
     const shared = [...ours.types].filter(([name]) => theirs.types.has(name));
     expect(shared.length).toBeGreaterThan(25);
     expect(shared.filter(([name, type]) => theirs.types.get(name) !== type)).toEqual([]);

@@ -154,7 +154,7 @@ describe.each(KINDS)('users and roles of %s', (kind) => {
     expect(await status(Auth.userList, {})).toBe(INVALID_TOKEN);
   });
 
-  test('the root user and its role can’t be removed while authentication is enabled', async () => {
+  test("the root user and its role can't be removed while authentication is enabled", async () => {
     await logIn('root', 'root');
     expect(await status(Auth.authEnable, {})).toBe(OK);
     expect(await status(Auth.userDelete, { name: 'root' })).toBe(FORBIDDEN);

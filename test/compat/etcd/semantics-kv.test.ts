@@ -28,7 +28,7 @@ describe.each(KINDS)('KV semantics on %s', (kind) => {
 
   describe('revisions', () => {
     // This test needs an empty store, so it runs first.
-    test('an empty store is at revision 1, a no-op doesn’t increment it, and the first write creates revision 2', async () => {
+    test("an empty store is at revision 1, a no-op doesn't increment it, and the first write creates revision 2", async () => {
       expect(await rpc.revision()).toBe(1);
       expect((await rpc.del('nothing')).header?.revision).toBe(1);
       expect((await rpc.txn({})).header?.revision).toBe(1);
@@ -42,7 +42,7 @@ describe.each(KINDS)('KV semantics on %s', (kind) => {
       expect((await rpc.range('first', { revision: 1 })).count).toBe(0);
     });
 
-    test('a txn’s writes share one revision, its nested headers have only that, and cluster responses have none', async () => {
+    test("a txn's writes share one revision, its nested headers have only that, and cluster responses have none", async () => {
       const before = await rpc.revision();
       const { header, responses } = await rpc.txn({ success: [putOp('t/1'), putOp('t/2'), rangeOp('t/1')] });
       expect(header?.revision).toBe(before + 1);

@@ -14,7 +14,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('the WAL format', () => {
       encoding: 'utf8',
     });
 
-  test('confetd reads etcd’s WAL, and etcd recovers the same keys from a WAL that confetd wrote', async () => {
+  test("confetd reads etcd's WAL, and etcd recovers the same keys from a WAL that confetd wrote", async () => {
     const etcd = await startEtcd();
     try {
       for (let count = 0; count < 20; count++)

@@ -53,7 +53,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: endpo
       expect(health).toMatchObject({ endpoint: server.endpoint, health: true });
     });
 
-    test('endpoint status and hashkv --cluster, whose endpoints are the members’ URLs', async () => {
+    test("endpoint status and hashkv --cluster, whose endpoints are the members' URLs", async () => {
       for (const command of ['status', 'hashkv']) {
         const responses = JSON.parse(await ctl('endpoint', command, '--cluster', '-w', 'json'));
         expect(responses).toMatchObject([{ Endpoint: `http://${real.endpoint}` }]);

@@ -49,7 +49,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     expect([code, stderr]).toEqual([4, 'Error: table not supported as output format\n']);
   });
 
-  test('the tutorial’s JSON without quotes arrives as the shell splits it', async () => {
+  test("the tutorial's JSON without quotes arrives as the shell splits it", async () => {
     // In `etcdctl put json {"a": "b", "c": 1}`, the shell strips the quotes and splits at spaces, and etcdctl uses only
     // the first two arguments.
     expect(await ctl('put', 'json', '{a:', 'b,', 'c:', '1}')).toBe('OK\n');
@@ -141,7 +141,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     ]);
   });
 
-  test('get reads old revisions until they are compacted, and errors match etcd’s', async () => {
+  test("get reads old revisions until they are compacted, and errors match etcd's", async () => {
     await ctl('put', 'hist', 'one');
     const { header } = JSON.parse(await ctl('put', 'hist', 'two', '-w', 'json'));
     expect(await ctl('get', 'hist', '--rev', String(header.revision - 1))).toBe('hist\none\n');

@@ -46,7 +46,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       expect(header.revision).toBe(leased.header.revision + 1);
     });
 
-    test('leases that don’t exist', async () => {
+    test("leases that don't exist", async () => {
       expect(await ctl('lease', 'timetolive', '1234')).toBe('lease 0000000000001234 already expired\n');
       expect(await ctl('lease', 'keep-alive', '1234')).toBe('lease 0000000000001234 expired or revoked.\n');
       const revoke = await etcdctl(server, ['lease', 'revoke', '1234']);

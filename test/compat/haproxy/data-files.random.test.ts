@@ -339,7 +339,7 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
     expect(steps.map(([, name, key], at) => [outcomes[at], name, key])).toEqual(steps);
   });
 
-  test('maps and ACL files take a reload where the socket can’t do the same', async () => {
+  test("maps and ACL files take a reload where the socket can't do the same", async () => {
     const lines = (count: number, text: string): string =>
       Array.from({ length: count }, (_, at) => `k${at} ${text}\n`).join('');
     const config = frontend(
@@ -475,7 +475,7 @@ crt-store
     },
   );
 
-  test('a certificate with another key, or during somebody’s transaction, isn’t sent', async () => {
+  test("a certificate with another key, or during somebody's transaction, isn't sent", async () => {
     const [a, b, next] = [await issue('a.test'), await issue('b.test'), await issue('a.test')];
     const files = { 'haproxy.cfg': tls('crt a.pem crt b.pem'), 'a.pem': pem(a), 'b.pem': pem(b) };
     const haproxy = await start(files);
@@ -495,7 +495,7 @@ crt-store
     expect(await presented(haproxy)).not.toEqual(before);
   });
 
-  test('a map that doesn’t fit into a small buffer is never committed, and no line becomes a command', async () => {
+  test("a map that doesn't fit into a small buffer is never committed, and no line becomes a command", async () => {
     // In 3.4, a payload has a buffer of its own.
     const limit = program.version.startsWith('3.4.') ? ' tune.cli.max-payload-size 4096\n' : '';
     const config = `global\n tune.bufsize 4096\n${limit}${frontend(respond('%[req.fhdr(x),map(a.map)]'))}`;

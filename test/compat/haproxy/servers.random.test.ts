@@ -172,7 +172,7 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves no worse than a
     ]);
   });
 
-  test('options that don’t concern the servers take no reload', async () => {
+  test("options that don't concern the servers take no reload", async () => {
     const options = [
       'splice-request',
       'splice-response',

@@ -155,7 +155,7 @@ describe.each(await haproxyPrograms())('HAProxy $version with a server state fil
     expect(haproxy.process.output).not.toMatch(/server-state|state file.*(?:line|corrupt)/);
   });
 
-  test('a new weight keeps the state, and another `defaults` section doesn’t', async () => {
+  test("a new weight keeps the state, and another `defaults` section doesn't", async () => {
     const servers = (weight: number) => `server first 127.0.0.1:81 check disabled
       server a 127.0.0.1:81 check weight ${weight + 1}
       server b 127.0.0.1:81 weight ${weight}`;
@@ -272,7 +272,7 @@ describe.each(await haproxyPrograms())('HAProxy $version with a server state fil
     expect(readFileSync(haproxy.path('state'), 'utf8')).toContain(' a 127.0.0.1 ');
   });
 
-  test('a file with other content isn’t overwritten', async () => {
+  test("a file with other content isn't overwritten", async () => {
     const haproxy = await start('server a 127.0.0.1:81');
     writeFileSync(haproxy.path('state'), 'precious\n');
     expect(await haproxy.apply(files('server a 127.0.0.1:82'))).toMatchObject({

@@ -28,7 +28,7 @@ export class Canary {
     this.#connection.send(request(stream));
     await this.#connection.until(() => this.#connection.ended(stream));
     const response = await this.#connection.response(stream);
-    expect(response?.trailers['grpc-status'], 'the status of another client’s call').toBe('0');
+    expect(response?.trailers['grpc-status'], "the status of another client's call").toBe('0');
     this.#first ??= response?.body;
     expect(response?.body.toString('hex')).toBe(this.#first?.toString('hex'));
     this.#connection.clearReceived();

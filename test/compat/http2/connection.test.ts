@@ -46,7 +46,7 @@ async function roundTrip(connection: Connection): Promise<void> {
   expect(await connection.until(() => pingAcks() > before)).toBe(true);
 }
 
-test('the server begins with SETTINGS, and acknowledges the client’s', async () => {
+test("the server begins with SETTINGS, and acknowledges the client's", async () => {
   const connection = new Connection(harness.port);
   connection.send(PREFACE, settings([ENABLE_PUSH, 0]));
   await connection.until(() => connection.received.length >= 2);
@@ -106,7 +106,7 @@ test('the server sends no more than the windows of stream and connection permit'
   connection.close();
 });
 
-test('frames are no longer than the client’s SETTINGS_MAX_FRAME_SIZE, and others are served between them', async () => {
+test("frames are no longer than the client's SETTINGS_MAX_FRAME_SIZE, and others are served between them", async () => {
   const connection = await Connection.open(harness.port, [INITIAL_WINDOW_SIZE, 2 * VALUE_BYTES]);
   connection.send(window(0, 10 * VALUE_BYTES), request(1));
   await connection.until(() => connection.ended(1));
@@ -121,7 +121,7 @@ test('frames are no longer than the client’s SETTINGS_MAX_FRAME_SIZE, and othe
   connection.close();
 });
 
-test('a stream with an exhausted window doesn’t block other streams', async () => {
+test("a stream with an exhausted window doesn't block other streams", async () => {
   const connection = await Connection.open(harness.port, [INITIAL_WINDOW_SIZE, 0]);
   connection.send(request(1), request(3), window(3, VALUE_BYTES * 2), window(0, VALUE_BYTES * 2));
   expect(await connection.until(() => connection.ended(3))).toBe(true);

@@ -84,7 +84,7 @@ test.each([
   connection.close();
 });
 
-test('rapid reset (CVE-2023-44487) doesn’t bypass the limit on concurrent streams', async () => {
+test("rapid reset (CVE-2023-44487) doesn't bypass the limit on concurrent streams", async () => {
   let release = () => {};
   harness.member.gate = new Promise((resolve) => {
     release = resolve;

@@ -49,7 +49,7 @@ test('SETTINGS that change all windows too often end the connection', async () =
   expect(connection.error).toBe('ENHANCE_YOUR_CALM');
 });
 
-test('a client may enlarge all windows as often as Go’s does', async () => {
+test("a client may enlarge all windows as often as Go's does", async () => {
   await send(20, (index) => settings([INITIAL_WINDOW_SIZE, 2 ** 16 * (index + 1)]));
   expect([connection.error, count(SETTINGS)]).toEqual([undefined, 20]);
 });

@@ -7,4 +7,4 @@ test('docs/reference/compatibility/tutorials.md has all 52 items', () => {
   expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: 52 }, (_, at) => at + 1));
 });
 
-describe.runIf(canEnterMachine())('the tutorials’ commands with confetctl', () => testSessions(sessions));
+describe.runIf(canEnterMachine())("the tutorials' commands with confetctl", () => testSessions(sessions));

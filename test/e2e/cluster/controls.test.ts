@@ -67,7 +67,7 @@ describe.each(eachStore())('controls through $name', { timeout: TIMEOUT_MS }, ({
     expect(lastPurge()).toBe('3 3');
   });
 
-  test('a pause of a hook keeps its author across a restart, and a host that isn’t reached is a failure', async () => {
+  test("a pause of a hook keeps its author across a restart, and a host that isn't reached is a failure", async () => {
     expect(await ctl('pause purge#1 --hosts c')).toMatchObject({ exitCode: 0 });
     await hosts.get('c')?.end('SIGTERM');
     expect(await ctl('resume --hosts c,d')).toMatchObject({

@@ -154,7 +154,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
         const waiting = (await ctl(leader, 'get', '--prefix', '--keys-only', 'mutex/')).match(
           /mutex/g,
         )?.length;
-        if (waiting !== 2) throw new Error('it hasn’t come yet');
+        if (waiting !== 2) throw new Error("it hasn't come yet");
       });
       expect(second.stdout).toBe('');
       await first.end('SIGINT');

@@ -17,7 +17,7 @@ describe('a lease across a leader failure', { timeout: CLUSTER_TEST_TIMEOUT_MS }
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('doesn’t expire early, can be renewed through any survivor, and finally expires with its keys', async () => {
+  test("doesn't expire early, can be renewed through any survivor, and finally expires with its keys", async () => {
     cluster = await Cluster.start();
     const leader = await cluster.leader();
     const [follower1, follower2] = cluster.others(leader) as [ClusterMember, ClusterMember];

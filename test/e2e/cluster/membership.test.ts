@@ -14,7 +14,7 @@ describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('a dead leader is replaced by a new member, and can’t rejoin with its old data', async () => {
+  test("a dead leader is replaced by a new member, and can't rejoin with its old data", async () => {
     cluster = await Cluster.start();
     const workload = await new Workload(cluster).start();
     const dead = await cluster.leader();

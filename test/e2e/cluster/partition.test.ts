@@ -16,7 +16,7 @@ describe.skipIf(process.platform !== 'linux')(
     afterEach(() => cluster?.close());
 
     test.each(NIGHTLY ? (['stalled', 'reset'] as const) : (['stalled'] as const))(
-      'between the leader and one follower, %s: leader and term don’t change (Raft thesis, 9.6)',
+      "between the leader and one follower, %s: leader and term don't change (Raft thesis, 9.6)",
       async (state) => {
         cluster = await Cluster.start({ proxied: true });
         const workload = await new Workload(cluster).start();

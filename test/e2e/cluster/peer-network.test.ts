@@ -104,7 +104,7 @@ describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
     expect(await receive(third)).toBe('f');
   });
 
-  test('closes connections from processes that aren’t members', async () => {
+  test("closes connections from processes that aren't members", async () => {
     const otherNetwork = new PeerNetwork(() => new Map([[1, 'a']]));
     const otherPort = await otherNetwork.listen({ name: 'b', port });
     const socket = connect(otherPort, '127.0.0.1');

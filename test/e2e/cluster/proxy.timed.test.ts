@@ -105,7 +105,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     }
 
     test(
-      'puts, watches and this host’s files survive the loss of any member',
+      "puts, watches and this host's files survive the loss of any member",
       async () => {
         const stop = new AbortController();
         const polled = new Set<string>();
@@ -200,7 +200,7 @@ test(
 );
 
 test(
-  'a proxy that has lost its members doesn’t query the default peer URL, where any account may listen',
+  "a proxy that has lost its members doesn't query the default peer URL, where any account may listen",
   async () => {
     const [real, planted] = await Promise.all([
       Daemon.start({ args: ['--no-render'] }),

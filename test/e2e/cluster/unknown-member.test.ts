@@ -4,7 +4,7 @@ import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cl
 import type { ClusterMember } from '../../support/cluster-member.js';
 
 describe.skipIf(CLUSTER_KIND === 'etcd')(
-  'a process that isn’t a member exits with an error',
+  "a process that isn't a member exits with an error",
   { timeout: CLUSTER_TEST_TIMEOUT_MS },
   () => {
     let cluster: Cluster;
@@ -39,7 +39,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
     const initialCluster = (...members: readonly ClusterMember[]): string =>
       members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
 
-    test('if --initial-cluster doesn’t list it', async () => {
+    test("if --initial-cluster doesn't list it", async () => {
       const without = initialCluster(...cluster.others(outsider));
       await expectRejected('new', ['--initial-cluster', without], /--initial-cluster/);
     });

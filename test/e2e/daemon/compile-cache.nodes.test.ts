@@ -57,7 +57,7 @@ test.each(NODES)(
   },
 );
 
-test('Node.js versions that share the cache don’t run each other’s code', async () => {
+test("Node.js versions that share the cache don't run each other's code", async () => {
   const cache = scratch();
   for (const node of [...NODES, ...NODES]) await version(cache, node);
 });

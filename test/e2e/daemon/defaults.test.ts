@@ -19,7 +19,7 @@ async function isFree(port: number): Promise<boolean> {
   return couldListen;
 }
 
-test('without flags, uses etcd’s default ports, IDs and data directory', async (context) => {
+test("without flags, uses etcd's default ports, IDs and data directory", async (context) => {
   if (!((await isFree(2379)) && (await isFree(2380)))) {
     process.stderr.write('skipped: port 2379 or 2380 is in use\n');
     context.skip();

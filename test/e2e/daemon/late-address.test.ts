@@ -14,7 +14,7 @@ function start(...args: string[]): Child {
   return new Child('unshare', ['--net', 'sh', '-c', script, '-', ...command], { cwd: scratch() });
 }
 
-describe.skipIf(!hasNamespaces)('a listen address that isn’t assigned yet', { timeout: 2 * WAIT_MS }, () => {
+describe.skipIf(!hasNamespaces)("a listen address that isn't assigned yet", { timeout: 2 * WAIT_MS }, () => {
   afterEach(killChildren);
 
   test('is awaited by the peer, client and metrics listeners', async () => {

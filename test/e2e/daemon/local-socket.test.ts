@@ -173,7 +173,7 @@ test('several daemons are listed with commands that work, and a killed one is le
   expect(first.sockets()).toEqual(before);
 });
 
-test('a daemon that can’t create its socket warns and renders', async () => {
+test("a daemon that can't create its socket warns and renders", async () => {
   const runtime = join(scratch(), 'long'.repeat(30));
   mkdirSync(runtime, 0o755);
   const daemon = await newHost(runtime).start('--backend', 'env', '--proxy', 'on');

@@ -10,7 +10,7 @@ async function notifySocket(path: string): Promise<Child> {
   return socket;
 }
 
-test('notifies systemd of readiness after the first render, of liveness and of shutdown; commands don’t inherit the socket', async () => {
+test("notifies systemd of readiness after the first render, of liveness and of shutdown; commands don't inherit the socket", async () => {
   const directory = scratch();
   writeFiles(directory, {
     'templates/a.hbs': 'text\n',

@@ -61,7 +61,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     expect(await publicSettings()).toBe('');
   });
 
-  test('the README’s site changes beside one that logs below /home, and hooks have a home', async () => {
+  test("the README's site changes beside one that logs below /home, and hooks have a home", async () => {
     const readme = new Page('../README.md');
     await host.write(
       '/etc/nginx/conf.d/blog.conf',

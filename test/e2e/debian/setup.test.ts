@@ -35,7 +35,7 @@ describe.skipIf(!canBootHosts())('confetd-setup, run repeatedly', () => {
     expect(await host.sh('dpkg --verify confetd')).not.toContain('/etc/');
   });
 
-  test('the administrator’s settings need a restart only if the unit doesn’t have them yet', async () => {
+  test("the administrator's settings need a restart only if the unit doesn't have them yet", async () => {
     await host.sh('echo CONFETD_LOG_LEVEL=debug >/etc/default/confetd; systemctl restart confetd');
     await expectUnchanged('confetd-setup certs/a');
     await expectChanged(': >/etc/default/confetd; confetd-setup certs/a');

@@ -77,7 +77,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     });
   });
 
-  test('a changed ExecReload= runs, and the state that it saves doesn’t undo the change', async () => {
+  test("a changed ExecReload= runs, and the state that it saves doesn't undo the change", async () => {
     const ask = (command: string): string => askHaproxy('/run/haproxy-master.sock', command);
     const packaged = await host.sh('cat /etc/haproxy/haproxy.cfg');
     await host.write(
@@ -114,7 +114,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('cat /srv/ran')).toBe('haproxy\nnginx\nhaproxy\n');
   });
 
-  test('a masked service isn’t started, although it has left its PID file behind', async () => {
+  test("a masked service isn't started, although it has left its PID file behind", async () => {
     await host.sh('systemctl mask --now haproxy; test -s /run/haproxy.pid');
     const printed = await put('/haproxy', 'second');
     expect(await processes('haproxy')).toBe('');
@@ -133,7 +133,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(printed).toContain('nginx.service is failed and disabled');
   });
 
-  test('a separate instance is started in its own unit, although the resource doesn’t name the unit', async () => {
+  test("a separate instance is started in its own unit, although the resource doesn't name the unit", async () => {
     const main = 'pid nginx.pid;\nerror_log error.log;\nevents {}';
     await host.write('/srv/own/nginx.conf', main);
     await host.write('/etc/systemd/system/own.service', OWN_UNIT);
@@ -147,7 +147,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('cat /proc/$(cat /srv/own/nginx.pid)/cgroup')).toContain('/own.service');
   });
 
-  test('the correction of a crash loop isn’t rolled back', async () => {
+  test("the correction of a crash loop isn't rolled back", async () => {
     await host.write('/etc/systemd/system/slow.service', SLOW_UNIT);
     await host.sh('touch /etc/slow.conf; systemctl start slow; confetctl put /slow first');
     await declare('slow', '/etc/slow.conf', '"slow.service"', '');
@@ -160,14 +160,14 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('ps -o args= $(systemctl show -P MainPID slow)')).toBe('sleep infinity\n');
   });
 
-  test('a rollback doesn’t hit systemd’s start limit', async () => {
+  test("a rollback doesn't hit systemd's start limit", async () => {
     for (let round = 0; round < 4; round++) {
       expect((await host.run(`confetctl put --wait /app bad-${round}`)).code).toBe(1);
       expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# first\n');
     }
   });
 
-  test('more restarts than systemd allows in ten seconds don’t hit the limit either', async () => {
+  test("more restarts than systemd allows in ten seconds don't hit the limit either", async () => {
     await host.sh('for round in $(seq 7); do confetctl put --wait /app good-$round; done');
     expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# good-7\n');
   });

@@ -108,7 +108,7 @@ if (!go) process.stderr.write('skipped: go is not installed (Debian: apt-get ins
 
 /** The generator only models confd's functions, but uses Go's real template engine. */
 describe.skipIf(!go)(
-  'the outputs of the examples match those of Go’s text/template for the same keys',
+  "the outputs of the examples match those of Go's text/template for the same keys",
   () => {
     const program = join(scratch(), 'generator');
     beforeAll(() => {

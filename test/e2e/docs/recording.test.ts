@@ -16,7 +16,7 @@ const LABEL =
   'Terminal recording: confetctl puts a key, and confetd adds the server to nginx.conf. confetctl refuses a wrong port, and nginx a mistake in the template.';
 
 test.skipIf(!hasTerminals || peer('nginx') === undefined)(
-  'the recording in README.md matches confetd’s current output',
+  "the recording in README.md matches confetd's current output",
   async () => {
     const directory = scratch();
     for (const name of ['conf.d/nginx.toml', 'templates/nginx.conf.hbs'])

@@ -118,7 +118,7 @@ describe('registered web servers', () => {
     await b.child.end('SIGTERM');
   });
 
-  test('another host’s key isn’t overwritten, but a restarted server reclaims its own at once', async () => {
+  test("another host's key isn't overwritten, but a restarted server reclaims its own at once", async () => {
     await daemon.confetctl('put', '/services/web/c', '10.0.0.6:8001');
     const register = (value: string): Child =>
       spawnConfetctl(['--endpoints', daemon.endpoint, 'register', '/services/web/c', value, '--ttl', '60s']);

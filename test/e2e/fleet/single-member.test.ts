@@ -123,7 +123,7 @@ test('apply --wait --strict of a list that is empty already succeeds', async () 
   expect(await ctl('apply - --wait --strict', 'web: []')).toMatchObject({ exitCode: 0, stderr: '' });
 });
 
-test('apply --drain claims nothing for a server that it can’t observe, or a deleted value that is no address', async () => {
+test("apply --drain claims nothing for a server that it can't observe, or a deleted value that is no address", async () => {
   const { ctl } = await start();
   const apply = (list: string) => ctl('apply - --prefix /web/ --prune --drain --strict', list);
   await ctl('put /web/old 127.0.0.1:1');

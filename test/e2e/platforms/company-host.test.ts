@@ -109,7 +109,7 @@ async function startSecureConsul({ crt, key }: Issued): Promise<string> {
 }
 
 test.skipIf(CONSUL === undefined || ETCDCTL === undefined || !canEnterMachine() || !readsHostCas())(
-  'the README’s commands, Consul over TLS, a webhook and a backup work on a company’s host',
+  "the README's commands, Consul over TLS, a webhook and a backup work on a company's host",
   async () => {
     const ca = await issue('Company CA', { ca: true });
     const certificate = await issue('server', { by: ca, hosts: ['127.0.0.1', RECEIVER] });

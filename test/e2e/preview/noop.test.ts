@@ -32,7 +32,7 @@ describe('confetd --diff', () => {
     expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe('a=1\nb=2\nc=3\nd=4\n');
   });
 
-  test('noop in confd.toml writes nothing either, logs confd’s line, and exits 1 if a file fails', async () => {
+  test("noop in confd.toml writes nothing either, logs confd's line, and exits 1 if a file fails", async () => {
     const directory = createConfdir();
     writeFiles(directory, {
       'confd.toml': 'noop = true\n',

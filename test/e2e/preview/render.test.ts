@@ -59,7 +59,7 @@ describe('confetd render --mock', () => {
     expect(same.stderr).toBe('confetd: nothing would change: 1 file is up to date with keys.yaml\n');
   });
 
-  test('--color always colors the output, which a pipe otherwise doesn’t get', async () => {
+  test("--color always colors the output, which a pipe otherwise doesn't get", async () => {
     const directory = confdir();
     const colored = await render(directory, '--mock', 'keys.yaml', '--diff', '--color', 'always', 'app.out');
     expect(colored.stdout).toContain('\u001b[32m+port=80\u001b[39m');

@@ -141,7 +141,7 @@ describe('confetd validate', () => {
     ]);
   });
 
-  test('literal keys outside the resource’s keys are warnings, and errors with --strict', async () => {
+  test("literal keys outside the resource's keys are warnings, and errors with --strict", async () => {
     const directory = confdir({
       'conf.d/a.toml': resource('a.hbs', 'prefix = "/p"\nkeys = ["/app", "/sites"]\n'),
       'templates/a.hbs': [

@@ -45,7 +45,7 @@ SSLCertificateFile "${path}.crt"
 SSLCertificateKeyFile "${path}.key"
 `;
 
-describe.skipIf(peer('apache2') === undefined)('apache2 gets only the certificate’s own key', () => {
+describe.skipIf(peer('apache2') === undefined)("apache2 gets only the certificate's own key", () => {
   test.each([
     ['a backslash in the configuration', String.raw`issued by CORP\certsrv`, 'site'],
     ['Latin-1 in the configuration', 'caf\xe9 ; listen', 'site'],
@@ -72,7 +72,7 @@ describe.skipIf(peer('apache2') === undefined)('apache2 gets only the certificat
   });
 });
 
-test('one run of Apache’s verification serves all certificates of a change', () => {
+test("one run of Apache's verification serves all certificates of a change", () => {
   const { verifyCmd = '' } =
     recipeFor('apache2', '/a.conf').roles.find(({ name }) => name === 'certificate') ?? {};
   const swapped = ['/a.crt', '/b.crt'].map((dest) => ({
@@ -83,7 +83,7 @@ test('one run of Apache’s verification serves all certificates of a change', (
   expect(planVerification(swapped)).toHaveLength(1);
 });
 
-test('Squid’s recipe notices that a user with a name in Latin-1 was removed', () => {
+test("Squid's recipe notices that a user with a name in Latin-1 was removed", () => {
   const directory = scratch();
   const [dest, previous] = [join(directory, 'passwd'), join(directory, 'previous')];
   writeFileSync(dest, 'a:1\n');

@@ -307,7 +307,7 @@ function expectBytes(directory: string): void {
   expect(readFileSync(join(directory, 'each-text'), 'utf8')).toBe('text');
 }
 
-describe('a key that isn’t UTF-8', () => {
+describe("a key that isn't UTF-8", () => {
   test('in a daemon: distinct keys stay distinct, bytes are preserved, and no file is named after such a key', async () => {
     const directory = scratch();
     bytesDirectory(directory);

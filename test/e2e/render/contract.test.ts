@@ -195,7 +195,7 @@ describe('a daemon', () => {
     expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe('2\n');
   });
 
-  test('a check that can’t run fails --check and --strict, and is only reported without them', async () => {
+  test("a check that can't run fails --check and --strict, and is only reported without them", async () => {
     expect(await run('put --check /lone/v 1')).toMatchObject({ code: 1 });
     for (const flag of ['--check', '--strict'])
       expect(await apply({ lone: { v: 1 } }, flag)).toMatchObject({ code: 1 });

@@ -193,7 +193,7 @@ describe('a supervised command', () => {
     expect(await daemon.end('SIGTERM')).toEqual({ code, signal: null });
   });
 
-  test('that can’t be found makes the daemon exit with 127, like a shell', async () => {
+  test("that can't be found makes the daemon exit with 127, like a shell", async () => {
     const { directory, args } = service();
     const daemon = await Daemon.start({ args: [...args, '--', join(directory, 'none')] });
     await daemon.confetctl('put', '/app/value', '1');
@@ -245,7 +245,7 @@ describe('the command of a one-shot run', () => {
     expect(await runConfetd(['env', '--onetime', ...args, '--', ...command], options)).toMatchObject(result);
   });
 
-  test('isn’t run if a file fails, or if there is none', async () => {
+  test("isn't run if a file fails, or if there is none", async () => {
     for (const args of [service().args, ['--confdir', scratch()]]) {
       const result = await runConfetd(['env', '--onetime', ...args, '--', 'echo', 'started']);
       expect(result).toMatchObject({ code: 1, stdout: '' });

@@ -20,7 +20,7 @@ const FILES = {
   'helpers/lib/paths.js': "exports.basename = require('node:path').basename;",
 };
 
-test('a daemon follows a helper’s file, and stops a helper that loops', async () => {
+test("a daemon follows a helper's file, and stops a helper that loops", async () => {
   const cwd = scratch();
   const read = (): string => readFileSync(join(cwd, 'a.out'), 'utf8');
   writeFiles(cwd, FILES);

@@ -79,7 +79,7 @@ describe('hooks have the controls of files', () => {
     expect((await ctl('why', '--local', '--reveal', 'secret#1')).stdout).toContain('got hunter2');
   });
 
-  test('the log has the end of a successful run’s output, without secrets or control characters', async () => {
+  test("the log has the end of a successful run's output, without secrets or control characters", async () => {
     await ctl('put', '--wait', '/secret/b', 'hunter3');
     await ctl('put', '--wait', '/each/b', `${'y'.repeat(5_000)}\u001b[2J\nforged`);
     await eventually(async () => expect(daemon.process.output).toContain('forged'));
@@ -95,7 +95,7 @@ describe('hooks have the controls of files', () => {
     expect(daemon.process.output).not.toMatch(/default (hunter4|db1)/);
   });
 
-  test('a shutdown lets a run finish, which then isn’t repeated', async () => {
+  test("a shutdown lets a run finish, which then isn't repeated", async () => {
     await ctl('put', '/slow/a', 'v');
     await waitForFile(join(directory, 'begun'), Boolean);
     const stopped = daemon.process.end('SIGTERM');

@@ -87,7 +87,7 @@ test('after kill -9, a hook on the embedded store gets what it had failed on, or
 });
 
 describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
-  test('after kill -9, a hook gets what was changed meanwhile, or is told why it can’t', async () => {
+  test("after kill -9, a hook gets what was changed meanwhile, or is told why it can't", async () => {
     const { directory, path, logUntil } = hookDirectory('batch = true');
     const etcd = await startEtcdProgram(program);
     onTestFinished(() => etcd.stop());

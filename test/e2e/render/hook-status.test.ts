@@ -171,7 +171,7 @@ sleep 0.1; echo "$input" >> log
   });
 });
 
-test('a daemon that has only hooks reports that it can’t reach its store', async () => {
+test("a daemon that has only hooks reports that it can't reach its store", async () => {
   const directory = scratch();
   writeFiles(directory, { 'conf.d/notify.toml': '[[hook]]\ncommand = "true"\n', 'templates/.keep': '' });
   const [absent, own] = [`127.0.0.1:${await claimPort()}`, `http://127.0.0.1:${await claimPort()}`];

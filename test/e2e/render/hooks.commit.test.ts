@@ -48,7 +48,7 @@ rmdir running
   const seen = (text: string): string[] =>
     [...text.matchAll(/"value ?": ?"(value \d+)"/g)].map(([, value = '']) => value);
 
-  test('a hook with batches loses no change in a burst, and its runs don’t overlap', async () => {
+  test("a hook with batches loses no change in a burst, and its runs don't overlap", async () => {
     // Hooks see only changes after their start, so write until this one has run.
     for (let n = 0; n === 0 || !exists(join(directory, 'runs')); n++) {
       await rpc.put('/h/begun', String(n));
@@ -81,7 +81,7 @@ rmdir running
     expect(lines('keys')).toEqual(keys);
   });
 
-  test('the tutorials’ exec-watch sees each change of a burst', { timeout: SLOW_MS }, async () => {
+  test("the tutorials' exec-watch sees each change of a burst", { timeout: SLOW_MS }, async () => {
     const file = join(directory, 'watched');
     const command = ['sh', '-c', 'echo $ETCD_WATCH_KEY >> watched'];
     const watch = spawnConfetctl(

@@ -11,7 +11,7 @@ programs = ["app"]
 config = "app.out"
 `;
 
-test('a host’s own recipe takes effect at once, and its last valid version survives a restart', async () => {
+test("a host's own recipe takes effect at once, and its last valid version survives a restart", async () => {
   const directory = scratch();
   const out = join(directory, 'app.out');
   writeFiles(directory, {

@@ -26,7 +26,7 @@ function createConfdir(): string {
 }
 
 describe('confetctl why', () => {
-  test('shows a file’s inputs, and which change caused its last render', async () => {
+  test("shows a file's inputs, and which change caused its last render", async () => {
     const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const dest = join(directory, 'web.conf');
@@ -81,7 +81,7 @@ describe('confetctl why', () => {
     await daemon.stop();
   });
 
-  test('lists the existing files if none matches, and reports a server that doesn’t render', async () => {
+  test("lists the existing files if none matches, and reports a server that doesn't render", async () => {
     const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     expect(await daemon.confetctl('why', '--local', 'other')).toMatchObject({

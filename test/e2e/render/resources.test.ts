@@ -252,7 +252,7 @@ for_each = "/sites/*"
     await daemon.stop();
   });
 
-  test('swaps a group atomically: a file that can’t be rendered blocks the others, and a failed verify rolls all back', async () => {
+  test("swaps a group atomically: a file that can't be rendered blocks the others, and a failed verify rolls all back", async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/a.tmpl': '{{getv "/a"}}\n',

@@ -7,7 +7,7 @@ import { reasonText } from '../../support/reasons.js';
 /** The defaults of `snapshot restore`. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };
 
-test('files and hooks are blocked after a restore, even if the store’s revision soon exceeds the old one', async () => {
+test("files and hooks are blocked after a restore, even if the store's revision soon exceeds the old one", async () => {
   const directory = scratch();
   writeFiles(directory, {
     'templates/s.tmpl': '{{getv "/s"}}\n',

@@ -8,7 +8,7 @@ import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 import { startRedis } from '../../support/redis.js';
 
-describe('a source that comes back empty doesn’t empty a file', { timeout: 90_000 }, () => {
+describe("a source that comes back empty doesn't empty a file", { timeout: 90_000 }, () => {
   test
     .skipIf(peer('redis-server') === undefined)
     .for([{ flags: [] }, { flags: ['-watch=false', '-interval=1'] }])(

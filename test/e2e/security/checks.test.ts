@@ -68,7 +68,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     { isRoot: false, hasNamespaces: true },
     { isRoot: true, hasNamespaces: false },
     { isRoot: false, hasNamespaces: false },
-  ])('validate has the host’s nginx check its files together: %j', async (host, { skip }) => {
+  ])("validate has the host's nginx check its files together: %j", async (host, { skip }) => {
     if (!host.isRoot && host.hasNamespaces && !HAS_USER_NAMESPACES) skip();
     const tls = '/etc/nginx/confetd-test';
     const cwd = directoryWith({
@@ -110,7 +110,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     { isRoot: true, flags: [] },
     { isRoot: false, flags: [] },
     { isRoot: true, flags: ['--disposable-host'] },
-  ])('without namespaces, fragments are checked with the host’s main file: %j', async ({ isRoot, flags }) => {
+  ])("without namespaces, fragments are checked with the host's main file: %j", async ({ isRoot, flags }) => {
     const cwd = directoryWith({
       'templates/new': '{{getv "/new" "#"}}',
       'templates/site': '{{getv "/site" "#"}}',
@@ -183,7 +183,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     });
   });
 
-  test('a check leaves no file and no process behind, and can’t change the mounts', async () => {
+  test("a check leaves no file and no process behind, and can't change the mounts", async () => {
     const marker = `confetd-test-${process.pid}`;
     const paths = ['', '/etc', '/run', '/dev', '/dev/shm', '/var/tmp'].map(
       (directory) => `${directory}/${marker}`,
@@ -269,7 +269,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     );
   });
 
-  test('a file that its check doesn’t read has not passed', async () => {
+  test("a file that its check doesn't read has not passed", async () => {
     const cwd = directoryWith({
       'templates/a': 'a',
       'conf.d/a.toml': resource('a', 'a.out', 'verify_cmd = "true"'),

@@ -112,7 +112,7 @@ test('API 2 is served over TLS, also to clients that offer HTTP/2', async () => 
   if (etcdctl34 !== undefined) expect((await run(etcdctl34, get, { env })).stdout).toBe('1\n');
 });
 
-test('confetctl explains why it can’t connect', async () => {
+test("confetctl explains why it can't connect", async () => {
   const get = async (...flags: readonly string[]) =>
     (await runConfetctl(['--endpoints', url, ...flags, 'get', '/a'])).stderr;
   expect(await get('--cacert', ca.certFile)).toContain(`the server ${NEEDS_CLIENT_CERTIFICATE}`);

@@ -74,7 +74,7 @@ describe.each(['member', 'proxy'] as const)('with default flags, on a %s', (kind
     expect((await member.confetctl('get', '/m')).stdout).toBe('');
   });
 
-  test('addresses, names without a dot and the host’s name are served, and gRPC with any name', async () => {
+  test("addresses, names without a dot and the host's name are served, and gRPC with any name", async () => {
     for (const Host of ['10.1.2.3:2379', '[::1]:2379', 'etcd:2379', hostname().toUpperCase()]) {
       const headers = { Host, Origin: `http://${Host}` };
       expect(await sendRaw(ports[kind], 'POST /v3/kv/range', headers, '{"key":"YQ=="}'), Host).toMatch(

@@ -87,7 +87,7 @@ test('the diff of a file that confetd has taken over, or that was edited, requir
   expect(await checkAs('root', '83', 0o600)).not.toContain(SECRET);
 }, 60_000);
 
-test('the diff of a file that others couldn’t read before is sensitive', async () => {
+test("the diff of a file that others couldn't read before is sensitive", async () => {
   const { dest, ctl, enableUsers, why } = await start('', { text: `password ${SECRET}\n`, mode: 0o600 });
   expect(await ctl('why', '--local', dest, '--reveal')).toContain(SECRET);
   await enableUsers();

@@ -24,7 +24,7 @@ const RESOURCE = {
   'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a"\nkeys = ["/"]\n',
 };
 
-describe.skipIf(!readsHostCas())('the host’s CAs', () => {
+describe.skipIf(!readsHostCas())("the host's CAs", () => {
   let certificates: Certificates;
   let hostCa: Pair;
   let otherCa: Pair;
@@ -94,7 +94,7 @@ describe.skipIf(!readsHostCas())('the host’s CAs', () => {
     expect(await get(store.url, PATIENT, variables)).toMatchObject({ code: 0, stderr: '' });
   });
 
-  test('don’t count beside a given CA', async () => {
+  test("don't count beside a given CA", async () => {
     expect(await get(store.url, ['--cacert', otherCa.certFile, '--dial-timeout=4s'])).toMatchObject(
       UNTRUSTED,
     );
@@ -136,7 +136,7 @@ describe.skipIf(!readsHostCas())('the host’s CAs', () => {
     expect(refused.stderr).not.toContain('not signed by a trusted CA');
   });
 
-  test('don’t verify a peer', async () => {
+  test("don't verify a peer", async () => {
     const [peer, client] = [
       `https://127.0.0.1:${await claimPort()}`,
       `http://127.0.0.1:${await claimPort()}`,
@@ -158,7 +158,7 @@ describe.skipIf(!readsHostCas())('the host’s CAs', () => {
     await start(args, scratch()).printed('not signed by a CA in --peer-trusted-ca-file');
   });
 
-  test('lack a webhook’s CA: the error recommends no flag of Node.js', async () => {
+  test("lack a webhook's CA: the error recommends no flag of Node.js", async () => {
     const cwd = directoryWith({ 'conf.d/a.toml': `[[hook]]\nkeys = ["/a"]\nurl = "${store.url}"\n` });
     const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
     onTestFinished(async () => {

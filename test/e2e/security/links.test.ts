@@ -118,7 +118,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
         link('trusted', 'app/x', 0);
         return 'trusted';
       },
-      'of root in another account’s directory': () => {
+      "of root in another account's directory": () => {
         link('app/x', '../private', 0);
         return 'app/x';
       },
@@ -221,7 +221,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       await expect(files.read(at('app/x'))).rejects.toMatchObject(REJECTED);
     });
 
-    test('doesn’t redirect pruning', async () => {
+    test("doesn't redirect pruning", async () => {
       const run = (env: Readonly<Record<string, string>>) =>
         runConfetd(['--onetime', '--backend', 'env', '--confdir', top, '--state-dir', at('state')], { env });
       directory('app/sites');
@@ -296,7 +296,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       },
     );
 
-    test('may have hard links if the account owns it, or can’t reach it', async () => {
+    test("may have hard links if the account owns it, or can't reach it", async () => {
       file('app/own', 'own', NOBODY);
       linkSync(at('app/own'), at('app/second'));
       linkSync(at('private/app.conf'), at('private/second'));
@@ -314,7 +314,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(spawnSync('sh', ['-c', `${AS_NOBODY} cat app/app.conf`], { cwd: top }).status).toBe(1);
     });
 
-    test('in /tmp doesn’t pass its owner on to the new file', async () => {
+    test("in /tmp doesn't pass its owner on to the new file", async () => {
       for (const [settings, mode] of [
         ['mode = "0600"', 0o100600],
         ['', 0o100644],
@@ -332,7 +332,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(statSync(at('tmp/app.conf'))).toMatchObject({ uid: NOBODY, gid: NOBODY, mode: 0o100660 });
     });
 
-    test('isn’t overwritten in place for root, since its owner may keep it open', async () => {
+    test("isn't overwritten in place for root, since its owner may keep it open", async () => {
       file('app/app.conf', 'planted', NOBODY);
       const { stderr } = await onetime('app/app.conf', 'uid = 0\nin_place = true');
       expect(stderr).toContain("isn't overwritten, because user nobody");
@@ -340,7 +340,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     });
 
     test.each(['app', 'tmp'])(
-      'can’t be moved from the stage_dir %s into a directory of root',
+      "can't be moved from the stage_dir %s into a directory of root",
       async (stage) => {
         const { stderr } = await onetime('app.conf', `owner = "nobody"\nstage_dir = "${at(stage)}"`);
         expect(stderr).toContain(`isn't moved to ${top}/app.conf, because user nobody could exchange it`);
@@ -400,7 +400,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       },
     );
 
-    test('doesn’t expose the file to accounts that can’t enter its directory', async () => {
+    test("doesn't expose the file to accounts that can't enter its directory", async () => {
       chmodSync(at('app'), 0o700);
       const third = `setpriv --reuid=${THIRD} --regid=${THIRD} --clear-groups`;
       const command = `${AS_NOBODY} cat "$CONFETD_SRC" && ! ${third} cat "$CONFETD_SRC"`;
@@ -484,7 +484,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       return child;
     }
 
-    test('don’t redirect any operation', async () => {
+    test("don't redirect any operation", async () => {
       const swapper = await startSwapping();
       const [dest, staged] = [at('app/sub/app.conf'), at('app/sub/staged')];
       const attributes = { mode: 0o644, uid: NOBODY, gid: NOBODY };
@@ -513,7 +513,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expectPrivateUntouched();
     });
 
-    test('don’t redirect or crash a daemon', async () => {
+    test("don't redirect or crash a daemon", async () => {
       resource('app/sub/app.conf', 'owner = "nobody"\nmode = "0644"\nbackup = 100');
       const daemon = await Daemon.start({ cwd: top, args: ['--confdir', top] });
       const swapper = await startSwapping();
@@ -588,7 +588,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       await child.end('SIGKILL');
     });
 
-    test.skipIf(!canMount)('can’t pass off a file of root as its log by mounting over it', async () => {
+    test.skipIf(!canMount)("can't pass off a file of root as its log by mounting over it", async () => {
       file('app/log', '', NOBODY);
       const { child, pid } = await started(
         `exec unshare --mount sh -c 'mount --bind app/log private/app.conf; exec 2>>private/app.conf; echo $$; exec sleep 60'`,

@@ -126,7 +126,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     expect(await etcdctl(ROOT, 'get', '/secret')).toContain(SECRET);
   });
 
-  test('endpoint health doesn’t take that denial for the answer of a majority', async () => {
+  test("endpoint health doesn't take that denial for the answer of a majority", async () => {
     expect(await host.run(EVE, ...CONFETCTL, 'endpoint', 'health')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(DENIAL),
@@ -193,7 +193,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     expect(await curl(ROOT, 'http://127.0.0.1:2380/version')).not.toBe(' 000');
   });
 
-  test('an ordinary account can’t make the status report a second cluster', async () => {
+  test("an ordinary account can't make the status report a second cluster", async () => {
     const [url, peerUrl] = ['http://127.0.0.1:2679', 'http://127.0.0.1:2680'];
     await startOther(url, '--advertise-client-urls', url, '--listen-peer-urls', peerUrl);
     const statusAfterCall = async (uid: number) => {

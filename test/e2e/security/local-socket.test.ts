@@ -60,7 +60,7 @@ describe.skipIf(!CAN_ISOLATE)('the local socket', () => {
     host = await IsolatedHost.start(ACCOUNTS);
   });
 
-  test.each([ROOT, SERVICE])('admits only root, the daemon’s account %i and its admin group', async (uid) => {
+  test.each([ROOT, SERVICE])("admits only root, the daemon's account %i and its admin group", async (uid) => {
     const { root, start, ctl, createFor } = runtimeRoot(LIKE_RUN);
     const RUNTIME_DIRECTORY = createFor(uid, 'confetd');
     const dest = await start(uid, '--backend env --admin-group test-admin', { RUNTIME_DIRECTORY });
@@ -73,7 +73,7 @@ describe.skipIf(!CAN_ISOLATE)('the local socket', () => {
     expect(await ctl(STRANGER, 'status --local')).toMatchObject(failsWith("eve isn't one"));
   });
 
-  test('of a stranger is never chosen, and doesn’t keep the real daemon from answering', async () => {
+  test("of a stranger is never chosen, and doesn't keep the real daemon from answering", async () => {
     const { start, ctl, createFor } = runtimeRoot(LIKE_TMP);
     const squatted = createFor(STRANGER, 'confetd-0');
     const foreign = await start(STRANGER, '--backend env');
@@ -89,7 +89,7 @@ describe.skipIf(!CAN_ISOLATE)('the local socket', () => {
     expect(readdirSync(squatted)).toEqual([]);
   });
 
-  test('of a member leads to its store, and a stranger’s default port fails --strict', async () => {
+  test("of a member leads to its store, and a stranger's default port fails --strict", async () => {
     const { start, ctl } = runtimeRoot(LIKE_TMP);
     const dataDir = scratch();
     chownSync(dataDir, STRANGER, STRANGER);

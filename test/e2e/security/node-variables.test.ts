@@ -69,7 +69,7 @@ async function consul(tls: TlsOptions = {}) {
   return { tokens, flags: ['--backend', `consul=${url}`, '--auth-token', SECRET, '--confdir', '.'] };
 }
 
-test('they don’t make it trust another CA than the one that was named', async () => {
+test("they don't make it trust another CA than the one that was named", async () => {
   const { tokens, flags } = await consul();
   const args = [...flags, '--onetime', '--retry-max-attempts=1', '--client-ca-keys', otherCa.certFile];
   const env = {
@@ -81,7 +81,7 @@ test('they don’t make it trust another CA than the one that was named', async 
   expect(tokens).toEqual([]);
 });
 
-test('they don’t switch verification off in the renderer’s thread, which has no CA', async () => {
+test("they don't switch verification off in the renderer's thread, which has no CA", async () => {
   const { tokens, flags } = await consul();
   const daemon = spawnConfetd(flags, { cwd: confdir(''), env: { NODE_TLS_REJECT_UNAUTHORIZED: '0' } });
   onTestFinished(async () => {
@@ -95,7 +95,7 @@ test('they don’t switch verification off in the renderer’s thread, which has
 test.each([
   { NODE_OPTIONS: '--tls-min-v1.0 --tls-cipher-list=DEFAULT@SECLEVEL=0' },
   { NODE_OPTIONS: '--tls_min_v1.0 --tls_cipher_list DEFAULT@SECLEVEL=0' },
-])('%j doesn’t allow an old version of TLS', async (env) => {
+])("%j doesn't allow an old version of TLS", async (env) => {
   const { tokens, flags } = await consul({
     minVersion: 'TLSv1',
     maxVersion: 'TLSv1.1',
@@ -187,7 +187,7 @@ test('standard input and a descriptor that an argument names are still open', as
   });
 });
 
-test('the library prints nothing, and leaves them in its host’s environment', async () => {
+test("the library prints nothing, and leaves them in its host's environment", async () => {
   const script = `const before = JSON.stringify(process.env);
     require(${JSON.stringify(resolve('dist/main/library.cjs'))})
       .render({ text: '{{(parseYAML "a: b").a}}', language: 'go' })

@@ -90,7 +90,7 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
     await store?.end('SIGKILL');
   });
 
-  test('without users, whoever may write keys may check them, and only the page’s token gets previews', async () => {
+  test("without users, whoever may write keys may check them, and only the page's token gets previews", async () => {
     expect(await post('render/check', proposal('/web/port', 'odd'))).toContain('"FAILED"');
     expect(await viaProxy('put --check /web/port odd')).toMatchObject({
       exitCode: 1,
@@ -104,7 +104,7 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
     expect(await post('render/preview', proposal('/web/port', '81'), claimed)).toContain('it requires users');
   });
 
-  test('a caller without a token never acts as the user of the host’s certificate', async () => {
+  test("a caller without a token never acts as the user of the host's certificate", async () => {
     for (const line of [
       ...['user add root:pw', 'role add root', 'user grant-role root root'],
       ...['user add a --no-password', 'user grant-role a root'],
@@ -181,7 +181,7 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
     );
   });
 
-  test('a file is hidden once it contains a key outside the user’s permissions, or they are revoked', async () => {
+  test("a file is hidden once it contains a key outside the user's permissions, or they are revoked", async () => {
     const alice = await signIn('alice');
     const why = () => post('render/why', { dest: web }, alice);
     await asHost('put web/extra other');
@@ -192,7 +192,7 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
     expect(await why()).toMatch(DENIED);
   });
 
-  test('while the store is down, only the host’s own account sees the files', async () => {
+  test("while the store is down, only the host's own account sees the files", async () => {
     const root = await signIn('root');
     await store.end('SIGKILL');
     await eventually(async () => expect((await viaProxy('status --local')).stdout).toContain('db.conf'));

@@ -305,7 +305,7 @@ command = "cat; exit 3"
     expect((await expectNoLeak()).log).toContain(HOOK_FAILED);
   }, 60_000);
 
-  test('with authentication, a user who may read only the file’s keys sees no secret of its host', async () => {
+  test("with authentication, a user who may read only the file's keys sees no secret of its host", async () => {
     for (const words of [
       ['user', 'add', 'root:pw'],
       ['user', 'grant-role', 'root', 'root'],
@@ -356,7 +356,7 @@ describe('which files are sensitive', () => {
     return !combinedOutput(result).includes(MARKER);
   }
 
-  test('files that others can’t read, because of their mode, the existing file or a directory', async () => {
+  test("files that others can't read, because of their mode, the existing file or a directory", async () => {
     expect(await isRedacted('')).toBe(false);
     expect(await isRedacted('mode = "0640"')).toBe(true);
     expect(await isRedacted('', (out) => writeFileSync(`${out}/a`, '', { mode: 0o600 }))).toBe(true);

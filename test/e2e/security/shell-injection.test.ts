@@ -49,7 +49,7 @@ command = 'echo $CONFETD_KEY "$ETCD_WATCH_VALUE" {{name}} {{.dest}} >> hook.log'
   expect(existsSync(join(cwd, 'MARKER'))).toBe(false);
 });
 
-test('the target of a link at dest doesn’t run as a command', async () => {
+test("the target of a link at dest doesn't run as a command", async () => {
   const cwd = scratch();
   const resource = (check: string) => `[template]\nsrc = "a.tmpl"\ndest = "a.conf"\ncheck_cmd = '${check}'\n`;
   writeFiles(cwd, {

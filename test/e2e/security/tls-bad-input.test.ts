@@ -50,7 +50,7 @@ async function connections(count: number, data: Buffer | undefined, port: number
   );
 }
 
-test('1,000 unfinished handshakes don’t block other clients, and time out', async () => {
+test("1,000 unfinished handshakes don't block other clients, and time out", async () => {
   // The beginning of a ClientHello.
   const begun = Buffer.from('16030100c8010000c40303', 'hex');
   await connections(500, undefined, 2379);

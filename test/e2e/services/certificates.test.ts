@@ -163,7 +163,7 @@ for (const proxy of [NGINX, HAPROXY]) {
       expect((await load.stop()).failures).toEqual([]);
     });
 
-    test('a broken certificate doesn’t delay a change of the main file', async () => {
+    test("a broken certificate doesn't delay a change of the main file", async () => {
       const { directory, port, first, daemon, load, put, files, untilState } = await startSite(proxy);
       await put({ '/tls/crt': (await issueKeyPair()).crt });
       await untilState(FILES.crt, 'failed');
@@ -180,7 +180,7 @@ for (const proxy of [NGINX, HAPROXY]) {
       expect((await load.stop()).failures).toEqual([]);
     });
 
-    test('a broken main file doesn’t delay a renewal', async () => {
+    test("a broken main file doesn't delay a renewal", async () => {
       const { load, put, files, untilState, untilServed } = await startSite(proxy);
       await put({ '/web/more': 'nonsense;' });
       await untilState(proxy.file, 'failed');

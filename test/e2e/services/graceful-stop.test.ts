@@ -159,7 +159,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('the graceful stop signal of a super
     },
   );
 
-  test('is repeated for a HAProxy that has lost it during somebody else’s reload', async () => {
+  test("is repeated for a HAProxy that has lost it during somebody else's reload", async () => {
     const { host } = await supervise(await Balancer.create('haproxy'));
     host.signal('SIGUSR2');
     await host.printed('Reloading HAProxy');

@@ -186,7 +186,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     expect(await fetchPage()).toBe('1');
   });
 
-  test('without a master process, HAProxy can’t reload, and the error explains how to fix that', async () => {
+  test("without a master process, HAProxy can't reload, and the error explains how to fix that", async () => {
     await start();
     // HAProxy writes its PID file only in daemon mode.
     writeFileSync(join(directory, 'haproxy.pid'), `${haproxy.pid}`);

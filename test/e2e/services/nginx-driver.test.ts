@@ -33,7 +33,7 @@ async function startWithSite(allowsRestart = false) {
 }
 
 describe.skipIf(peer('nginx') === undefined)('nginx', () => {
-  test('needs no listener for a comment, a string or a file that it doesn’t include', async () => {
+  test("needs no listener for a comment, a string or a file that it doesn't include", async () => {
     const nginx = await startWithSite();
     const [port, unused] = [await claimPort(), await claimPort()];
     const text = `# server { listen ${unused}; }\n${server(`127.0.0.1:${port}`, `"; listen ${unused};"`)}`;
@@ -43,7 +43,7 @@ describe.skipIf(peer('nginx') === undefined)('nginx', () => {
     expect(readFileSync(`${nginx.directory}/draft`, 'utf8')).toContain('draft');
   });
 
-  test('isn’t up to date while a socket keeps an option that was removed', async () => {
+  test("isn't up to date while a socket keeps an option that was removed", async () => {
     const nginx = await startWithSite();
     const port = await claimPort();
     const put = (options: string, text: string) =>
@@ -58,7 +58,7 @@ describe.skipIf(peer('nginx') === undefined)('nginx', () => {
     expect(await put('so_keepalive=off', 'four')).toMatchObject({ code: 0 });
   });
 
-  test('applies a new reuseport, but isn’t up to date after its removal', async () => {
+  test("applies a new reuseport, but isn't up to date after its removal", async () => {
     const nginx = await startWithSite();
     const port = await claimPort();
     const put = (options: string) => nginx.put('/site', server(`127.0.0.1:${port} ${options}`, 'a'));

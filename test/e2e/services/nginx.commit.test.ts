@@ -106,7 +106,7 @@ http {
     expect(pid()).toBe(main);
   });
 
-  test('an alert in the log doesn’t count if all workers have started', async () => {
+  test("an alert in the log doesn't count if all workers have started", async () => {
     const alert = `2026/01/01 00:00:00 [alert] ${pid()}#0: no more than 1024 processes can be spawned\n`;
     const timer = setInterval(() => appendFileSync(spec.logFile ?? '', alert), 5);
     const [result] = await change(configuration('second')).finally(() => clearInterval(timer));
@@ -138,7 +138,7 @@ http {
     await eventually(async () => expect(await pressure()).toBe(0));
   });
 
-  test('an invalid file is rejected with nginx’s error, and the previous one is loaded again', async () => {
+  test("an invalid file is rejected with nginx's error, and the previous one is loaded again", async () => {
     const [result, restored] = await change(configuration('second', 'nonsense;'));
     expect(result).toMatchObject({ status: 'rejected', reason: 'no new workers within 3 s' });
     expect(result.output).toContain('unknown directive "nonsense"');

@@ -65,7 +65,7 @@ afterAll(async () => {
   if (service?.running) await service.end('SIGTERM');
 });
 
-test('a change that the service doesn’t take is not in effect until it is restarted', async () => {
+test("a change that the service doesn't take is not in effect until it is restarted", async () => {
   expect(await put('alice\nbob')).toMatchObject({ code: 0, stderr: '' });
   expect(await put('bob')).toMatchObject({
     code: 1,
@@ -88,7 +88,7 @@ test('a change that the service doesn’t take is not in effect until it is rest
   await eventually(async () => expect(await status()).toMatchObject({ state: 'up_to_date' }));
 });
 
-test('so is a rollback that it doesn’t take', async () => {
+test("so is a rollback that it doesn't take", async () => {
   const { code, stderr } = await put('bob\nbad');
   expect([code, stderr]).toEqual([
     1,

@@ -137,7 +137,7 @@ describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () =>
     },
   );
 
-  test('isn’t started a second time because of a PID file that is left over', async () => {
+  test("isn't started a second time because of a PID file that is left over", async () => {
     const nginx = await host();
     writeFiles(nginx.directory, { 'run/nginx.pid': '4194303\n' });
     const daemon = await supervise(nginx);
@@ -145,7 +145,7 @@ describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () =>
     expect(readFileSync(`/proc/${nginx.pid().trim()}/cmdline`, 'utf8')).toContain('daemon off');
   });
 
-  test('a one-shot doesn’t warn that nginx isn’t running if a command follows', async () => {
+  test("a one-shot doesn't warn that nginx isn't running if a command follows", async () => {
     const { args } = await host();
     const { code, stderr } = await runConfetd(['env', '--onetime', '--strict', ...args, '--', 'true']);
     expect(code, stderr).toBe(0);

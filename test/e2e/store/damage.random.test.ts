@@ -115,7 +115,7 @@ test('a damaged page of a large database that a start reads at once ends each st
 test.each([
   ['a changed bit', (log: Buffer) => log.fill(log.readUInt8(100) ^ 1, 100, 101)],
   ['a truncation', (log: Buffer) => log.subarray(0, log.length / 2)],
-])('after a kill, %s in SQLite’s write-ahead log loses no write', async (_, damage) => {
+])("after a kill, %s in SQLite's write-ahead log loses no write", async (_, damage) => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
   await daemon.stop();
   await daemon.restart();

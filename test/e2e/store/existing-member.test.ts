@@ -31,7 +31,7 @@ async function logOfStart(dataDir: string, args: readonly string[]): Promise<str
 }
 
 test.each(['stop', 'kill'] as const)(
-  'after %s, a member with only confetd’s own keys is moved aside',
+  "after %s, a member with only confetd's own keys is moved aside",
   async (end) => {
     const data = await dataAfter(['put /_confetd/a 1', 'lease grant 60'], end);
     expect(await logOfStart(data, PROXY)).toContain('serving clients as a proxy');

@@ -219,7 +219,7 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     await button(page, 'Edit').click();
     expect(await valueField(page).inputValue()).toBe(json(1));
     await valueField(page).fill('{"id":');
-    await page.getByText('The stored value is JSON, but this one isn’t').waitFor();
+    await page.getByText("The stored value is JSON, but this one isn't").waitFor();
     await valueField(page).fill(json(2));
     await button(page, 'Save').click();
     await page.locator('pre.value').filter({ hasText: '"limit": 2' }).waitFor();

@@ -140,7 +140,7 @@ describe.skipIf(CHROMIUM === undefined)("the daemons' lists of problems", () => 
 
       await stopOthers();
       editByHand('edited again\n');
-      await stranger.page.getByRole('heading', { name: 'can’t be shown' }).waitFor(WAIT);
+      await stranger.page.getByRole('heading', { name: "can't be shown" }).waitFor(WAIT);
       expect(await stranger.page.textContent('body')).not.toContain('web.conf');
       await expectAccessible(stranger.page, 'no-sign-in');
       // The roles of alice can't be read now.

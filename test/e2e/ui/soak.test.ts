@@ -75,7 +75,7 @@ describe.skipIf(CHROMIUM === undefined)('a page that is open for a week', () => 
     return failed.reason.message;
   }
 
-  test('stays connected and correct, and doesn’t leak memory', async () => {
+  test("stays connected and correct, and doesn't leak memory", async () => {
     await using opened = await openSignedIn(daemon, root.name, root.password);
     const { page } = opened;
     await page.getByText('Leader').waitFor();

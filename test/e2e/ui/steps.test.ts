@@ -24,7 +24,7 @@ describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', 
   };
   const get = async (prefix: string) => (await daemon.confetctl('get', '--prefix', prefix)).stdout;
 
-  test('is labelled by its command, and is withdrawn if the host doesn’t answer', async () => {
+  test("is labelled by its command, and is withdrawn if the host doesn't answer", async () => {
     await using opened = await openWith({ text: 'To try again', command: 'accept', hosts: '*' });
     const { page } = opened;
     await page.getByRole('button', { name: 'Accept everything on web1…' }).click();

@@ -67,7 +67,7 @@ describe('in Kubernetes', { timeout: BUILD_TIMEOUT_MS }, () => {
     }),
   );
 
-  test('the sidecar’s guide adds and drains a server, without root and without a warning', async () => {
+  test("the sidecar's guide adds and drains a server, without root and without a warning", async () => {
     guide.expectOutput('put', await node.sh(`exec 2>&1\n${guide.block('put')}`));
     expect(await node.sh(`${curl}/[1-4]`)).toContain('8001');
     await node.sh(guide.block('drain'));

@@ -13,7 +13,7 @@ const temporary: Outcome = { harm: 'pages fail for a while', isTemporary: true, 
 test.each([
   ['a frozen file is harm', refused, failed, 'pages fail after the move; error'],
   ['an error of the move alone counts', harmless, refused, 'no harm; error'],
-  ['an error of the move doesn’t excuse earlier harm', silent, failed, 'pages fail; silent'],
+  ["an error of the move doesn't excuse earlier harm", silent, failed, 'pages fail; silent'],
   ['harm that the move ends still counts', silent, harmless, 'pages fail until the move; silent'],
   ['temporary harm is remembered', temporary, harmless, 'pages fail for a while; silent'],
 ])('%s', (_, steps, move, cell) => {

@@ -85,7 +85,7 @@ test('a section keeps its versions when most others are measured with new ones',
   ]);
 });
 
-test('a row that adds to another one doesn’t repeat its name', () => {
+test("a row that adds to another one doesn't repeat its name", () => {
   const report = new Report();
   for (const name of ['puts', 'puts: p99', 'gets: p99'])
     report.add({ name, unit: 'ms', better: 'lower' }, 'confetd', 1);

@@ -13,7 +13,7 @@ test('rounds of a bad change that differ only in their times agree', () => {
 
 test('says how the rounds of a bad change differ', () => {
   expect(badChangeCell([harmless, { ...harmless, restarts: false }, harmless])).toBe(
-    'not affected, error logged (2 of 3 rounds), or **can’t start again** (1 of 3 rounds)',
+    "not affected, error logged (2 of 3 rounds), or **can't start again** (1 of 3 rounds)",
   );
 });
 
@@ -49,7 +49,7 @@ test.each([
   ['lower', 0.25],
   ['higher', 4],
 ] as const)(
-  'a quarter of the other program’s figure, where %s is better, is a ratio of %d',
+  "a quarter of the other program's figure, where %s is better, is a ratio of %d",
   (better, ratio) => {
     const report = new Report();
     report.add({ name: 'puts', unit: '', better }, 'confetd', 1);
@@ -62,7 +62,7 @@ test('ratios have two significant digits and no exponent', () => {
   expect([0.00678, 1, 113, 1 / 0].map(formatRatio)).toEqual(['0.0068', '1.0', '110', '–']);
 });
 
-test('there is no ratio if the other program’s cost is zero in most rounds', () => {
+test("there is no ratio if the other program's cost is zero in most rounds", () => {
   const report = new Report();
   for (const [at, etcd] of [0, 0, 2].entries()) {
     report.round = at + 1;

@@ -13,7 +13,7 @@ test('a flag that is given twice, or that contradicts its variable, gets a warni
   expect(stderr).toContain('warning: ETCDCTL_ENDPOINTS is ignored, because --endpoints');
 });
 
-test('so it does in API 2, also if it is the command’s own', async () => {
+test("so it does in API 2, also if it is the command's own", async () => {
   const server = await serveV2((_request, response) => response.end(event('set', { value: 'v' })));
   const argv = ['set', 'k', 'v', '--ttl', '1', '--ttl', '2', '-C', server.url];
   const { stderr } = await confetctl(argv, '', { ETCDCTL_PEERS: 'a:1' });

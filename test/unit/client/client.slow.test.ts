@@ -137,7 +137,7 @@ describe('calls', () => {
     expect((await client.range({ key: KEY })).header?.revision).toBe(9);
   });
 
-  test('a read whose last attempt times out rejects with the server’s earlier error', async () => {
+  test("a read whose last attempt times out rejects with the server's earlier error", async () => {
     const server = await kvServer({ kv: (call) => (call === 1 ? unavailable : 'hang') });
     const client = createClient([server.endpoint], { requestTimeoutMs: 1_000 });
     await expect(client.range({ key: KEY })).rejects.toMatchObject({

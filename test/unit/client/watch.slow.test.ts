@@ -138,7 +138,7 @@ describe('watch', () => {
     expect(watch.revisions).toEqual([11, 12]);
   });
 
-  test('ends with the server’s error if its start revision was compacted', async () => {
+  test("ends with the server's error if its start revision was compacted", async () => {
     const server = await watchServer((stream) => {
       stream.write(created(10));
       stream.write(WatchResponse.fromPartial({ header: header(0), canceled: true, compactRevision: 5 }));
@@ -177,7 +177,7 @@ describe('watch', () => {
     expect(await startWatch(createClient([server.endpoint])).ended).toMatchObject({ kind: 'replaced' });
   });
 
-  test('ends if the cluster’s revision is lower than one that was seen', async () => {
+  test("ends if the cluster's revision is lower than one that was seen", async () => {
     const server = await watchServer((stream) => {
       stream.write(created(10));
       stream.write(event(30), () => breakStream(stream));

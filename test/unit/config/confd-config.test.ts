@@ -23,7 +23,7 @@ function file(text: string, name = 'confd.toml'): string {
 const spec = (...argv: readonly string[]) => sourceSpec(read(argv).flags, {});
 
 describe('confd.toml', () => {
-  test('has confd’s keys, with hyphens or underscores', () => {
+  test("has confd's keys, with hyphens or underscores", () => {
     const path = file(`
 backend = "redis"
 client_cakeys = "ca.pem"
@@ -127,7 +127,7 @@ role_id = "r"
     expect(() => read(['-config-file', path])).toThrow(sentence);
   });
 
-  test('a path that isn’t a regular file is rejected by name', () => {
+  test("a path that isn't a regular file is rejected by name", () => {
     expect(() => read(['-config-file', directory])).toThrow(`${directory} can't be read: ${NOT_REGULAR}`);
   });
 });
@@ -151,7 +151,7 @@ describe('a backend as an argument', () => {
 });
 
 describe('the source', () => {
-  test('default nodes are confd’s', () => {
+  test("default nodes are confd's", () => {
     const nodes = (backend: string) => {
       const found = spec('-backend', backend, ...(backend === 'vault' ? ['-auth-token', 't'] : []));
       return 'nodes' in found ? found.nodes : 'endpoints' in found ? found.endpoints : undefined;
@@ -220,11 +220,11 @@ describe('the source', () => {
       { type: 'userpass', path: 'here', username: 'u', password: 'p' },
     ],
     [['-auth-type=github', '-auth-token=g'], { type: 'github', path: 'github', token: 'g' }],
-  ])('vault’s login of %j', (flags, login) => {
+  ])("vault's login of %j", (flags, login) => {
     expect(spec('-backend=vault', ...flags)).toMatchObject({ login });
   });
 
-  test('vault’s token from the environment; a login that lacks a flag is rejected by its name', () => {
+  test("vault's token from the environment; a login that lacks a flag is rejected by its name", () => {
     const { flags } = read(['-backend=vault']);
     expect(sourceSpec(flags, { VAULT_TOKEN: 't' })).toMatchObject({ login: { type: 'token', token: 't' } });
     expect(() => sourceSpec(flags, {})).toThrow('the vault backend needs --auth-type');
@@ -251,7 +251,7 @@ describe('SRV records', () => {
     return { asked, node: layers[0]?.node };
   };
 
-  test('a domain implies the backend’s record; nodes are sorted by priority, then weight', async () => {
+  test("a domain implies the backend's record; nodes are sorted by priority, then weight", async () => {
     expect(await nodes('-backend=etcdv3', '-srv-domain=example.com', '-scheme=https')).toEqual({
       asked: ['_etcdv3._tcp.example.com.'],
       node: ['https://a.example.com:1', 'https://b.example.com:2', 'https://c.example.com:3'],
@@ -259,7 +259,7 @@ describe('SRV records', () => {
     expect(logged).toContain('SRV record set to _etcdv3._tcp.example.com.');
   });
 
-  test('a record wins over a domain, other backends’ nodes have no scheme, and env does no lookup', async () => {
+  test("a record wins over a domain, other backends' nodes have no scheme, and env does no lookup", async () => {
     expect(await nodes('-backend=consul', '-srv-domain=x', '-srv-record=_r._tcp.y')).toEqual({
       asked: ['_r._tcp.y'],
       node: ['a.example.com:1', 'b.example.com:2', 'c.example.com:3'],
@@ -285,7 +285,7 @@ test('flags of the checks that would have no effect are rejected', () => {
   expect(() => read(['--resource=x.toml'])).toThrow('--resource needs --check-config or --validate');
 });
 
-test('log lines have confd’s format', () => {
+test("log lines have confd's format", () => {
   const lines: string[] = [];
   const log = textLog('info', (line) => lines.push(line));
   log.debug({}, 'not shown');

@@ -4,7 +4,7 @@ import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.j
 import { defaultDirectory } from '../../../src/render/confdir/default-directory.js';
 import { read } from './read.js';
 
-test('the defaults are etcd’s and confd’s', () => {
+test("the defaults are etcd's and confd's", () => {
   const config = read([]);
   const { flags, logLevel, clientUrlsGiven } = config;
   expect(flags.name).toBe('default');
@@ -20,14 +20,14 @@ test('the defaults are etcd’s and confd’s', () => {
 });
 
 test.each([[['env']], [['--onetime']], [['--noop']], [['--node=a:2379']]])(
-  'etcd’s variables mean nothing to %j',
+  "etcd's variables mean nothing to %j",
   (argv) => {
     const env = { ETCD_VERSION: '3.5.9', ETCD_PREFIX: '/app', ETCD_CONFIG_FILE: '/', ETCD_HOSTS: 'a' };
     expect(read(argv, env)).toMatchObject({ flags: { prefix: '', version: false }, warnings: [] });
   },
 );
 
-test('the variables of Kubernetes’ services cause no warning', () => {
+test("the variables of Kubernetes' services cause no warning", () => {
   const suffixes = [
     'SERVICE_HOST',
     'SERVICE_PORT',

@@ -102,7 +102,7 @@ describe('variables that confd 0.16.0 ignores', () => {
     expect(parsePreviewCommandLine(RENDER_FLAGS, ['--backend=env'], env)).toMatchObject(ignored);
   });
 
-  test.each(['env --onetime', '', '--backend embedded'])('count with "%s", which is not confd’s', (line) => {
+  test.each(['env --onetime', '', '--backend embedded'])('count with "%s", which is not confd\'s', (line) => {
     expect(read(line, { CONFD_PREFIX: '/p' })).toMatchObject({ flags: { prefix: '/p' }, warnings: [] });
   });
 

@@ -174,7 +174,7 @@ function check(flag: string, given: string, value: unknown, handling: Handling, 
     }
   });
 
-  test.skipIf(unset === undefined)('has etcd’s default', () => {
+  test.skipIf(unset === undefined)("has etcd's default", () => {
     expect(read([]).flags[as as keyof DaemonFlags]).toEqual(unset);
   });
 }

@@ -42,7 +42,7 @@ test('[exec] of confd.toml configures the supervision, and a command after -- ov
   expect(warnings).toEqual([]);
 });
 
-test('[exec] doesn’t affect one-shot runs that use the same file', () => {
+test("[exec] doesn't affect one-shot runs that use the same file", () => {
   expect(read(['--no-render'], '[exec]\ncommand = "own"\n').warnings).toEqual([
     expect.stringMatching(/^\[exec\] in .* has no effect with --no-render/),
   ]);
@@ -81,7 +81,7 @@ test.each([
   expect(() => read(argv, text)).toThrow(sentence);
 });
 
-test('a command line with other ports keeps its command, and that command’s flags', () => {
+test("a command line with other ports keeps its command, and that command's flags", () => {
   const { flags } = read([]);
   const command = ['--', 'etcd', '--listen-peer-urls', 'http://h:1'];
   expect(commandWithOtherPorts(['--name=a', ...command], flags)).toMatch(

@@ -28,9 +28,9 @@ test.each([
   ['--auto-compaction-retention=0', { mode: 'off' }],
   ['--auto-compaction-retention=0s', { mode: 'off' }],
   ['--auto-compaction-retention=0 --auto-compaction-mode=revision', { mode: 'off' }],
-])('etcd’s formats: %s', (words, expected) => expect(policy(words)).toEqual(expected));
+])("etcd's formats: %s", (words, expected) => expect(policy(words)).toEqual(expected));
 
-test('etcd’s variables', () => {
+test("etcd's variables", () => {
   const env = { ETCD_AUTO_COMPACTION_RETENTION: '20', ETCD_AUTO_COMPACTION_MODE: 'revision' };
   expect(policy('', env)).toEqual({ mode: 'revision', revisions: 20 });
   expect(policy('', { ETCD_AUTO_COMPACTION_RETENTION: '0' })).toEqual({ mode: 'off' });

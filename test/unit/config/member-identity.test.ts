@@ -48,14 +48,14 @@ test('the configuration file that they name is read too', () => {
   });
 });
 
-test('a file or a configuration file that isn’t there is an error: the member would get a default identity', () => {
+test("a file or a configuration file that isn't there is an error: the member would get a default identity", () => {
   expect(() => readMemberIdentity('/none/confetd')).toThrow('--settings /none/confetd: no such file');
   expect(() => settings('CONFETD_CONFIG_FILE=/none/confetd.yml\n')).toThrow(
     /--settings .*confetd: --config-file \/none\/confetd.yml: no such file/,
   );
 });
 
-test('a line that isn’t an assignment is reported with its number', () => {
+test("a line that isn't an assignment is reported with its number", () => {
   expect(() => settings('ETCD_NAME=a\nname: a\n')).toThrow(
     /--settings .*confetd:2: expected a variable, such as ETCD_NAME=a/,
   );

@@ -20,7 +20,7 @@ const line = (argv: readonly string[], env: Readonly<Record<string, string>> = {
 };
 
 describe('the command line of confetd render', () => {
-  test('reads from ETCDCTL_ENDPOINTS unless it is given another source, and ignores etcd’s variables', () => {
+  test("reads from ETCDCTL_ENDPOINTS unless it is given another source, and ignores etcd's variables", () => {
     const env = { ETCDCTL_ENDPOINTS: 'a:1,b:2', ETCD_PREFIX: '/app' };
     expect(line([], env).flags).toMatchObject({ layers: [{ node: ['a:1', 'b:2'] }], prefix: '' });
     expect(line(['--node=c:3'], env).flags.layers[0]?.node).toEqual(['c:3']);
@@ -45,7 +45,7 @@ describe('the command line of confetd render', () => {
     );
   });
 
-  test('takes the daemon’s settings from the environment and the file, and its own flags from the command line only', () => {
+  test("takes the daemon's settings from the environment and the file, and its own flags from the command line only", () => {
     const file = join(directory, 'confd.toml');
     writeFileSync(file, 'confdir = "/c"\ninterval = 5\nonetime = true\ndiff = true\nnodes = ["a:1"]\n');
     const { flags, commandFlags, warnings } = line(['--config-file', file], {

@@ -28,7 +28,7 @@ test('the error names the configuration file that has the setting', () => {
   rmSync(directory, { recursive: true });
 });
 
-test('etcd’s default values are accepted, and a one-shot run skips the checks', () => {
+test("etcd's default values are accepted, and a one-shot run skips the checks", () => {
   const off = { ETCD_CERT_FILE: '', ETCD_AUTO_TLS: 'false', ETCD_TLS_MIN_VERSION: 'TLS1.2' };
   expect(readConfig([], off)?.warnings).toEqual([]);
   expect(readConfig(['--onetime'], { ETCD_CERT_FILE: '/x' })?.warnings).toEqual([]);
@@ -66,14 +66,14 @@ test('an https:// client URL needs a certificate', () => {
   expect(readConfig(['--advertise-client-urls', URL], {})?.flags['advertise-client-urls']).toEqual([URL]);
 });
 
-test('certificates don’t secure http:// URLs, which a warning says; a proxy uses them to connect to members', () => {
+test("certificates don't secure http:// URLs, which a warning says; a proxy uses them to connect to members", () => {
   expect(readConfig([], CERTIFICATE)?.warnings).toEqual([
     'ETCD_CERT_FILE in the environment has no effect on http://localhost:2379: for TLS, use https:// in --listen-client-urls',
   ]);
   expect(readConfig(['--proxy=on'], CERTIFICATE)?.warnings).toEqual([]);
 });
 
-test('a store that should require client certificates doesn’t start open to everyone', () => {
+test("a store that should require client certificates doesn't start open to everyone", () => {
   expect(() => readConfig([], { ...CERTIFICATE, ETCD_CLIENT_CERT_AUTH: 'true' })).toThrow(
     "ETCD_CLIENT_CERT_AUTH in the environment can't protect http://localhost:2379: use https://",
   );

@@ -39,7 +39,7 @@ peer-transport-security:
 log-outputs: [stderr]
 `;
 
-test.each(['etcd.conf.yml', 'etcd.yaml', 'etcd.conf'])('%s: etcd’s sample is read', (name) => {
+test.each(['etcd.conf.yml', 'etcd.yaml', 'etcd.conf'])("%s: etcd's sample is read", (name) => {
   const { flags, warnings } = read(SAMPLE, name, '--name=m2');
   expect(warnings).toEqual([
     expect.stringMatching(/^name in .* is ignored, because --name/),

@@ -52,7 +52,7 @@ test('nothing is searched up to `since`', async () => {
 });
 
 test.each([1, 20])(
-  'with a limit of %d, the time before a key’s creation is left to the next page',
+  "with a limit of %d, the time before a key's creation is left to the next page",
   async (limit) => {
     const created = CURRENT - 5;
     const next = { revision: created, sub: 0 };
@@ -65,7 +65,7 @@ test.each([1, 20])(
   },
 );
 
-test('the first page of a key that doesn’t exist searches only one window', async () => {
+test("the first page of a key that doesn't exist searches only one window", async () => {
   expect(await search('3.6.17', '', {}, Number.POSITIVE_INFINITY)).toMatchObject({
     starts: [CURRENT - 999],
     next: { revision: CURRENT - 999 },
@@ -73,7 +73,7 @@ test('the first page of a key that doesn’t exist searches only one window', as
 });
 
 test.each(['3.4.23', '3.5.9'])(
-  'etcd %s isn’t watched, because the result might be incomplete',
+  "etcd %s isn't watched, because the result might be incomplete",
   async (version) => {
     expect(await search(version, '/b')).toEqual({ revisions: [], unsearchedRevision: CURRENT, starts: [] });
   },

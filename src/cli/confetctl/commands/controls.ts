@@ -40,7 +40,7 @@ export const retry = command({
 export const pause = command({
   synopsis: '[FILE | HOOK] [--for 1h] [--local | --hosts GLOBS]',
   description:
-    'confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn’t run. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon.\n\n' +
+    "confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn't run. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon.\n\n" +
     `${FILE_HELP}`,
   examples: [['confetctl pause --for 1h', 'change nothing on this host for an hour']],
   flags: {

@@ -153,7 +153,7 @@ function formatJson(rollouts: readonly Rollout[]): string {
 
 export const rolloutPause = controlCommand(
   'pause',
-  'Hosts that don’t have the change yet keep their files until `rollout resume`.',
+  "Hosts that don't have the change yet keep their files until `rollout resume`.",
 );
 
 export const rolloutResume = controlCommand(
@@ -163,7 +163,7 @@ export const rolloutResume = controlCommand(
 
 export const rolloutAbort = controlCommand(
   'abort',
-  'Hosts that don’t have the change yet are blocked until `rollout resume`, even if a newer change arrives. Hosts that already have the change keep it.',
+  "Hosts that don't have the change yet are blocked until `rollout resume`, even if a newer change arrives. Hosts that already have the change keep it.",
 );
 
 export const rolloutNow = controlCommand(

@@ -26,7 +26,7 @@ const LIST_TIMEOUT_MS = 1_000;
 const NOT_REACHED = {
   offline: 'not reached: it is offline',
   stopped: 'not reached: its confetd is stopped',
-  unreported: 'not reached: it is a member that doesn’t report',
+  unreported: "not reached: it is a member that doesn't report",
 };
 
 type HostAnswer = FleetAnswer<'control'> & { readonly name: string };

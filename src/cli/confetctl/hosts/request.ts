@@ -272,13 +272,13 @@ export async function sendRequest<Kind extends RequestKind>(
   );
 }
 
-export const NO_ANSWER_TEXT = 'no answer: it is still working, is suspended, or can’t write to the store';
+export const NO_ANSWER_TEXT = "no answer: it is still working, is suspended, or can't write to the store";
 
 const UNCOUNTED_TEXT = {
   stopped: 'their confetd is stopped',
   removed: 'they have left or expired, or were removed',
   empty: 'they are stopped or offline, and have no file or hook',
-  unreported: 'they are members that don’t report',
+  unreported: "they are members that don't report",
   excluded: '--hosts leaves them out',
 };
 

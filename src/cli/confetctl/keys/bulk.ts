@@ -19,7 +19,7 @@ const PAGE = { minKeys: 1_000, maxKeys: 50_000, bytes: 4 << 20 };
 const MAX_KEYS = 1_000_000;
 
 export const MAX_TXN_OPS_FLAG = {
-  'max-txn-ops': flag.integer('the store’s own --max-txn-ops; 128 allows 4,096 changes in one revision', {
+  'max-txn-ops': flag.integer("the store's own --max-txn-ops; 128 allows 4,096 changes in one revision", {
     default: 128,
     min: 1,
   }),

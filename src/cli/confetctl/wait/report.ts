@@ -94,7 +94,7 @@ function summaryOf({ state, activation, findings = [], problems: [first] = [] }:
   if (state !== 'up_to_date')
     return `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}`;
   if (findings.includes('skipped')) return 'written, but skips a value';
-  if (findings.includes('unhealthy')) return 'loaded, but a server isn’t up';
+  if (findings.includes('unhealthy')) return "loaded, but a server isn't up";
   if (findings.includes('halted')) return 'written, but a rollout is halted';
   if (findings.includes('stale')) return 'written, but a list is stale';
   if (findings.includes('unconfirmed')) return 'written, but a service is stopped or unverified';

@@ -61,7 +61,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
 
   probe: 'A test that the service must pass after each change. If the test fails, the old file is restored.',
   'probe.http':
-    'A URL that must return the expected status. Redirects aren’t followed, and certificates aren’t verified.',
+    "A URL that must return the expected status. Redirects aren't followed, and certificates aren't verified.",
   'probe.host':
     'The name of the site, which is sent in the `Host` header and in the TLS handshake (SNI). The default is the host of the URL. For nginx, it is required if the URL has an IP address or `localhost`.',
   'probe.status': 'The status that `http` must return. The default is any from 200 to 299.',
@@ -76,7 +76,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   min_reload_interval:
     'The minimum time between two reloads. Changes that arrive in between are applied together by the next reload.',
   reload_splay:
-    'Delays each change by a random time up to this duration, so that hosts don’t all reload at once.',
+    "Delays each change by a random time up to this duration, so that hosts don't all reload at once.",
 
   rollout: 'Applies a change to one host after another, and halts at the first failure. Requires `service`.',
   'rollout.name':

@@ -44,7 +44,7 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   if (self === undefined) {
     throw new ConfetdError(
       'data_dir',
-      `--force-new-cluster: member ${formatId(memberId)} was started but never received the cluster’s data, so there is nothing to continue with; use the data directory of another member`,
+      `--force-new-cluster: member ${formatId(memberId)} was started but never received the cluster's data, so there is nothing to continue with; use the data directory of another member`,
     );
   }
   const changes = planChanges(self, members, peerUrls ?? self.peerUrls);

@@ -274,7 +274,7 @@ function warnIfMembersDiffer(
   if (inBoth.length === members.length && inBoth.length === clusterMembers.length) return;
   log.warn(
     { given: formatInitialMembers(members), cluster: clusterMembers.map(formatMember).join(' ') },
-    '--initial-cluster differs from the members that the cluster has: the cluster’s own list is used',
+    "--initial-cluster differs from the members that the cluster has: the cluster's own list is used",
   );
 }
 

@@ -63,7 +63,7 @@ export class AttributePublisher implements BackgroundTask {
       if (published.name !== '' && published.name !== name)
         this.#deps.log.warn({}, `--name ${name} renames this member, whose name was ${published.name}`);
       const value = { member, name, clientUrls: [...clientUrls] };
-      this.#propose('publish this member’s attributes', { $case: 'memberAttributes', value });
+      this.#propose("publish this member's attributes", { $case: 'memberAttributes', value });
     }
     if (this.#isLeader && store.table('meta').get(CLUSTER_VERSION_ROW)?.toString() !== CLUSTER_VERSION) {
       this.#propose('set the cluster version', {

@@ -89,7 +89,7 @@ export class CorruptionChecker {
     const { clock, log, options } = this.#deps;
     work()
       .catch((error) => {
-        if (!this.#stopped) log.warn({}, `could not compare the members’ states: ${messageOf(error)}`);
+        if (!this.#stopped) log.warn({}, `could not compare the members' states: ${messageOf(error)}`);
       })
       .finally(() => {
         if (this.#stopped) return;
@@ -151,7 +151,7 @@ export class CorruptionChecker {
     const { log, cluster, proposer } = this.#deps;
     log.error(
       { member: cluster.nameOf(member) },
-      'the state of a member differs from the others’ at the same revision: its data is damaged; the CORRUPT alarm stops reads and writes until it is replaced by an empty member (`member remove`, `member add --auto-promote`) and the alarm is disarmed',
+      "the state of a member differs from the others' at the same revision: its data is damaged; the CORRUPT alarm stops reads and writes until it is replaced by an empty member (`member remove`, `member add --auto-promote`) and the alarm is disarmed",
     );
     const value = { action: AlarmRequest_AlarmAction.Activate, alarm: AlarmType.Corrupt, memberID: member };
     await proposer.propose({ $case: 'alarm', value });

@@ -76,7 +76,7 @@ function LeaseTable({ list: { leases, more, isTruncated } }: { readonly list: Le
         {rows.length === 0 && 'No key with a lease was found. '}
         {more > 0 && `${more.toLocaleString('en')} more leases were found. `}
         {(isTruncated || more > 0) && 'Enter a prefix to see others. '}
-        Leases without keys aren’t listed.
+        Leases without keys aren't listed.
       </p>
     </>
   );

@@ -29,7 +29,7 @@ export function FileDependencies({ details }: { readonly details: FileDetails })
             <KeyLink name={encodeUtf8(key)} />
             {noteUnlessCause(
               key,
-              exists ? <LastChangeTime key={causes.join()} name={key} /> : <small>doesn’t exist</small>,
+              exists ? <LastChangeTime key={causes.join()} name={key} /> : <small>doesn't exist</small>,
             )}
           </li>
         ))}

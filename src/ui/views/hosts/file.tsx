@@ -50,7 +50,7 @@ export function FilePage({ name, dest }: FileProps) {
       </section>
       {!view.isRunning ? (
         <p>
-          {name} {view.isUnknown ? 'can’t report without a majority' : 'has stopped reporting'}, so the state
+          {name} {view.isUnknown ? "can't report without a majority" : 'has stopped reporting'}, so the state
           of this file is unknown.
         </p>
       ) : isServingHost(name) ? (
@@ -124,11 +124,11 @@ function RemoteFile({ view, dest }: HostFileProps) {
           <FileState view={view} dest={dest} />
         ) : pattern !== dest && badge === 'up_to_date' ? (
           <p>
-            {name} reports no problem with this file, but doesn’t say which files of <code>{pattern}</code> it
+            {name} reports no problem with this file, but doesn't say which files of <code>{pattern}</code> it
             has.
           </p>
         ) : (
-          <p>The report of {name} doesn’t say what state this file is in.</p>
+          <p>The report of {name} doesn't say what state this file is in.</p>
         )}
       </div>
       <aside>
@@ -168,7 +168,7 @@ function LocalFile({ view, dest }: HostFileProps) {
         <FileState view={view} dest={dest} details={details} />
         {error !== '' && (
           <p class="alert" role="alert">
-            The details couldn’t be loaded: {error}{' '}
+            The details couldn't be loaded: {error}{' '}
             <button type="button" class="text" onClick={refresh}>
               Reload
             </button>
@@ -261,7 +261,7 @@ function LastChange({ details }: { readonly details: FileDetails }) {
             ? SENSITIVE_DIFF_NOTICE
             : isDiffPrivate
               ? PRIVATE_DIFF_NOTICE
-              : 'The file hasn’t changed since confetd was started, or the diff is too long.'}
+              : "The file hasn't changed since confetd was started, or the diff is too long."}
         </p>
       )}
     </section>

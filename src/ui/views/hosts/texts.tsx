@@ -10,8 +10,8 @@ type FileText = NonNullable<FileDetails['content']>;
 const OMISSIONS: Readonly<Record<string, string>> = {
   SENSITIVE: 'Neither the file nor its template is shown, because the file is sensitive.',
   PRIVATE: PRIVATE_DIFF_NOTICE,
-  UNREADABLE: 'The file doesn’t exist, or confetd can’t read it.',
-  FOREIGN: 'Not shown: the file on disk wasn’t rendered from these keys.',
+  UNREADABLE: "The file doesn't exist, or confetd can't read it.",
+  FOREIGN: "Not shown: the file on disk wasn't rendered from these keys.",
 };
 
 /** The file in place, and the templates that it is rendered from. */

@@ -135,7 +135,7 @@ function JsonTools({ text, stored = '', replace }: JsonToolsProps) {
   if (text.length > MAX_BYTES) return null;
   if (!isJsonDocument(text))
     return isJsonDocument(decodeUtf8(stored) ?? '') ? (
-      <p class="value warning">The stored value is JSON, but this one isn’t.</p>
+      <p class="value warning">The stored value is JSON, but this one isn't.</p>
     ) : null;
   const formatted = formatJson(text) ?? text;
   if (formatted === text) return null;

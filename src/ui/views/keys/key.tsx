@@ -73,7 +73,7 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
               />
               {!canWrite && (
                 <details class="muted">
-                  <summary>You can’t change this key here</summary>
+                  <summary>You can't change this key here</summary>
                   <ReadOnlyHelp />
                 </details>
               )}
@@ -112,7 +112,7 @@ function Skipped({ name }: { readonly name: ByteString }) {
   if (names.length === 0) return null;
   return (
     <p class="warning">
-      Warning: this key is skipped on {formatList(names)}, because its name or its value isn’t valid.{' '}
+      Warning: this key is skipped on {formatList(names)}, because its name or its value isn't valid.{' '}
       <a {...linkTo({ view: 'host', host: names[0] ?? '' })}>See why</a>.
     </p>
   );
@@ -259,7 +259,7 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
       {cursor !== undefined ? (
         <LoadOlderButton load={load} />
       ) : (
-        compactRevision > 0 && <p class="value muted">Older changes aren’t available.</p>
+        compactRevision > 0 && <p class="value muted">Older changes aren't available.</p>
       )}
     </div>
   );

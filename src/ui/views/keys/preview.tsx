@@ -123,7 +123,7 @@ export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
       {files.map((file) => (
         <FileDiff key={file.dest} file={file} impact={{ changing: hostsWithFiles([file]), unchanged: [] }} />
       ))}
-      {files.length === 0 && <p class="muted">This change didn’t affect any file.</p>}
+      {files.length === 0 && <p class="muted">This change didn't affect any file.</p>}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
     </div>
   );
@@ -166,7 +166,7 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
       {otherHosts.length > 0 && (
         <p class="muted">
           {formatList(otherHosts)} may use {writes.length > 1 ? 'these keys' : 'this key'} in other files,
-          which can’t be shown here.
+          which can't be shown here.
         </p>
       )}
       {hosts.value.length > 1 && files.length > 0 && (
@@ -199,7 +199,7 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
   const notice = sensitive
     ? SENSITIVE_DIFF_NOTICE
     : diff === undefined
-      ? 'The diff is too long, or the file isn’t text.'
+      ? "The diff is too long, or the file isn't text."
       : diff === '' && diffIsPrivate
         ? PRIVATE_DIFF_NOTICE
         : undefined;
@@ -242,7 +242,7 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
 }
 
 function Verdict({ file: { effect, check, skipped } }: { readonly file: PreviewedFile }) {
-  if (effect === 'FAILED') return <span class="failed">can’t be rendered</span>;
+  if (effect === 'FAILED') return <span class="failed">can't be rendered</span>;
   if (effect === 'BLOCKED') return <span class="blocked">is blocked</span>;
   if (skipped !== undefined) return <span class="failed">skips the new value</span>;
   if (check === undefined) return null;

@@ -50,7 +50,7 @@ default_pool_size = ${serial}
 });
 
 test.skipIf(process.getuid?.() !== 0 || peer('pgbouncer') === undefined)(
-  'the check writes no file as root, although PgBouncer’s account can edit the files that it reads',
+  "the check writes no file as root, although PgBouncer's account can edit the files that it reads",
   async () => {
     const cwd = scratch();
     chmodSync(cwd, 0o755);

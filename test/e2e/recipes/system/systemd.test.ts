@@ -155,7 +155,7 @@ test('a unit that was stopped is left alone', async () => {
   expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'stopped', notified: false });
 });
 
-test('the change is rejected if the unit’s reload hangs', async () => {
+test("the change is rejected if the unit's reload hangs", async () => {
   const hang = join(directory, 'hang');
   const service = await start({ execReload: `rm ${hang} && sleep 4; ${unit.execReload}` });
   writeFileSync(hang, '');

@@ -19,7 +19,7 @@ function supportsApi2(program: string): boolean {
 }
 
 describe.runIf(canEnterMachine() && supportsApi2(STOCK_ETCDCTL))(
-  'the tutorials’ commands with stock etcdctl',
+  "the tutorials' commands with stock etcdctl",
   () => {
     // Sessions that don't call etcdctl would only be repeated.
     const selected = sessions.filter(({ before, items }) =>

@@ -68,7 +68,7 @@ describe.skipIf(knotd === undefined)('the serial of a zone of Knot', () => {
   ])('of %s zone with a journal', (_, signing, served) => {
     const settings = ['zonefile-load: difference', `dnssec-signing: ${signing}`];
 
-    test('can’t go back', async () => {
+    test("can't go back", async () => {
       const { dest, port, put, expectApplied } = await start(settings);
       for (const serial of [20, 21]) await expectApplied(serial);
       const stderr = expect.stringContaining(`must be higher than ${served}`);
@@ -77,7 +77,7 @@ describe.skipIf(knotd === undefined)('the serial of a zone of Knot', () => {
       await expectApplied(30);
     });
 
-    test('is compared with the file’s if the check is switched off', async () => {
+    test("is compared with the file's if the check is switched off", async () => {
       const { port, put, expectApplied } = await start(settings, 'check_cmd = "true {{.src}}"');
       for (const serial of [20, 21]) await expectApplied(serial);
       expect((await put(20)).stderr).toContain(`Knot serves test. with serial ${served}, not 20`);

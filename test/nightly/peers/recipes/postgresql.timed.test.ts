@@ -153,7 +153,7 @@ describe.skipIf(peer('postgres') === undefined)('a PostgreSQL that is in use', (
     expect([await sql('show wal_level'), await sql('table kept')]).toEqual(['logical', '7']);
   });
 
-  test('is started even if it can’t open its log', async () => {
+  test("is started even if it can't open its log", async () => {
     const { logFile, sql, put } = await serverInUse({ log: 'closed/postgres.log' });
     mkdirSync(dirname(logFile), 0o555);
     expect(await put('shared_buffers = 20MB')).toMatchObject({ code: 0, stderr: '' });

@@ -49,7 +49,7 @@ ${include === undefined ? '' : `[include]\nfiles = ${include}`}
 });
 
 test.skipIf(peer('supervisord') === undefined)(
-  'the check imports no module from the working directory, which may be another account’s',
+  "the check imports no module from the working directory, which may be another account's",
   async () => {
     const cwd = scratch();
     const dest = join(cwd, 'supervisord.conf');

@@ -94,7 +94,7 @@ describe.each(await haproxyPrograms())('a change of the health checks of HAProxy
     expect(await daemon.confetctl('wait', '--strict', '--timeout=3s')).toMatchObject(unverified);
   });
 
-  test('stays as unverified with a probe, if the checks don’t answer in time', async () => {
+  test("stays as unverified with a probe, if the checks don't answer in time", async () => {
     const { haproxy, put } = await start({ settings: `${PROBE}\nreload_cmd_timeout = "2s"`, inter: '10m' });
     expect(await put('/check', '/helth')).toMatchObject({
       code: 0,

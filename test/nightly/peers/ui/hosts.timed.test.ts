@@ -216,10 +216,10 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await page.getByText('The file, its template and its history are available only on web3.').waitFor();
     await expectAccessible(page, 'remote-file');
     await page.goto(`${daemon.url}/ui#file=web3/etc/unknown`);
-    await page.getByText('The report of web3 doesn’t say what state this file is in.').waitFor();
+    await page.getByText("The report of web3 doesn't say what state this file is in.").waitFor();
   });
 
-  test('can be reached by the arrow keys, while Tab stops only at files that aren’t up to date', async () => {
+  test("can be reached by the arrow keys, while Tab stops only at files that aren't up to date", async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.locator('.grid a.failed').first().focus();
@@ -235,7 +235,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
       .toBe(0);
   });
 
-  test('fit on a phone, where a host lists only the files that aren’t up to date', async () => {
+  test("fit on a phone, where a host lists only the files that aren't up to date", async () => {
     await using opened = await openPage(`${daemon.url}/ui`, { viewport: { width: 380, height: 800 } });
     const { page } = opened;
     await page.getByRole('heading', { name: '2 problems on 3 hosts' }).waitFor();
@@ -246,7 +246,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     expect(await row.locator('a.badge:visible').count()).toBe(3);
   });
 
-  test('aren’t counted for a change whose files are unknown, nor for one that was undone', async () => {
+  test("aren't counted for a change whose files are unknown, nor for one that was undone", async () => {
     await put(daemon, '/web/cert', 'refused');
     await put(daemon, '/web/cert', 'undone');
     await using opened = await openPage(`${daemon.url}/ui`);
@@ -315,15 +315,15 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
       await route.fulfill({ body: text.replaceAll(/"time_ms":"\d+"/g, '"time_ms":"1e20"') });
     });
     await page.goto(`${daemon.url}/ui`);
-    await page.getByText('The recent changes can’t be shown').waitFor();
-    await page.getByText('The offline hosts can’t be shown').waitFor();
+    await page.getByText("The recent changes can't be shown").waitFor();
+    await page.getByText("The offline hosts can't be shown").waitFor();
     await page
       .getByRole('heading', { name: '2 files failed on web3 and web4 after alice changed' })
       .waitFor();
     await page.getByRole('heading', { name: 'Files on each host' }).waitFor();
   });
 
-  test('10,000 changes a minute don’t freeze the page', async () => {
+  test("10,000 changes a minute don't freeze the page", async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.getByRole('heading', { name: '2 problems on 3 hosts' }).waitFor();

@@ -108,7 +108,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
     expect(await opened.page.getByRole('region', { name: /^Template/ }).count()).toBe(0);
   });
 
-  test('an include with a computed name doesn’t reveal the templates of other files', async () => {
+  test("an include with a computed name doesn't reveal the templates of other files", async () => {
     const response = await explain('chosen');
     expect(response).not.toContain(MARKER);
     expect(JSON.parse(response).templates).toMatchObject([
@@ -123,7 +123,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
     expect(await opened.page.getByRole('region', { name: 'File on disk' }).textContent()).toMatch(/^xü+$/);
   });
 
-  test('a file isn’t sent if it is sensitive, reads variables, or has content from elsewhere', async () => {
+  test("a file isn't sent if it is sensitive, reads variables, or has content from elsewhere", async () => {
     writeFileSync(`${directory}/edited.conf`, `original\n${'\n'.repeat(10)}`);
     expect(await explain('edited')).toContain('"omitted":"FOREIGN"');
     writeFileSync(`${directory}/edited.conf`, 'original\n');

@@ -69,7 +69,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     // The template requires the key.
     await page.getByRole('button', { name: 'Delete…' }).click();
     await page.getByRole('heading', { name: 'No file can be updated with this change' }).waitFor();
-    await page.getByText('can’t be rendered').waitFor();
+    await page.getByText("can't be rendered").waitFor();
     await page.getByRole('button', { name: 'Cancel' }).click();
   });
 
@@ -109,7 +109,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     expect(await listed.allTextContents()).toEqual(keys);
   });
 
-  test('can’t undo the deletion of a leased key, which would then exist forever', async () => {
+  test("can't undo the deletion of a leased key, which would then exist forever", async () => {
     await callAsRoot('lease/grant', { ID: 7, TTL: 3_600 });
     await callAsRoot('kv/put', { key: btoa('/servers/1'), value: btoa('up'), lease: 7 });
     await asRoot('del', '/servers/1');
@@ -135,7 +135,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await page.getByText('no longer exists. Saving again creates it without a lease.').waitFor();
   });
 
-  test('can’t restore an old value while editing, which would hide a concurrent change', async () => {
+  test("can't restore an old value while editing, which would hide a concurrent change", async () => {
     for (const value of ['1', '2']) await asRoot('put', '/counter', value);
     await using opened = await open('#keys=/counter');
     const { page } = opened;

@@ -17,7 +17,7 @@ describe('without a server', () => {
     [['--consistency', 's', 'get', 'a'], 'get'],
     [['--prefix', '--limit', '1', '--keys-only', 'get', 'a'], 'get'],
     [['member', '--peer-urls', 'http://b:2380', 'add', 'b'], 'member add'],
-  ])('%j: a command’s flags may precede it', async (argv, command) => {
+  ])("%j: a command's flags may precede it", async (argv, command) => {
     const { stdout, stderr } = await confetctl([...argv, '--help']);
     expect([stdout.split(':')[0], stderr]).toEqual([`confetctl ${command}`, '']);
   });

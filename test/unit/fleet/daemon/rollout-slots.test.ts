@@ -28,7 +28,7 @@ test('the first request for a slot reaches the store', async () => {
   await clock.until(slots.close());
 });
 
-test('a backend without etcd’s API needs no slot', async () => {
+test("a backend without etcd's API needs no slot", async () => {
   const { clock, slots } = await slotsOn({ member: undefined, source: { type: 'env' } });
   expect(await clock.until(slots.acquire(REQUEST))).toEqual({ status: 'granted' });
 });

@@ -9,7 +9,7 @@ import { Certificates } from '../../server/certificates.js';
 /** A long timeout, because the host may be busy. */
 const POLL_OPTIONS = { timeout: 20_000 };
 
-test('a store that can’t be opened at first is retried, and the error is logged once', async () => {
+test("a store that can't be opened at first is retried, and the error is logged once", async () => {
   const files = await Certificates.create();
   onTestFinished(() => files.remove());
   const authority = await files.authority('authority');

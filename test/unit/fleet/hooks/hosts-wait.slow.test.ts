@@ -92,7 +92,7 @@ test('a wait fails while a host is stuck, but not once that host is working agai
   expect(await wait(c, revision)).toBe('delivered');
 });
 
-test('a value that one host has rejected isn’t delivered after its correction', async () => {
+test("a value that one host has rejected isn't delivered after its correction", async () => {
   const { source, b, runsAfter } = await fleet();
   b.verdict = REJECTED;
   await source.put('/a/1', 'bad');
@@ -129,7 +129,7 @@ test('another host takes over from one that dies, and waits for it until it is f
   expect(await runsAfter(5_000)).toEqual(['purge: /a/1']);
 });
 
-test('a removed member isn’t waited for', async () => {
+test("a removed member isn't waited for", async () => {
   const { source, a, b, c, start, runsAfter } = await fleet();
   for (const host of [a, b, c]) host.members = ['a', 'b', 'c'];
   await (await start('d', 'dd')).goOffline();
@@ -146,7 +146,7 @@ test('after a move to etcd, a former member is waited for', async () => {
   expect(awaitedBy(a)).toEqual(['d']);
 });
 
-test('changes that come faster than a host applies them don’t starve the hook', async () => {
+test("changes that come faster than a host applies them don't starve the hook", async () => {
   const { source, clock, b, runsAfter } = await fleet();
   b.verdict = (...args) => sleep(clock, 2_000).then(() => APPLIED(...args));
   for (let index = 0; index < 20; index++) {
@@ -157,7 +157,7 @@ test('changes that come faster than a host applies them don’t starve the hook'
   expect(await runsAfter(15_000)).toHaveLength(20);
 });
 
-test('a single member, which doesn’t report, waits for its own files', async () => {
+test("a single member, which doesn't report, waits for its own files", async () => {
   const source = new HistorySource(await fleetStore());
   const host = await new Host(source).set(PURGE);
   host.verdict = REJECTED;
@@ -169,7 +169,7 @@ test('a single member, which doesn’t report, waits for its own files', async (
   expect(host.attempts).toEqual(['purge: /a/1']);
 });
 
-test('the log doesn’t offer to skip the changes that an operator would release', async () => {
+test("the log doesn't offer to skip the changes that an operator would release", async () => {
   const { source, b, runsAfter } = await fleet();
   b.verdict = REJECTED;
   await source.put('/a/1');
@@ -187,7 +187,7 @@ test('a member gets time for its first report', async () => {
   expect(awaitedBy(a)).toEqual(['d']);
 });
 
-test('a cluster without reports isn’t taken for a single member, nor waited for without end', async () => {
+test("a cluster without reports isn't taken for a single member, nor waited for without end", async () => {
   const source = new HistorySource(await fleetStore());
   const host = await new Host(source).set(PURGE);
   host.members = ['host', 'other'];
@@ -198,7 +198,7 @@ test('a cluster without reports isn’t taken for a single member, nor waited fo
   expect(host.attempts).toEqual(['purge: /a/1']);
 });
 
-test('a record of the wait that can’t be read is reported', async () => {
+test("a record of the wait that can't be read is reported", async () => {
   const { source, clock, member, api, a, b, runsAfter } = await fleet();
   b.verdict = REJECTED;
   await source.put('/a/1');

@@ -47,7 +47,7 @@ test('no revision is reported that may be of another history', () => {
   expect(report({ resources: [{ status }] }).details.files).toMatchObject([{ revision: 0 }]);
 });
 
-test('the details name only the files that aren’t up to date, and the change that wasn’t applied', () => {
+test("the details name only the files that aren't up to date, and the change that wasn't applied", () => {
   const author = { user: 'alice', certificate: '', member: 'm1', isInternal: false };
   const cause = { keys: [{ key: '/web/b', revision: 7, changedBy: author, changedAt: 5 }] };
   const { details } = report({
@@ -114,7 +114,7 @@ describe('the details of another host', () => {
   const { details } = report({ resources: [{ dest: '/a', status: failed('broken') }] });
   const [file] = details.files;
 
-  test('may have fields and reasons that this version doesn’t know', () => {
+  test("may have fields and reasons that this version doesn't know", () => {
     const files = [{ ...file, reason: { code: 'Novel', message: 'new' } }];
     expect(parse({ ...details, added: 1, files })).toMatchObject({
       files: [{ reason: { code: 'Novel', message: 'new' } }],
@@ -153,7 +153,7 @@ test('hosts have the same problem although nginx prints its time and process ID'
   ]);
 });
 
-test('a key that one host doesn’t read may be read by a host with other resources or templates', () => {
+test("a key that one host doesn't read may be read by a host with other resources or templates", () => {
   const local = fakeRecords({ name: 'a', files: ['/x'] });
   const mayRead = (other: Parameters<typeof mayReadElsewhere>[0][number]) =>
     mayReadElsewhere([local, other], 'a', '/web/typo');
@@ -166,7 +166,7 @@ test('a key that one host doesn’t read may be read by a host with other resour
   ]).toEqual([false, false, true, true, true]);
 });
 
-test('every key is sensitive if the resources of a host weren’t read', () => {
+test("every key is sensitive if the resources of a host weren't read", () => {
   const host = fakeRecords({ name: 'a', sensitive: ['/db'] });
   expect(sensitiveSubtrees([host, host])).toEqual(['/db']);
   expect(sensitiveSubtrees([{ ...host, resources: undefined }])).toEqual(['']);

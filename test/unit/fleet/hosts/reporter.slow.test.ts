@@ -291,7 +291,7 @@ describe('before the answer to a wait', () => {
     expect(await records()).toMatchObject({ revision: revision + 2, summary: { state: 'up_to_date' } });
   });
 
-  test.each([upToDate(), failed()])('a revision alone isn’t written: %#', async (status) => {
+  test.each([upToDate(), failed()])("a revision alone isn't written: %#", async (status) => {
     const host = start('web');
     host.setFile(status);
     await advance(3_000);
@@ -388,7 +388,7 @@ describe('hosts come and go', () => {
     expect([(await records()).summary?.state, after.warnings]).toEqual(['failed', []]);
   });
 
-  test('a host that was suspended doesn’t write over the host that has taken its name', async () => {
+  test("a host that was suspended doesn't write over the host that has taken its name", async () => {
     const first = start('web');
     await advance(1_000);
     first.connection.cut();
@@ -490,7 +490,7 @@ describe('a member that is renamed', () => {
 });
 
 describe('a restored store', () => {
-  test('gets all records again, although it has the host’s leases and an older summary', async () => {
+  test("gets all records again, although it has the host's leases and an older summary", async () => {
     const host = start('web');
     await advance(3_000);
     const old = (await records()).entry('hosts/web');
@@ -514,7 +514,7 @@ describe('a restored store', () => {
     ['has no keys yet', { filesKnown: false }],
     ['has a newer file', { sourceRevision: 1, resources: [{ status: pending('', { appliedRevision: 2 }) }] }],
     ['has found that out', { resources: [{ status: blocked({ code: 'SourceChanged' }) }] }],
-  ])('isn’t written to for 5 s by a host that %s', async (_what, status) => {
+  ])("isn't written to for 5 s by a host that %s", async (_what, status) => {
     start('web', { status });
     expect([await writesWithin(4_500), await writesWithin(1_500)]).toEqual([false, true]);
   });

@@ -25,7 +25,7 @@ test('a record is read once, from the first host that has it', async () => {
   expect(hosts.map((host) => records.of(host)?.files[0]?.dest)).toEqual(['/x', '/x', '/y']);
 });
 
-test('a record that has changed since the summary isn’t taken for the one that the summary names', async () => {
+test("a record that has changed since the summary isn't taken for the one that the summary names", async () => {
   const { hosts } = fleet([{ name: 'a', details: { errors: ['old'] } }]);
   const { read } = fleet([{ name: 'a', details: { errors: ['new'] } }]);
   const records = await SharedRecords.details().load(hosts, read, NO_LIMIT);

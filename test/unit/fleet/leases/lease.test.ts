@@ -18,7 +18,7 @@ test('a lease is kept through an outage, and replaced after a loss', async () =>
   expect(await clock.until(lease.acquire())).toBe(2n);
 });
 
-test('renewals continue after a failure, which doesn’t count as one, and end at a loss', async () => {
+test("renewals continue after a failure, which doesn't count as one, and end at a loss", async () => {
   const clock = new VirtualClock();
   const startMs = clock.monotonicMs();
   const leaseKeepAlive = vi

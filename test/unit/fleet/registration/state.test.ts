@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { describeRegistration } from '../../../../src/fleet/registration/state.js';
 
-test('another host’s value or a failing command can’t control the terminal', () => {
+test("another host's value or a failing command can't control the terminal", () => {
   const reason = 'the key has the value "\u009b31m\u007f"';
   expect(describeRegistration({ status: 'conflict', reason })).toBe(
     'not registered: the key has the value "\ufffd31m\ufffd"',

@@ -424,7 +424,7 @@ test('a host that is known to be starting is waited for, although its records ar
 
 test.each([
   ['has got its own name back', 'id', ['a up_to_date']],
-  ['is a second host of that name, and can’t report', 'other', ['a up_to_date', 'a~2 silent, running']],
+  ["is a second host of that name, and can't report", 'other', ['a up_to_date', 'a~2 silent, running']],
 ])('a host that has called itself a~2, and %s', async (_, claimId, expected) => {
   const { clock, random, waiter, start } = await fleet();
   await start('a');

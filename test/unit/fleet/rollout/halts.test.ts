@@ -54,7 +54,7 @@ test('lists a halt until it ends, and advises to resume once the failed host is 
   expect(b.halts.list()).toEqual([]);
 });
 
-test('a host that has never reported isn’t taken for gone', async () => {
+test("a host that has never reported isn't taken for gone", async () => {
   const { clock, b } = await halted({ reports: false });
   expect(firstSteps([...b.halts.list(), ...(await clock.until(b.halts.confirmed()))])).toEqual(['', '']);
 });

@@ -124,7 +124,7 @@ describe('a value that has halted the rollout', () => {
     expect(fleet.states()).toEqual(['failed', 'blocked', 'blocked']);
   });
 
-  test('doesn’t reach a host that lags, and gets it only after it was undone', async () => {
+  test("doesn't reach a host that lags, and gets it only after it was undone", async () => {
     const fleet = await renderingFleet(ABC);
     fleet.host('c').isLagging = true;
     const revision = await fleet.change({ '/x': 'bad' });
@@ -135,7 +135,7 @@ describe('a value that has halted the rollout', () => {
     expect(fleet.triedBy('bad')).toEqual(['a']);
   });
 
-  test('doesn’t reach a host whose template lacks the correction that has ended the halt', async () => {
+  test("doesn't reach a host whose template lacks the correction that has ended the halt", async () => {
     const fleet = await halted();
     await fleet.deploy({ x: 'fixed' }, ['a', 'b']);
     await fleet.finish();
@@ -203,7 +203,7 @@ describe('a run that takes no slot', () => {
     expect([pod.rig.out('x'), pod.rig.status('x').state]).toEqual(['1 default', 'blocked']);
   });
 
-  test('fails with the way out if it can’t render that', async () => {
+  test("fails with the way out if it can't render that", async () => {
     const fleet = await halted();
     await fleet.compact();
     const pod = fleet.unstarted('d');
@@ -324,7 +324,7 @@ describe('a host whose service is stopped', () => {
     return fleet;
   }
 
-  test('comes last, and so doesn’t get a change that fails', async () => {
+  test("comes last, and so doesn't get a change that fails", async () => {
     const fleet = await withStopped('a', 'b');
     await fleet.change({ '/x': '2' });
     expect(fleet.triedBy('x=2')).toEqual(['c', 'a', 'b']);
@@ -335,7 +335,7 @@ describe('a host whose service is stopped', () => {
     ]);
   });
 
-  test('doesn’t get a newer change in the turn that it has waited for with an older one', async () => {
+  test("doesn't get a newer change in the turn that it has waited for with an older one", async () => {
     const fleet = await withStopped('a', 'b');
     await fleet.put({ '/x': '2' });
     await fleet.clock.advance(HEALTHY_FOR_MS);
@@ -360,7 +360,7 @@ describe('a host whose service is stopped', () => {
     expect(fleet.files()).toEqual(['2', '2', '2']);
   });
 
-  test('doesn’t end a halt that its service has caused', async () => {
+  test("doesn't end a halt that its service has caused", async () => {
     const fleet = await halted();
     fleet.host('a').rig.service.status = 'is stopped';
     await fleet.change({ '/more': '2' });
@@ -409,7 +409,7 @@ describe('a new host', () => {
     expect((await fleet.add('d')).out('x')).toBe('1 default');
   });
 
-  test('doesn’t take a change that is being tested, but one that has passed', async () => {
+  test("doesn't take a change that is being tested, but one that has passed", async () => {
     const fleet = await renderingFleet(ABC);
     await fleet.put({ '/x': '2' });
     await fleet.clock.advance(HEALTHY_FOR_MS);
@@ -421,7 +421,7 @@ describe('a new host', () => {
   test.each([
     ['keys', { resources: [resource('x', { ...WEB, prefix: '/db', subtrees: ['/db'] })], templates: GOOD }],
     ['templates', { resources: [resource('x', WEB)], templates: { x: '$/db/x' } }],
-  ])('doesn’t take a change because a role with other %s has passed a later one', async (_what, role) => {
+  ])("doesn't take a change because a role with other %s has passed a later one", async (_what, role) => {
     const fleet = await renderingFleet(['a'], { resources: [resource('x', WEB)] });
     await fleet.put({ '/db/x': '1' });
     await fleet.add('db1', role);
@@ -531,7 +531,7 @@ describe('an operator', () => {
     expect(fleet.triedBy('bad')).toEqual(['a']);
   });
 
-  test('doesn’t hurry a key that is put after `now`', async () => {
+  test("doesn't hurry a key that is put after `now`", async () => {
     const fleet = await renderingFleet(ABC);
     await fleet.change({ '/x': '2' });
     await fleet.control('now');
@@ -543,7 +543,7 @@ describe('an operator', () => {
     ['comes', { '/sites/new': '1' }],
     ['goes', { '/sites/two': null }],
   ])(
-    'doesn’t hurry an item that %s after `now`, although its file reads none of its keys',
+    "doesn't hurry an item that %s after `now`, although its file reads none of its keys",
     async (_how, keys) => {
       const fleet = await renderingFleet(ABC, sites('#NAME $/x', ['/x']));
       await fleet.put({ '/x': '2' });
@@ -557,7 +557,7 @@ describe('an operator', () => {
     },
   );
 
-  test('aborts a change, which then doesn’t go on along with another one', async () => {
+  test("aborts a change, which then doesn't go on along with another one", async () => {
     const fleet = await renderingFleet(ABC);
     await fleet.put({ '/x': '2' });
     await fleet.clock.advance(HEALTHY_FOR_MS);

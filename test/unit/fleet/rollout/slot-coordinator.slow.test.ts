@@ -106,7 +106,7 @@ test('a newer change starts when all slots of the previous one have been release
   expect(await clock.until(others)).toEqual([GRANTED, GRANTED]);
 });
 
-test('a stopped host doesn’t take a free slot while the change is being tested in another one', async () => {
+test("a stopped host doesn't take a free slot while the change is being tested in another one", async () => {
   const { clock, start, isPendingAfter } = await fleet(2);
   const b = start('b', 2);
   const stopped = start('a', 1).ask({ canTest: false });
@@ -116,7 +116,7 @@ test('a stopped host doesn’t take a free slot while the change is being tested
   expect(await clock.until(stopped)).toMatchObject({ status: 'blocked' });
 });
 
-test('a second host that has failed goes on after the first one’s recovery, although its templates differ', async () => {
+test("a second host that has failed goes on after the first one's recovery, although its templates differ", async () => {
   const { clock, change, start } = await fleet(2);
   const [a, b] = [start('a', 1), start('b', 2)];
   const own = { templates: ['t2'], definitions: ['d2'] };
@@ -173,7 +173,7 @@ describe('a host that hangs', () => {
     expect(await isPendingAfter(EXPIRY_MS - LIMIT_MS, next)).toBe(false);
   });
 
-  test('before it has begun loses its slot, and can’t use it afterwards', async () => {
+  test("before it has begun loses its slot, and can't use it afterwards", async () => {
     const { start, isPendingAfter } = await fleet();
     const a = start('a', 1);
     await a.askOnce();
@@ -181,7 +181,7 @@ describe('a host that hangs', () => {
     expect(await isPendingAfter(10_000, a.ask())).toBe(true);
   });
 
-  test('can’t use a slot that the store has lost, whatever its own clock says', async () => {
+  test("can't use a slot that the store has lost, whatever its own clock says", async () => {
     const { clock, member, start } = await fleet();
     const a = start('a', 1);
     await a.askOnce();
@@ -193,7 +193,7 @@ describe('a host that hangs', () => {
 });
 
 describe('the release of a slot', () => {
-  test('that is recorded late doesn’t release the next slot', async () => {
+  test("that is recorded late doesn't release the next slot", async () => {
     const { clock, change, start, isPendingAfter } = await fleet();
     const a = start('a', 1);
     await a.acquire();
@@ -223,7 +223,7 @@ describe('the release of a slot', () => {
     expect(await start('b', 2).acquire()).toMatchObject({ reason: { code: 'RolloutHalted', host: 'a' } });
   });
 
-  test('isn’t waited for by the next process of the same host', async () => {
+  test("isn't waited for by the next process of the same host", async () => {
     const { start, isPendingAfter } = await fleet();
     await start('a', 1).acquire();
     expect(await isPendingAfter(5_000, start('a', 1, { pid: 2 }).ask())).toBe(false);
@@ -276,7 +276,7 @@ describe('two hosts of the same name', () => {
     return { ...all, first, second };
   }
 
-  test('don’t share a slot', async () => {
+  test("don't share a slot", async () => {
     const { clock, first, second, isPendingAfter } = await clones();
     const next = second.ask();
     expect(await isPendingAfter(30_000, next)).toBe(true);
@@ -293,7 +293,7 @@ describe('two hosts of the same name', () => {
     expect(await first.acquire()).toEqual(GRANTED);
   });
 
-  test('don’t release each other’s slot', async () => {
+  test("don't release each other's slot", async () => {
     const { clock, second, rollout } = await clones();
     // Its disk was copied while it held a slot.
     const released = second.release(PASSED);

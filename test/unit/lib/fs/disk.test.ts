@@ -65,7 +65,7 @@ describe('NodeDisk', () => {
     await expect(disk.stream(join(directory, 'none')).next()).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('says why a file can’t be removed', async () => {
+  test("says why a file can't be removed", async () => {
     await expect(disk.remove('/proc/self/comm')).rejects.toMatchObject({ code: 'EPERM' });
   });
 

@@ -31,7 +31,7 @@ test('a link that anybody could have renamed is refused, in one line whatever it
   );
 });
 
-test('`..` leads to the parent of a link’s target, as in the kernel', () => {
+test("`..` leads to the parent of a link's target, as in the kernel", () => {
   mkdirSync(join(top, 'shared/inner'));
   symlinkSync('shared/inner', join(top, 'link'));
   expect(resolve('link/../x')).toBe(join(top, 'shared/x'));

@@ -3,7 +3,7 @@ import { type Log, silentLog } from '../../../../src/lib/io/log.js';
 import { rateLimitedLog } from '../../../../src/lib/io/rate-limited-log.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
-test('equal lines keep their level five times a minute, and others aren’t touched by that', async () => {
+test("equal lines keep their level five times a minute, and others aren't touched by that", async () => {
   const clock = new VirtualClock();
   const lines: string[] = [];
   const inner: Log = {

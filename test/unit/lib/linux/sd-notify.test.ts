@@ -66,7 +66,7 @@ test('feeds the watchdog twice in its time, and not while it is not well', async
   expect(clock.timers).toBe(0);
 });
 
-test('says once that systemd can’t be told, and goes on', async () => {
+test("says once that systemd can't be told, and goes on", async () => {
   const { notify, warnings } = notifier({ NOTIFY_SOCKET: '/run/s' }, ['ENOENT', 'ENOENT']);
   await notify.ready('x');
   await notify.stopping();

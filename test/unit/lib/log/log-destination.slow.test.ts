@@ -18,7 +18,7 @@ test('a full disk is reported once, and delays neither the process nor its exit'
   expect(failures).toEqual([expect.stringContaining('ENOSPC')]);
 });
 
-test('lines that a reader doesn’t take are lost beyond a limit, and it learns how many', async () => {
+test("lines that a reader doesn't take are lost beyond a limit, and it learns how many", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'confetd-pipe-'));
   const path = join(directory, 'pipe');
   execFileSync('mkfifo', [path]);

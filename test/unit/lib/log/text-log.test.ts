@@ -14,7 +14,7 @@ function line(fields: object, message: string, isDaemon = true): string {
   return text.replace(/^.* ERROR /, '');
 }
 
-test('a line appends the fields that its message doesn’t mention', () => {
+test("a line appends the fields that its message doesn't mention", () => {
   expect(line({ dest: '/etc/a', resource: 'a', revision: 3, retryInMs: undefined }, 'check failed')).toBe(
     'check failed dest=/etc/a revision=3\n',
   );

@@ -150,7 +150,7 @@ test('a transport returns a redirect instead of sending its headers to another h
   expect(await new HttpTransport().roundTrip(request)).toMatchObject({ status: 307 });
 });
 
-test('the timeouts for connecting and for the headers don’t apply to the body', async () => {
+test("the timeouts for connecting and for the headers don't apply to the body", async () => {
   const url = await serve((request, response) => {
     if (request.url === '/silent') return;
     response.flushHeaders();
@@ -217,7 +217,7 @@ describe.each(['http', 'https'])('a client for bursts, with %s', (scheme) => {
 
   test.each<[string, Answer]>([
     ['says so', (response) => response.writeHead(200, { Connection: 'close' }).end()],
-    ['doesn’t say so', (response, socket) => response.end(() => socket.destroy())],
+    ["doesn't say so", (response, socket) => response.end(() => socket.destroy())],
   ])('sends each request once to a server that closes each connection and %s', async (_, answer) => {
     const { post, seen } = await setUp(answer, answer, answer);
     expect([await post('a'), await post('b'), await post('c')]).toEqual([200, 200, 200]);

@@ -69,7 +69,7 @@ test('a member that finds the cluster full gets an error with the members and th
   );
 });
 
-test('SRV records provide the members and this member’s peer URL', async () => {
+test("SRV records provide the members and this member's peer URL", async () => {
   const found = await new Rig().discover(['--discovery-srv=example.com']);
   expect(found).toMatchObject({
     flags: {

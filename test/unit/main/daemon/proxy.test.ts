@@ -48,7 +48,7 @@ test('a proxy needs no --advertise-client-urls', () => {
   expect(() => config(listen)).toThrow('--advertise-client-urls is required');
 });
 
-test('the members come from --initial-cluster, DNS or a discovery service, where a proxy doesn’t register', async () => {
+test("the members come from --initial-cluster, DNS or a discovery service, where a proxy doesn't register", async () => {
   const service = new FakeService('2');
   const network: DiscoveryNetwork = {
     clock: new ManualClock(),
@@ -74,7 +74,7 @@ test('the members come from --initial-cluster, DNS or a discovery service, where
   expect(service.requests.filter((request) => request.startsWith('PUT'))).toEqual([]);
 });
 
-test('the renderer reads keys through the proxy’s own port', () => {
+test("the renderer reads keys through the proxy's own port", () => {
   const nodeFor = (url: string) =>
     flagsForRenderer(config('--proxy=on', '--listen-client-urls', url).flags).layers[0]?.node;
   expect(nodeFor('http://10.0.0.4:2379')).toEqual(['http://10.0.0.4:2379']);

@@ -35,7 +35,7 @@ test('the start waits 10 s for what is unreachable', async () => {
   expect(sent).toEqual(['no source', 'ready: no source']);
 });
 
-test('the start waits for the daemon’s own work, but not for a reload', async () => {
+test("the start waits for the daemon's own work, but not for a reload", async () => {
   const { daemon, sent, pass } = follow({ status: 'checking', awaits: 'work' });
   await pass(60);
   daemon.state = { status: 'reloading', awaits: 'reload' };

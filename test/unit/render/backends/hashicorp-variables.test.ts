@@ -66,7 +66,7 @@ async function read(backend: 'consul' | 'vault', variables: Environment) {
   return { error, request: requests[0] };
 }
 
-test('Consul’s variables reach the server', async () => {
+test("Consul's variables reach the server", async () => {
   const { request } = await read('consul', {
     CONSUL_HTTP_SSL_VERIFY: 'false',
     CONSUL_HTTP_TOKEN: 'c',
@@ -81,7 +81,7 @@ test('Consul’s variables reach the server', async () => {
   });
 });
 
-test('Vault’s variables reach the server', async () => {
+test("Vault's variables reach the server", async () => {
   const { request } = await read('vault', {
     VAULT_SKIP_VERIFY: '1',
     VAULT_NAMESPACE: 'n',

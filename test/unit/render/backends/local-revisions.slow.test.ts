@@ -7,7 +7,7 @@ import { LocalRevisions } from '../../../../src/render/backends/local-revisions.
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-test('a key doesn’t keep the version of the file in which it has last changed', async () => {
+test("a key doesn't keep the version of the file in which it has last changed", async () => {
   const revisions = new LocalRevisions('file');
   const lines = [`# ${'x'.repeat(200_000)}`];
   const heapAfterEdits = async (edits: number): Promise<number> => {

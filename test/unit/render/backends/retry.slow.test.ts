@@ -144,14 +144,14 @@ describe('isUnreachable', () => {
     expect(await loadError(backend, await serve((socket) => socket.end()))).toSatisfy(isUnreachable);
   });
 
-  test.each(['consul', 'redis', 'vault'] as const)('is true if %s doesn’t respond', async (backend) => {
+  test.each(['consul', 'redis', 'vault'] as const)("is true if %s doesn't respond", async (backend) => {
     expect(await loadError(backend, await serve(() => {}), 100)).toSatisfy(isUnreachable);
   });
 
   test.each([
     ['etcdv3', 'unix:///nonexistent/socket'],
     ['redis', '/nonexistent/socket'],
-  ] as const)('is true if the socket of %s doesn’t exist', async (backend, node) => {
+  ] as const)("is true if the socket of %s doesn't exist", async (backend, node) => {
     expect(await loadError(backend, node)).toSatisfy(isUnreachable);
   });
 

@@ -70,7 +70,7 @@ test.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
   },
 );
 
-test('files that can’t be used are reported with their flag and path', async () => {
+test("files that can't be used are reported with their flag and path", async () => {
   const { certFile, keyFile } = await files.issue('client', authority, 'DNS:client');
   const none = files.path('none.pem');
   await expect(openTls({ caFile: none }, deps)).rejects.toMatchObject({

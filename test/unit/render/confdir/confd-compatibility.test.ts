@@ -19,7 +19,7 @@ describe('as in confd', () => {
     ['0100644', 0o644],
     ['04755', 0o4755],
     ['0', 0],
-  ])('the mode %s is read in Go’s notation', async (text, mode) => {
+  ])("the mode %s is read in Go's notation", async (text, mode) => {
     expect(await loadResource(template(`mode = "${text}"`))).toMatchObject({ mode });
   });
 
@@ -55,7 +55,7 @@ describe('keys select what they do in confd', () => {
     expect(await selected('keys = ["/app", "/"]', 'text', 'p')).toEqual(['/p', '/p/app//', '/p']);
   });
 
-  test('by the variable’s name in the environment', async () => {
+  test("by the variable's name in the environment", async () => {
     expect(await selected('keys = ["SERVERS", "/broker_id"]', 'variables')).toEqual([
       '',
       '/servers//',
@@ -68,7 +68,7 @@ describe('keys select what they do in confd', () => {
 });
 
 describe('as in the fork of confd', () => {
-  test('a timeout of 0 doesn’t end a command early', async () => {
+  test("a timeout of 0 doesn't end a command early", async () => {
     const resource = await loadResource(template('check_cmd_timeout = "0"\nreload_cmd_timeout = 0'));
     expect(resource).toMatchObject({ checkTimeoutMs: 86_400_000, reloadTimeoutMs: 86_400_000 });
   });

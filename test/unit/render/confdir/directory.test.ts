@@ -37,11 +37,11 @@ describe('the directory', () => {
     ]);
   });
 
-  test('is read through links, each directory once, without hidden directories and editors’ files', async () => {
+  test("is read through links, each directory once, without hidden directories and editors' files", async () => {
     await write('..data/web.toml', template());
     await symlink('..data/web.toml', join(root, 'conf.d/web.toml'));
     await symlink('.', join(root, 'conf.d/loop'));
-    await write('.#web.toml', 'an editor’s lock');
+    await write('.#web.toml', "an editor's lock");
     await write('._web.toml', 'what macOS adds');
     await write('.old.toml', template().replace('a.conf', 'old.conf'));
     const { resources, problems } = await load(root);

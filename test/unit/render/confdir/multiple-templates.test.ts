@@ -37,7 +37,7 @@ describe('several templates', () => {
     ]);
   });
 
-  test('come from a for_each, one for each item, whose key can’t select another directory', async () => {
+  test("come from a for_each, one for each item, whose key can't select another directory", async () => {
     const parent = await loadResource(
       template('for_each = "/sites/*/"', 'prefix = "/p"', 'keys = ["/sites/{{.name}}", "/global"]').replace(
         '/tmp/a.conf',

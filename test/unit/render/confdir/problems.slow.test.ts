@@ -146,7 +146,7 @@ describe('a problem', () => {
     expect((await problems(content))[0]).toMatch(expected);
   });
 
-  test('names the position of the first byte that isn’t UTF-8', async () => {
+  test("names the position of the first byte that isn't UTF-8", async () => {
     const bytes = Buffer.concat([
       Buffer.from('# é \ufffd\n[template]\nsrc = "'),
       Buffer.from([0xe9]),

@@ -83,7 +83,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await daemon.read()).toEqual(['b /tmp/new']);
   });
 
-  test('a copied file doesn’t take the destination from its owner, whatever their order', async () => {
+  test("a copied file doesn't take the destination from its owner, whatever their order", async () => {
     await write('m.toml', at('/tmp/x'));
     const daemon = new Daemon();
     await daemon.read();
@@ -106,7 +106,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await daemon.read()).toEqual(['n /tmp/x']);
   });
 
-  test('files may exchange their destinations, and one that can’t have its new one keeps the old one', async () => {
+  test("files may exchange their destinations, and one that can't have its new one keeps the old one", async () => {
     await write('a.toml', at('/tmp/1'));
     await write('b.toml', at('/tmp/2'));
     await write('c.toml', at('/tmp/3'));
@@ -138,7 +138,7 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(await new Daemon().read()).toEqual(['a#2 /tmp/2']);
   });
 
-  test('a file whose template can’t be rendered in any version reverts to its previous template', async () => {
+  test("a file whose template can't be rendered in any version reverts to its previous template", async () => {
     await write('a.toml', at('/tmp/a'));
     const daemon = new Daemon();
     await daemon.read();

@@ -176,7 +176,7 @@ describe('keep_expired', () => {
   });
 });
 
-describe('the keys of confd’s active fork', () => {
+describe("the keys of confd's active fork", () => {
   test('debounce sets wait, min_reload_interval is a duration, and yml means yaml', async () => {
     const found = await loadResource(
       template('debounce = "2s"', 'reload_cmd = "r"', 'min_reload_interval = "30s"', 'output_format = "yml"'),
@@ -196,7 +196,7 @@ describe('the keys of confd’s active fork', () => {
     wait: { minMs: 5, maxMs: 5, together: true },
   };
 
-  test('flags set the defaults for keys that a resource doesn’t have', async () => {
+  test("flags set the defaults for keys that a resource doesn't have", async () => {
     expect(await loadResource(template(), { defaults })).toMatchObject({
       checkTimeoutMs: 3_000,
       verifyTimeoutMs: 3_000,

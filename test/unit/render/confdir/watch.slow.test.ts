@@ -82,7 +82,7 @@ describe('watching conf.d and templates', () => {
     expect(calls).toBe(before + 1);
   });
 
-  test('reports an editor’s save: a new file renamed over the old one', async () => {
+  test("reports an editor's save: a new file renamed over the old one", async () => {
     await start();
     for (let save = 0; save < 3; save++) {
       await expectReported(async () => {

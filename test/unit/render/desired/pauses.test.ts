@@ -18,7 +18,7 @@ async function load(text: string) {
   return { pauses, warnings, saved };
 }
 
-test('a pause whose details can’t be read lasts until it is resumed, with a warning', async () => {
+test("a pause whose details can't be read lasts until it is resumed, with a warning", async () => {
   const { pauses, warnings } = await load('{"/a":0,"/b":{"author":"eve","at":1,"until":0}}');
   expect(pauses.reason('/a')).toMatchObject({ code: 'Paused', until: undefined });
   expect(pauses.reason('/b')).toMatchObject({ author: 'eve' });

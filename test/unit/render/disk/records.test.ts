@@ -64,7 +64,7 @@ describe('a state directory that is removed while confetd runs', () => {
   });
 });
 
-describe('a record that can’t be read', () => {
+describe("a record that can't be read", () => {
   const write = (text: string) => writeFileSync(join(parent, nameOf('/a', '.json')), text);
 
   test.each(['{"version":', '{"version":2}', '{"version":99}', '{"version":3,"dest":"/a","item":7}'])(
@@ -86,7 +86,7 @@ describe('a record that can’t be read', () => {
     expect(warnings).toEqual([expect.stringContaining('applied.revision, rejection, populated')]);
   });
 
-  test('isn’t assumed for a failure that ends with a restart', async () => {
+  test("isn't assumed for a failure that ends with a restart", async () => {
     write(JSON.stringify({ version: 3, loaded: { ...OUTDATED, failure: { code: 'CheckFailed' } } }));
     await loaded(await open(parent), '/a');
     expect(warnings).toEqual([]);

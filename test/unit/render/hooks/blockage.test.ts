@@ -68,7 +68,7 @@ describe('a wait', () => {
   });
 });
 
-test('after_files: a value that was replaced during a block isn’t delivered', async () => {
+test("after_files: a value that was replaced during a block isn't delivered", async () => {
   const source = await withThreeKeys(new HistorySource());
   const { clock } = source;
   const host = await new Host(source).set({ ...A, afterFiles: true });

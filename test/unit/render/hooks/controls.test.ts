@@ -255,7 +255,7 @@ describe('loops', () => {
     }
   });
 
-  test('a steady stream of changes is none, and its end isn’t late', async () => {
+  test("a steady stream of changes is none, and its end isn't late", async () => {
     const { source, clock, host } = await setup(A);
     for (let n = 0; n < 300; n++) {
       await source.put(`/a/${n}`);
@@ -280,7 +280,7 @@ test.each([
   expect((await host.crash().set(A)).attempts).toEqual(repeated);
 });
 
-test('without a history, an interrupted run isn’t said to be repeated', async () => {
+test("without a history, an interrupted run isn't said to be repeated", async () => {
   const source = new HistorySource();
   source.canResume = false;
   const host = await new Host(source).set(A);
@@ -325,7 +325,7 @@ describe('one run for each change', () => {
     expect(host.succeeded).toEqual(runs.toSpliced(2, 1));
   });
 
-  test('a gap has a run of its own, and the checkpoint doesn’t pass it earlier', async () => {
+  test("a gap has a run of its own, and the checkpoint doesn't pass it earlier", async () => {
     const { source, clock, host } = await setup(EACH);
     const second = host.crash();
     for (const key of ['/a/1', '/a/2']) await source.put(key);
@@ -373,7 +373,7 @@ describe('after_files', () => {
     expect(next.attempts).toEqual(['a: /a/bad', 'a: /a/other']);
   });
 
-  test('an operator can’t skip changes that the hook hasn’t tried', async () => {
+  test("an operator can't skip changes that the hook hasn't tried", async () => {
     const { clock, host } = await held();
     expect(await host.hooks.skip('a')).toBeUndefined();
     host.verdict = async () => ({ is: 'applied', revision: 0 });
@@ -390,7 +390,7 @@ describe('after_files', () => {
     expect(host.logged.at(-1)).toContain('delete /a/bad.');
   });
 
-  test('an operator can’t skip the changes that wait for the files of a paused host', async () => {
+  test("an operator can't skip the changes that wait for the files of a paused host", async () => {
     const { clock, host } = await held();
     host.setPaused(true);
     expect(await host.hooks.skip('a')).toBeUndefined();
@@ -400,7 +400,7 @@ describe('after_files', () => {
     expect(host.attempts).toEqual(['a: /a/bad', 'a: /a/other']);
   });
 
-  test('the key of an item that was deleted before it had a file isn’t delivered', async () => {
+  test("the key of an item that was deleted before it had a file isn't delivered", async () => {
     const { source, clock, host } = await setup(AFTER);
     host.hasReceived = ({ type }) => type === 'delete';
     await source.put('/a/1');
@@ -410,7 +410,7 @@ describe('after_files', () => {
     expect(host.attempts).toEqual(['a: -/a/1']);
   });
 
-  test('a value that the files have passed over isn’t delivered', async () => {
+  test("a value that the files have passed over isn't delivered", async () => {
     const { source, clock, host } = await setup(AFTER);
     host.verdict = () => sleep(clock, 500).then(() => ({ is: 'applied', revision: source.revision }));
     await source.put('/a/1');

@@ -4,7 +4,7 @@ import { coalesceEvents, eventJson, type HookEvent } from '../../../../src/rende
 import { hookEnvironment } from '../../../../src/render/hooks/input.js';
 import { put } from './events.js';
 
-test('bytes that aren’t UTF-8 are base64 in JSON, and are left out of the environment', () => {
+test("bytes that aren't UTF-8 are base64 in JSON, and are left out of the environment", () => {
   const text = byteText(Buffer.from('caf\xe9', 'latin1'));
   const event: HookEvent = { ...put(text, 2, text), change: 'unchanged', previous: text };
   expect(JSON.parse(JSON.stringify(eventJson(event)))).toEqual({

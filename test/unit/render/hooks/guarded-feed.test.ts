@@ -125,7 +125,7 @@ describe('a source that has lost its keys', () => {
       expect([feed.block, seen]).toEqual([undefined, ['no_history', 'created /a/4 -']]);
     });
 
-    test('doesn’t block the hook after a restart if a key has arrived', () => {
+    test("doesn't block the hook after a restart if a key has arrived", () => {
       const { feed, seen } = lost().restart([pair('4')]);
       expect([seen, feed.block]).toEqual([['no_history'], undefined]);
     });
@@ -138,7 +138,7 @@ describe('a source that has lost its keys', () => {
       expect([feed.block, seen]).toEqual([undefined, ['blocked', 'created /a/4 -', 'created /a/5 -']]);
     });
 
-    test('isn’t doubted with min_entries = 0', () => {
+    test("isn't doubted with min_entries = 0", () => {
       const { feed, seen } = lost({ minEntries: 0 });
       expect([feed.block, seen]).toEqual([undefined, THREE.map((name) => `delete /a/${name} v`)]);
     });
@@ -151,13 +151,13 @@ describe('a source that has lost its keys', () => {
       expect([feed.block, seen.length]).toEqual([undefined, 4]);
     });
 
-    test('isn’t doubted while another entry of `keys` has a key', () => {
+    test("isn't doubted while another entry of `keys` has a key", () => {
       const rig = setup('redis:x', [...pairs, OTHER], { subtrees: ['/a', '/b'] });
       lose({ ...rig, reconnect: () => rig.reconnect([OTHER]) });
       expect([rig.feed.block, rig.seen.length]).toEqual([undefined, 3]);
     });
 
-    test('keeps the hook blocked if a new key doesn’t match its pattern', () => {
+    test("keeps the hook blocked if a new key doesn't match its pattern", () => {
       const { feed, seen, put } = lost({ patterns: ['/a/?'] });
       put(pair('other'));
       expect([seen, feed.block?.kind]).toEqual([[], 'vanished']);
@@ -181,7 +181,7 @@ describe('a source that has lost its keys', () => {
   test.each([
     ['another entry of `keys` has a key', { subtrees: ['/a', '/b'] }, [OTHER]],
     ['min_entries is 0', { minEntries: 0 }, []],
-  ])('while confetd was stopped isn’t doubted if %s', (_, settings, left) => {
+  ])("while confetd was stopped isn't doubted if %s", (_, settings, left) => {
     const { feed, seen } = setup('redis:x', [...pairs, ...left], settings).restart(left);
     expect([seen, feed.block]).toEqual([['no_history'], undefined]);
   });
@@ -193,7 +193,7 @@ describe('a source that has lost its keys', () => {
     expect(feed.block).toBeUndefined();
   });
 
-  test('isn’t trusted again because a lagging member still has the keys', () => {
+  test("isn't trusted again because a lagging member still has the keys", () => {
     const first = setup('c', pairs);
     first.reconnect([]);
     const { feed, seen } = first.restart([]);
@@ -215,7 +215,7 @@ describe('a source that has lost its keys', () => {
     expect(JSON.stringify(feed.checkpoint)).not.toContain('hunter2');
   });
 
-  test('in one layer doesn’t reset keys to their defaults', () => {
+  test("in one layer doesn't reset keys to their defaults", () => {
     const stack = new LayerStack(2, -1, ['/a']);
     const load = (index: number, ...own: Pair[]) =>
       stack.load(index, { origin: `file:${index}`, revision: 1, pairs: own });

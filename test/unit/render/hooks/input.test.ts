@@ -17,7 +17,7 @@ describe('the environment of a run', () => {
     expect(hookEnvironment(input('v', '/a\0'))).not.toHaveProperty('ETCD_WATCH_KEY');
   });
 
-  test('leaves values that don’t fit into a variable to standard input', () => {
+  test("leaves values that don't fit into a variable to standard input", () => {
     expect(JSON.parse([...toJsonLines(input('a\0b'))].join(''))).toEqual({
       type: 'put',
       action: 'set',

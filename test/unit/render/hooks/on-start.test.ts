@@ -126,7 +126,7 @@ test('without keys, the hook is up to date without a run', async () => {
   expect(host.state).toBe('Idle');
 });
 
-test('the keys don’t count against the limits of the queue', () => {
+test("the keys don't count against the limits of the queue", () => {
   const queue = new EventQueue({ ...DEFAULT_LIMITS, maxEvents: 2, maxBytes: 300, maxKeys: 2 });
   const put = { type: 'put', value: 'v', modRevision: 0 } as const;
   queue.add({

@@ -130,7 +130,7 @@ test('idle hosts keep the position ahead of compaction, and then stop writing', 
   expect([added.attempts, source.revision]).toEqual([[], revision]);
 });
 
-test('without a store to coordinate through, the hook doesn’t run', async () => {
+test("without a store to coordinate through, the hook doesn't run", async () => {
   const source = new HistorySource();
   const host = await new Host(source).set(ONCE);
   await source.put('/a/1');
@@ -178,7 +178,7 @@ test('the first host by name runs the hook, and then the one that succeeded last
   expect(hosts.map(({ succeeded }) => keysOf(succeeded))).toEqual([['/a/1'], ['/a/2', '/a/3'], []]);
 });
 
-test('hosts whose commands fail slowly don’t keep a later one from its turn', async () => {
+test("hosts whose commands fail slowly don't keep a later one from its turn", async () => {
   const { source, clock, hosts } = await cluster();
   for (const host of hosts.slice(0, 2)) Object.assign(host, { fails: () => true, commandMs: 59_000 });
   await source.put('/a/1');

@@ -28,7 +28,7 @@ describe('locateError', () => {
     });
   });
 
-  test('doesn’t repeat the position', () => {
+  test("doesn't repeat the position", () => {
     const position = { file: '/c/p.hbs', line: 4, column: 2 };
     expect(locateError('/c/p.hbs:4:2: wrong', position, resource).message).toBe('wrong');
     expect(locateError('/c/conf.d/a.toml:3: wrong', undefined, resource).message).toBe('wrong');

@@ -104,7 +104,7 @@ describe('a preview', () => {
     ]);
   });
 
-  test('blocks a group’s files if another one fails, even one that wasn’t selected', async () => {
+  test("blocks a group's files if another one fails, even one that wasn't selected", async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/none');
     const group = [resource('x', { groupName: 'g/1' }), resource('y', { groupName: 'g/1' })];
     const { files } = await preview(rig, group, { only: '/out/x' });

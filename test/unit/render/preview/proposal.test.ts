@@ -85,7 +85,7 @@ const SITES = { glob: '/web/*', root: '/web', subtrees: ['/web/{{name}}'], prune
 test.each([
   ['prune = false', { forEach: { ...SITES, prune: false } }, []],
   ['min_entries', { forEach: SITES, minEntries: 2 }, [expect.stringContaining('1 of at least 2 items')]],
-])('the file of a deleted item isn’t shown as removed if %s keeps it', async (_, settings, errors) => {
+])("the file of a deleted item isn't shown as removed if %s keeps it", async (_, settings, errors) => {
   const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
   rig.files.put('/out/a', 'a');
   const site = resource('site', { dest: '/out/{{name}}', ...settings });

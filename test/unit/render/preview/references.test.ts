@@ -20,12 +20,12 @@ describe('literal keys of a template', () => {
     expect(undefinedTemplates).toEqual([]);
   });
 
-  test('.tmpl: a template that the file doesn’t define', () => {
+  test(".tmpl: a template that the file doesn't define", () => {
     const text = '{{define "here"}}{{end}}{{template "here"}}\n{{block "b" .}}{{template "gone" .}}{{end}}';
     expect(goReferences(text, 'a.tmpl').undefinedTemplates).toEqual([{ name: 'gone', line: 2, column: 26 }]);
   });
 
-  test('.hbs: in mustaches, blocks, arguments and partials’ values', () => {
+  test(".hbs: in mustaches, blocks, arguments and partials' values", () => {
     const text =
       '{{getv "/a"}}\n{{#gets "/b/*"}}{{key}}{{else}}{{#each (ls "/c") as |x|}}{{x}}{{/each}}{{/gets}}\n{{> p x=(getv "/d" "e")}}{{getv (printf "/f")}}';
     expect(
@@ -68,7 +68,7 @@ describe('a literal key', () => {
     ['lsdir', '/sites/'],
     ['tree', '/sites/main/deep'],
     ['keyOrDefault', 'app/x'],
-  ])('within the resource’s keys is accepted: %s %s', (name, key) => {
+  ])("within the resource's keys is accepted: %s %s", (name, key) => {
     expect(check(name, key)).toBeUndefined();
   });
 
@@ -79,7 +79,7 @@ describe('a literal key', () => {
     ['gets', '/sites/other/*'],
     ['gets', '/sites'],
     ['ls', '/site'],
-  ])('outside of the resource’s keys is a warning: %s %s', (name, key) => {
+  ])("outside of the resource's keys is a warning: %s %s", (name, key) => {
     expect(check(name, key)).toEqual({
       severity: 'warning',
       message: `${name} "${key}": the path ${OUTSIDE_KEYS} r (/p/app, /p/sites/main): add it to keys, or correct it`,

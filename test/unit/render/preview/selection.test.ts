@@ -27,7 +27,7 @@ describe('selectResources', () => {
   test.each([
     ['a destination', '/out/x', ['/out/x']],
     ['a destination relative to the working directory', 'a', ['/out/a']],
-    ['a resource’s name', 'sites', ['/out/a']],
+    ["a resource's name", 'sites', ['/out/a']],
     ['one of several in a file', 'many#2', ['/out/m2']],
     ['a file of conf.d', 'sub/app.toml', ['/out/n']],
     ['its path', '/c/conf.d/many.toml', ['/out/m2']],

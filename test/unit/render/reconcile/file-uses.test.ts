@@ -28,7 +28,7 @@ function setUp(findPossiblyUnused: ConfigurationInspector['findPossiblyUnused'])
   return { disk, isRead };
 }
 
-test('a file is read only if it may be unused, or if the service can’t tell', async () => {
+test("a file is read only if it may be unused, or if the service can't tell", async () => {
   expect(await setUp(async () => []).isRead()).toBe(false);
   expect(await setUp(async () => ['/a']).isRead()).toBe(true);
   expect(await setUp(async () => undefined).isRead()).toBe(true);

@@ -41,7 +41,7 @@ describe('a slow proof', () => {
   test.each([
     ['a port that stays closed', 'listen 81', /^nothing listens on port 81 within 3 s$/],
     ['a service that exits', 'deadly', /^it exited/],
-  ])('doesn’t lengthen the wait for %s', async (_title, text, reason) => {
+  ])("doesn't lengthen the wait for %s", async (_title, text, reason) => {
     setSpec(slowSpec(60_000));
     host.unbindablePorts.add(81);
     const startMs = host.clock.monotonicMs();
@@ -62,7 +62,7 @@ describe('a change of a running service', () => {
     expect(web.loaded).toBe('second');
   });
 
-  test('is rejected if there are no new workers in time, with the service’s log lines', async () => {
+  test("is rejected if there are no new workers in time, with the service's log lines", async () => {
     expect(await apply('broken')).toMatchObject({
       status: 'rejected',
       reason: 'no new workers within 3 s',
@@ -119,7 +119,7 @@ describe('a change of a running service', () => {
     });
   });
 
-  test('is rejected if the service doesn’t listen on a new port', async () => {
+  test("is rejected if the service doesn't listen on a new port", async () => {
     host.unbindablePorts.add(81);
     expect(await apply('listen 80\nlisten 81')).toMatchObject({
       status: 'rejected',
@@ -128,7 +128,7 @@ describe('a change of a running service', () => {
     expect(await apply('listen 80\nlisten 82')).toMatchObject({ status: 'active' });
   });
 
-  test('has the proof’s quotes redacted, in the reason and in the steps', async () => {
+  test("has the proof's quotes redacted, in the reason and in the steps", async () => {
     host.unbindablePorts.add(81);
     const result = await apply('listen 80\nlisten 81', { redact: () => '[redacted]' });
     expect(result.reason).toBe('nothing listens on port [redacted] within 3 s');
@@ -334,7 +334,7 @@ describe('a reload command', () => {
     expect(await apply('second')).toMatchObject({ reason: 'web load and use: not found: #' });
   });
 
-  test('that isn’t installed doesn’t notify the service', async () => {
+  test("that isn't installed doesn't notify the service", async () => {
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
       reason: 'web reload: not found: web',
@@ -350,7 +350,7 @@ describe('an unresponsive service', () => {
     host.commands.set('web status', () => new Promise(() => {}));
   });
 
-  test('isn’t reloaded, and the change is rejected', async () => {
+  test("isn't reloaded, and the change is rejected", async () => {
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
       reason: "it didn't respond within 3 s, so it wasn't reloaded",

@@ -125,7 +125,7 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
     ['$/missing $/new', ['/old']],
     ['BROKEN', ['/old', '/new']],
   ])(
-    'fails those for the keys of the file on disk after an edit to %s, and for unread keys if it can’t be loaded',
+    "fails those for the keys of the file on disk after an edit to %s, and for unread keys if it can't be loaded",
     async (edited, failing) => {
       const first = await besideWeb('$/old', { '/old': '1' }).start(...BESIDE);
       await first.template('x', edited).configure(...BESIDE);

@@ -23,7 +23,7 @@ test('an error in a template that was never valid is reported once, and keys are
   });
 });
 
-test('the failures of many other files don’t displace the warning that a change is unverified', () => {
+test("the failures of many other files don't displace the warning that a change is unverified", () => {
   const others = Array.from({ length: 150 }, (_, at) => failed(`/${at}`, 'no such key'));
   const unverified: Notice = { dest: '/web', warning: { code: 'Unverified', service: 'web', detail: '' } };
   const { notices, moreNotices } = encodeProblems([], [...others, unverified], (one) =>

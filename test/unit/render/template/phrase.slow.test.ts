@@ -54,7 +54,7 @@ test.each([
   expect(error?.summary).not.toContain('hunter2');
 });
 
-test('a warning suggests a field of a value only if the file isn’t sensitive', async () => {
+test("a warning suggests a field of a value only if the file isn't sensitive", async () => {
   const template = await go.compile('{{(json (getv "/json")).hunter}}');
   const warnings = (isSensitive: boolean) =>
     JSON.stringify(template.render({ ...handlebars.renderContext({ keys }), isSensitive }).mistakes);
@@ -66,7 +66,7 @@ test.each([
   ['Handlebars', handlebars.compile],
   ['Go', go.compile],
 ])(
-  'the summary in %s has the reason why a file can’t be read, but not its computed path',
+  "the summary in %s has the reason why a file can't be read, but not its computed path",
   async (_, compile) => {
     const template = await compile('{{file (getv "/s")}}');
     const context = handlebars.renderContext({ keys: { '/s': '/missing/hunter2' } });

@@ -17,7 +17,7 @@ afterEach(() => {
   server.close();
 });
 
-test('/members has etcd’s JSON: exact IDs, and no attributes that a member has not published yet', async () => {
+test("/members has etcd's JSON: exact IDs, and no attributes that a member has not published yet", async () => {
   member.members.push({
     ID: 18032887552143772429n,
     name: '',

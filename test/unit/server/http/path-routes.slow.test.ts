@@ -96,7 +96,7 @@ describe('HTTP paths', () => {
     });
   });
 
-  test('rejects other paths and methods with etcd’s responses', async () => {
+  test("rejects other paths and methods with etcd's responses", async () => {
     expect(await get('/v2/nothing?x=1')).toEqual({ status: 404, body: '404 page not found\n' });
     expect((await get('/metrics')).status).toBe(404);
     const rejected = await fetch(`${harness.url}/version`, { method: 'POST', body: 'x' });

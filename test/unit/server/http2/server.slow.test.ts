@@ -239,7 +239,7 @@ describe('a connection', () => {
     expect(socket.destroyed).toBe(true);
   });
 
-  test('is closed if its client doesn’t acknowledge a ping', async () => {
+  test("is closed if its client doesn't acknowledge a ping", async () => {
     const { isClosedAfter } = await silentClient({ keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 });
     await expect.poll(() => isClosedAfter(1_000)).toBe(true);
   });

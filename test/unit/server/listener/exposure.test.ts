@@ -56,7 +56,7 @@ test('peer ports need certificates of their own', () => {
   expect(exposure(['--peer-trusted-ca-file=/ca'])).toEqual([]);
 });
 
-test('a proxy doesn’t claim that its cluster has no users', () => {
+test("a proxy doesn't claim that its cluster has no users", () => {
   const exposure = createExposure(readConfig([], {})?.flags as never, () => false);
   exposure.add('proxy', OPEN, { host: '10.0.0.5', port: 2379 });
   expect(exposure.warnings()).toEqual([

@@ -249,7 +249,7 @@ describe('closing the client port', () => {
     await stopped;
   });
 
-  test('doesn’t wait for connections on which nothing was sent', async () => {
+  test("doesn't wait for connections on which nothing was sent", async () => {
     const harness = await Harness.start({ listener: { graceMs: 600_000, firstBytesMs: 600_000 } });
     const idle = exchange(harness.port, [], 60_000);
     // Connections are accepted in order.

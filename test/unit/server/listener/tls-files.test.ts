@@ -80,7 +80,7 @@ describe('renewed TLS files', () => {
     await api.close();
   });
 
-  test('that can’t be used yet leave the previous ones in use, with one warning', async () => {
+  test("that can't be used yet leave the previous ones in use, with one warning", async () => {
     const latest = await open();
     const before = await latest();
     const whole = await readFile(pair.certFile);

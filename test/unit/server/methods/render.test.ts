@@ -530,7 +530,7 @@ test('an unauthenticated caller sees no diff', async () => {
   expect(await explain(true, '127.0.0.1')).toBe('');
 });
 
-test('a diff that doesn’t exist isn’t said to be withheld', async () => {
+test("a diff that doesn't exist isn't said to be withheld", async () => {
   const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diffIsPrivate: true }) };
   const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false, texts: false };
   const root = { ...ANONYMOUS_CALLER, address: '127.0.0.1', account: async () => 0 };
@@ -559,7 +559,7 @@ test('health checks learn which files are not ready, but not why', async () => {
   expect(JSON.stringify(shown)).not.toMatch(/secret|db.toml/);
 });
 
-test('without a member, only root and the daemon’s account may run checks', async () => {
+test("without a member, only root and the daemon's account may run checks", async () => {
   const { check } = renderMethods(render, localRenderAuthorizer(false));
   const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
   const from = (address: string, uid?: number): Caller => ({

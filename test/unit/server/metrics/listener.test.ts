@@ -105,7 +105,7 @@ describe('--metrics-addr', () => {
     expect(await get('/health')).toEqual([200, 'ok']);
   });
 
-  test('shows a member’s series, and of a plain store nothing about files', async () => {
+  test("shows a member's series, and of a plain store nothing about files", async () => {
     const registry = new Registry();
     registry.gauge({ name: 'of_member', help: 'A series.' }, () => [[1]]);
     const get = await open(undefined, registry);
@@ -153,7 +153,7 @@ describe('--metrics-addr', () => {
     other.close();
   });
 
-  test('doesn’t say why a file isn’t ready, with or without users', async () => {
+  test("doesn't say why a file isn't ready, with or without users", async () => {
     const member = new FakeMember();
     const resources = [ResourceStatus.fromPartial({ dest: '/a', status: failed('secret') })];
     const render = renderer(async () => ({ ...healthy, resources }));
@@ -171,7 +171,7 @@ describe('--metrics-addr', () => {
     expect(await ready()).not.toContain('secret');
   });
 
-  test('has etcd’s /health and probes on --listen-metrics-urls', async () => {
+  test("has etcd's /health and probes on --listen-metrics-urls", async () => {
     const member = new FakeMember();
     const options = {
       render: undefined,

@@ -21,7 +21,7 @@ async function start(options?: Partial<ProxyOptions>) {
   return { proxy, post };
 }
 
-test('JSON is translated to gRPC, with the member’s errors, and each message of a stream is one chunk', async () => {
+test("JSON is translated to gRPC, with the member's errors, and each message of a stream is one chunk", async () => {
   const { proxy, post } = await start();
   const value = btoa('v'.repeat(500_000));
   expect(await post('/v3/kv/put', { key, value })).toMatchObject([200, { header: { revision: '2' } }]);

@@ -243,7 +243,7 @@ test('a read-only proxy rejects changes, also those in a transaction', async () 
   expect(upstream.revision).toBe(1);
 });
 
-test('a client that doesn’t read its watch blocks only its own stream', async () => {
+test("a client that doesn't read its watch blocks only its own stream", async () => {
   const { url, member: upstream } = await member();
   const harness = await proxy([url]);
   const call = harness.raw.makeBidiStreamRequest(

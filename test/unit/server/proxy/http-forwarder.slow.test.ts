@@ -69,7 +69,7 @@ test('forwards requests and responses unchanged, except for hop-by-hop headers',
   expect(via).toMatch(/^1\.1 confetd-[0-9a-f]+$/);
 });
 
-test('an HTTP/1.0 request without Host, as HAProxy sends to check a server, gets the member’s', async () => {
+test("an HTTP/1.0 request without Host, as HAProxy sends to check a server, gets the member's", async () => {
   const { url } = await member((request, response) => response.end(`host=${request.headers.host}`));
   const harness = await proxy([url]);
   const socket = connect(harness.port, '127.0.0.1');
@@ -149,7 +149,7 @@ test('after a member responds that it is unavailable, the next request goes to a
   expect(['abab', 'baba']).toContain(called.join(''));
 });
 
-test('a request that a member rejects by closing the connection doesn’t take the member out of use', async () => {
+test("a request that a member rejects by closing the connection doesn't take the member out of use", async () => {
   const { url } = await member((request, response) => {
     if (request.method === 'GET') response.end('ok');
     else request.socket.destroy();
@@ -183,7 +183,7 @@ test('the response to a request that a member rejects before it has received eve
   }
 });
 
-test('the write timeout ends a request whose body the member doesn’t read', async () => {
+test("the write timeout ends a request whose body the member doesn't read", async () => {
   const { url } = await member((request) => request.pause());
   const harness = await proxy([url]);
   const sent = httpRequest(`${harness.url}/v2/keys/a`, { method: 'PUT' });
@@ -264,7 +264,7 @@ test('a long poll ends when the proxy stops', async () => {
   await stopped;
 });
 
-test('a client that doesn’t read causes backpressure on the member', async () => {
+test("a client that doesn't read causes backpressure on the member", async () => {
   const chunk = Buffer.alloc(64 * 1024);
   let sent = 0;
   let blocked = (): void => undefined;

@@ -5,7 +5,7 @@ import { HistoryService } from '../../../../src/proto/generated/history.js';
 import { RenderService } from '../../../../src/proto/generated/render.js';
 import { methodEffect } from '../../../../src/server/proxy/read-only.js';
 
-test('a method that isn’t known to only read counts as a write', () => {
+test("a method that isn't known to only read counts as a write", () => {
   expect(methodEffect(KVService.range.path)).toBe('read');
   expect(methodEffect('/etcdserverpb.Auth/UserList')).toBe('read');
   expect(methodEffect('/etcdserverpb.Auth/UserAdd')).toBe('write');

@@ -33,7 +33,7 @@ function control({ hasUsers = false, restrictsRender = false }) {
 const credentials = { token: 'any', certificate: '' };
 const root = { account: async () => 0 };
 
-test('with --proxy-restrict-render, the store can’t admit an account outside the admin group', async () => {
+test("with --proxy-restrict-render, the store can't admit an account outside the admin group", async () => {
   const outsider = { restriction: 'not in the group', credentials };
   expect(await control({ hasUsers: true })(outsider)).toBe(true);
   const withUsers = control({ hasUsers: true, restrictsRender: true });
@@ -44,7 +44,7 @@ test('with --proxy-restrict-render, the store can’t admit an account outside t
   for (const caller of [root, {}]) expect(await control({ restrictsRender: true })(caller)).toBe(true);
 });
 
-test('root is served like any other client when it connects to its host’s network address', async () => {
+test("root is served like any other client when it connects to its host's network address", async () => {
   for (const caller of [{ address: '10.0.0.2' }, { address: '10.0.0.1', ...root }]) {
     expect(await control({})(caller)).toBe(true);
     await expect(control({ hasUsers: true })(caller)).rejects.toThrow('user name is empty');

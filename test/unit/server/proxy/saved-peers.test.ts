@@ -8,7 +8,7 @@ import { SavedPeers } from '../../../../src/server/proxy/saved-peers.js';
 const directory = mkdtempSync(join(tmpdir(), 'confetd-proxy-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-test('the list is kept in the file of etcd’s proxy', async () => {
+test("the list is kept in the file of etcd's proxy", async () => {
   const saved = new SavedPeers(new NodeDisk(), directory);
   expect(await saved.read()).toBeUndefined();
   await saved.write({ peerUrls: ['http://a:2380'], clusterId: undefined });

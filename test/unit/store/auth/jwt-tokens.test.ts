@@ -16,7 +16,7 @@ function member({ privateKey, publicKey }: { privateKey?: KeyObject; publicKey: 
   };
 }
 
-test('a token has etcd’s claims, and every member with the key accepts it until it expires', async () => {
+test("a token has etcd's claims, and every member with the key accepts it until it expires", async () => {
   const token = await member().tokens.issue('u', 7);
   const [header, claims] = token.split('.').map((part) => Buffer.from(part, 'base64url').toString());
   expect([JSON.parse(header ?? ''), JSON.parse(claims ?? '')]).toEqual([

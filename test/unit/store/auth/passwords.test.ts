@@ -41,7 +41,7 @@ test('a user who does not exist, or has no hash, costs as much as a wrong passwo
   expect(bcrypt.checked).toBe(3);
 });
 
-test('guessing one user’s password does not keep others from logging in', async () => {
+test("guessing one user's password does not keep others from logging in", async () => {
   const { passwords: checker } = passwords();
   const order: string[] = [];
   const tries = Array.from({ length: 40 }, (_, n) =>

@@ -32,7 +32,7 @@ test('the role root permits everything, also without a row', () => {
   expect(cluster.state.allows('admin', [write('\0', '\0')])).toBe(true);
 });
 
-test('resetting root’s password works for a root without one, and grants the role root', () => {
+test("resetting root's password works for a root without one, and grants the role root", () => {
   const cluster = new Cluster();
   const options = { noPassword: true };
   cluster.apply({ $case: 'userAdd', value: { name: 'root', password: '', hashedPassword: '', options } });

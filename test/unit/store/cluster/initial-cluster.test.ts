@@ -11,7 +11,7 @@ function parse(name: string, url: string, initialCluster = three) {
   return parseInitialCluster({ initialCluster, token: 'etcd-cluster', name, advertisePeerUrls: [url] });
 }
 
-test('the default cluster is etcd’s', () => {
+test("the default cluster is etcd's", () => {
   const cluster = parse('default', 'http://localhost:2380', 'default=http://localhost:2380');
   expect(formatId(cluster.clusterId)).toBe('cdf818194e3a8c32');
   expect(formatId(cluster.self.id)).toBe('8e9e05c52164694d');
@@ -44,7 +44,7 @@ test('each first entry adds a member, with its URLs and without a name', () => {
 });
 
 // The expected IDs are those of a real etcd 3.4 with this cluster and token.
-test('the IDs of a cluster of three are etcd’s', () => {
+test("the IDs of a cluster of three are etcd's", () => {
   const cluster = parseInitialCluster({
     initialCluster: 'm0=http://127.0.0.1:23800,m1=http://127.0.0.1:23801,m2=http://127.0.0.1:23802',
     token: 'tok',

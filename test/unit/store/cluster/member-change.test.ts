@@ -24,7 +24,7 @@ function validate(
   return memberChangeError(view, { id: undefined, requester: undefined, kind, member: requested })?.message;
 }
 
-describe('invalid changes are rejected with etcd’s errors', () => {
+describe("invalid changes are rejected with etcd's errors", () => {
   test.each<[string, readonly Member[], Kind, Member, string]>([
     ['an existing ID', voters, Kind.ADD, member(1n, 'http://x:1'), 'member ID already exist'],
     [
@@ -38,7 +38,7 @@ describe('invalid changes are rejected with etcd’s errors', () => {
     ['removing an unknown member', voters, Kind.REMOVE, member(9n), 'member not found'],
     ['updating an unknown member', voters, Kind.UPDATE, member(9n), 'member not found'],
     [
-      'another member’s URL',
+      "another member's URL",
       voters,
       Kind.UPDATE,
       member(1n, 'http://10.0.0.2:2380'),

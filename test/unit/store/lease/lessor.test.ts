@@ -70,7 +70,7 @@ describe('lessor', () => {
     expect([second.txn.isAbandoned, lessor.list()]).toEqual([true, [2n]]);
   });
 
-  test('rejects what etcd rejects, with etcd’s messages', () => {
+  test("rejects what etcd rejects, with etcd's messages", () => {
     const { lessor, grant, revoke } = setUp();
     grant(7n, 10);
     expect(catchError(() => grant(7n, 10))).toEqual([

@@ -180,7 +180,7 @@ describe('bugs that etcd had', () => {
     expect(store.flushedIndex).toBe(5_000);
   });
 
-  test('#15220: a watcher is synced only when every event up to the store’s revision has been delivered', async () => {
+  test("#15220: a watcher is synced only when every event up to the store's revision has been delivered", async () => {
     const store = openStore();
     for (let at = 0; at < 3_000; at++) put(store, 'a', String(at));
     const sink = new Recorder();

@@ -59,7 +59,7 @@ test('is unaffected by concurrent writes, deletes and compactions of older revis
   expect(await here.clock.until(hashing)).toEqual(expected);
 });
 
-test('fails with etcd’s error when its revision is compacted, and does not block the compaction', async () => {
+test("fails with etcd's error when its revision is compacted, and does not block the compaction", async () => {
   const { store, clock } = filled(3_000);
   const { revision } = store;
   put(store, 'z');

@@ -139,7 +139,7 @@ describe('an entry in slices', () => {
     expect(replaying.events.slice(10)).toEqual(early.events);
   });
 
-  test('isn’t in a copy or a flush that is made before it ends', async () => {
+  test("isn't in a copy or a flush that is made before it ends", async () => {
     const { store, backend, finish } = halfWay();
     const before = await pairs(store);
     const copy = await store.copy();

@@ -33,7 +33,7 @@ describe('store', () => {
     expect(store.revision).toBe(2);
   });
 
-  test('restarts a key’s version after a delete', () => {
+  test("restarts a key's version after a delete", () => {
     const store = openStore();
     put(store, 'a', '1');
     put(store, 'a', '2');
@@ -102,7 +102,7 @@ describe('store', () => {
     expect(close).toHaveBeenCalledOnce();
   });
 
-  test('rejects a compaction at or below the compacted revision, or in the future, with etcd’s errors', async () => {
+  test("rejects a compaction at or below the compacted revision, or in the future, with etcd's errors", async () => {
     const store = openStore();
     put(store, 'a');
     put(store, 'a');

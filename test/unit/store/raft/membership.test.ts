@@ -45,7 +45,7 @@ describe('Membership', () => {
     expect([membership.confState, membership.progress.has(9n)]).toEqual([confState, false]);
   });
 
-  test('an acknowledgement never lowers the quorum index, and a learner’s never changes it', () => {
+  test("an acknowledgement never lowers the quorum index, and a learner's never changes it", () => {
     fc.assert(
       fc.property(members, fc.nat(9), fc.nat(40), (sample, position, match) => {
         const membership = createMembership(sample);

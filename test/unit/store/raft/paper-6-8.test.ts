@@ -86,7 +86,7 @@ describe('Raft paper, section 7: log compaction', () => {
     expect(node.storage.term(4)).toBe(2);
   });
 
-  test('the consistency check uses the snapshot’s term for the first entry after it', () => {
+  test("the consistency check uses the snapshot's term for the first entry after it", () => {
     const node = new SingleNode({ ...three, hardState: { term: 2, vote: 0n, commit: 0 } });
     node.step(MessageType.SNAP, 2, { term: 2, snapshot: snapshot(5, 2) });
     const append = (logTerm: number) =>

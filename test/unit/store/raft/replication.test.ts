@@ -23,7 +23,7 @@ function propose(node: SingleNode, ...data: string[]): Message[] {
 }
 
 describe('replication', () => {
-  test('appends are sent while the leader’s own write is in progress', () => {
+  test("appends are sent while the leader's own write is in progress", () => {
     const node = leader();
     node.raft.propose([bytes('a')]);
     const ready = node.raft.ready();
@@ -223,7 +223,7 @@ describe('snapshots (Raft paper, section 7)', () => {
     expect(node.step(MessageType.HEARTBEAT_RESP, 2).map(({ type }) => type)).toContain(MessageType.SNAP);
   });
 
-  test('a snapshot older than the follower’s compacted log has no effect', () => {
+  test("a snapshot older than the follower's compacted log has no effect", () => {
     const node = new SingleNode({
       confState: confState(3),
       log: entries(1, 1, 1, 1, 1, 1),

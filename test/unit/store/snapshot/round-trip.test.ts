@@ -163,7 +163,7 @@ test('a round trip preserves the directories and TTLs of the v2 API', async () =
   expect(await restored.get('/')).toBe('get / [/a/ 2/2, /empty/ 5/5] @6');
 });
 
-test('versions from before a compaction are sorted by revision, even if they don’t fit into memory', async () => {
+test("versions from before a compaction are sorted by revision, even if they don't fit into memory", async () => {
   const entries = fc.array(
     fc.record({
       revision: fc.integer({ min: 1, max: 2 ** 40 }),
@@ -274,14 +274,14 @@ test('a round trip preserves users and roles, unless they are dropped', async ()
   const rows = { auth: 'authEnabled', users: 'root', roles: 'web' } as const;
   const tables = Object.keys(rows) as (keyof typeof rows)[];
   entry(store, (txn) => {
-    for (const table of tables) txn.table(table).put(rows[table], Buffer.from(`${table}’s row`));
+    for (const table of tables) txn.table(table).put(rows[table], Buffer.from(`${table}'s row`));
   });
   await store.close();
   const database = await exported(backend);
   const restored = await imported(database);
   const dropped = await imported(database, true);
   for (const table of tables) {
-    expect(restored.get(table, rows[table])?.toString()).toBe(`${table}’s row`);
+    expect(restored.get(table, rows[table])?.toString()).toBe(`${table}'s row`);
     expect(dropped.get(table, rows[table])).toBeUndefined();
   }
 });

@@ -134,7 +134,7 @@ test('resumes the schedule after a restart', async () => {
   expect(await attempt()).toBe(5 * HOUR);
 });
 
-test('reports a missing directory and a snapshot that can’t be read, tries again soon, and deletes nothing', async () => {
+test("reports a missing directory and a snapshot that can't be read, tries again soon, and deletes nothing", async () => {
   const attempt = await start(1);
   await attempt();
   const saved = await readdir(directory);
@@ -163,7 +163,7 @@ test('knows of a missing directory before the first snapshot is due', async () =
   expect(running?.failure).toContain("doesn't exist");
 });
 
-test('isn’t confused by a clock that was wrong', async () => {
+test("isn't confused by a clock that was wrong", async () => {
   nowMs = Date.UTC(2031, 0, 1);
   await (await start(2))();
   await running?.close();
@@ -184,7 +184,7 @@ test('keeps the interval however long a snapshot takes', async () => {
   expect(await attempt()).toBe(6 * HOUR - 7 * MINUTE);
 });
 
-test('continues if an old snapshot can’t be deleted', async () => {
+test("continues if an old snapshot can't be deleted", async () => {
   const attempt = await start(1);
   await attempt();
   const [first = ''] = await readdir(directory);

@@ -337,7 +337,7 @@ describe('calls', () => {
     expect(two.host.requests.at(-1)?.hello).toEqual(one.host.hello);
   });
 
-  test('fail with the peer’s error', async () => {
+  test("fail with the peer's error", async () => {
     const [one, two] = await pair();
     two.host.reply = async () => ({
       handshake: HandshakeResult.ADMITTED,

@@ -100,7 +100,7 @@ test('what v3 writes below a path makes it a directory', async () => {
   expect(currentPair(v2.store, '/app')).toBeUndefined();
 });
 
-test('removing an empty directory leaves keys that the v2 API can’t show', async () => {
+test("removing an empty directory leaves keys that the v2 API can't show", async () => {
   const v2 = new V2Store();
   await v2.put('/d', { dir: true });
   putKey(v2.store, '/d//x');

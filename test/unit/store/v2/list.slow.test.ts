@@ -13,7 +13,7 @@ test('a directory lists its children, or everything below it', async () => {
   expect(await v2.get('/')).toBe('get / [/d/ 2/2, /e=1 6/6] @6');
 });
 
-test('the work of a listing doesn’t grow with the square of the depth', async () => {
+test("the work of a listing doesn't grow with the square of the depth", async () => {
   const v2 = new V2Store();
   await v2.put('/a'.repeat(400), { value: '1' });
   const lookups = vi.spyOn(Map.prototype, 'get');
@@ -41,7 +41,7 @@ test('hidden nodes are read directly, but not listed', async () => {
   expect(await v2.get('/a/_b', true)).toBe('get /a/_b/ 3/3 [/a/_b/c=2 3/3] @3');
 });
 
-test('keys that aren’t clean paths don’t exist', async () => {
+test("keys that aren't clean paths don't exist", async () => {
   const v2 = new V2Store();
   for (const key of ['x', '//r', '/a/', '/a//b', '/a/./b', '/a/..', '/c/d//e', '/t/\xff', '/t/ok/\xff/x']) {
     putKey(v2.store, key, '1');

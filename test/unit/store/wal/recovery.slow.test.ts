@@ -33,7 +33,7 @@ async function written(): Promise<{ disk: SimDisk; names: readonly string[] }> {
 }
 
 describe('a damaged log', () => {
-  test('any changed byte in a record’s data is reported with file and offset, and the file is not modified', async () => {
+  test("any changed byte in a record's data is reported with file and offset, and the file is not modified", async () => {
     const { disk, names } = await written();
     for (const name of names) {
       const bytes = await readFile(disk, `${DIRECTORY}/${name}`);

@@ -100,7 +100,7 @@ describe('Wal.read', () => {
     }
   });
 
-  test('finds entries below the first index in their segment’s name', async () => {
+  test("finds entries below the first index in their segment's name", async () => {
     const disk = await machine();
     const wal = await createLog(disk);
     let last = 0;
@@ -231,7 +231,7 @@ describe('Wal.read', () => {
     expect(await wal.read(1, 1 + count, SEGMENT)).toEqual(entries(1, count));
   });
 
-  test('damage to the preceding frame’s CRC is detected by the next frame', async () => {
+  test("damage to the preceding frame's CRC is detected by the next frame", async () => {
     const disk = await machine();
     const wal = await longLog(disk, 20);
     const path = `${DIRECTORY}/${wal.segments[0]}`;

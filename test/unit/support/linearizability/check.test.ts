@@ -258,7 +258,7 @@ test('is undecided if the search exceeds its limit', () => {
   expect(checkLinearizable(history).verdict).toBe('not linearizable');
 });
 
-test('throws if an output doesn’t fit its action, or precedes its call', () => {
+test("throws if an output doesn't fit its action, or precedes its call", () => {
   expect(() => verdict(followedBy([], [GET, DONE]))).toThrow('done is not a valid output of a get');
   const [backwards] = followedBy([], [GET, found(null)]);
   expect(() => verdict(backwards === undefined ? [] : [{ ...backwards, called: 99 }])).toThrow(

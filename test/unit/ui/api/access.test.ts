@@ -33,7 +33,7 @@ test('a readable range that another one contains is omitted', () => {
   ]);
 });
 
-test('readable ranges don’t overlap, so that no key or change is listed twice', () => {
+test("readable ranges don't overlap, so that no key or change is listed twice", () => {
   const { readable } = accessFromPermissions([
     permission('a', 'd'),
     permission('c', '\0'),
@@ -46,7 +46,7 @@ test('readable ranges don’t overlap, so that no key or change is listed twice'
   ]);
 });
 
-test('confetd’s own keys are left out of every range', () => {
+test("confetd's own keys are left out of every range", () => {
   expect(withoutReserved(ALL_KEYS)).toEqual([
     { key: '\0', end: '/_confetd/' },
     { key: '/_confetd0', end: '\0' },

@@ -16,7 +16,7 @@ test('text is shown as it is, with hidden characters escaped', () => {
   expect(displayOutput('a\n\u001b[31mb')).toBe('a\n\\x1b[31mb');
 });
 
-test('bytes that aren’t UTF-8 are escaped', () => {
+test("bytes that aren't UTF-8 are escaped", () => {
   expect(displayLine('/a/\xff')).toBe('/a/\\xff');
   expect(displayMultiline('a\n\xff\x00', 100)).toBe('a\n\\xff\\x00');
 });

@@ -45,6 +45,6 @@ test.each([
   expect(headline(views, findingsOf(views))).toBe(expected);
 });
 
-test('files aren’t up to date while a host holds a rollout slot, although no report says so yet', () => {
+test("files aren't up to date while a host holds a rollout slot, although no report says so yet", () => {
   expect(headline([host('a', ['/x'])], findingsOf([]), true)).toBe('A change is being applied on a');
 });

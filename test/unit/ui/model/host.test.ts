@@ -11,14 +11,14 @@ test('a file is pending if its host says so', () => {
   expect([view.isBehind, fileBadge(view, '/web.conf')]).toEqual([true, 'pending']);
 });
 
-test('a file isn’t up to date just because the details leave it out', () => {
+test("a file isn't up to date just because the details leave it out", () => {
   expect([1, 2].map((pending) => fileBadge(waitingHost('a', pending), '/a'))).toEqual([
     'up_to_date',
     'unknown',
   ]);
 });
 
-test('a host whose details weren’t read still has a problem, and hasn’t applied the change', () => {
+test("a host whose details weren't read still has a problem, and hasn't applied the change", () => {
   const unread = toHostView({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
   const views = [host('a', ['/x'], [failed('/x')]), host('b', ['/x'], [failed('/x')]), unread];
   expect(headline(views, findingsOf(views))).toBe('Problems on 3 hosts');
@@ -29,7 +29,7 @@ test('a host whose details weren’t read still has a problem, and hasn’t appl
   });
 });
 
-test('a stopped host has no problems, and its files don’t count', () => {
+test("a stopped host has no problems, and its files don't count", () => {
   const views = [host('a', ['/x']), host('b', ['/x'], [failed('/x')], { presence: 'stopped' })];
   expect(headline(views, findingsOf(views))).toBe('The file is up to date on a');
   expect(headline(views.slice(1), findingsOf([]))).toBe('All hosts are stopped');

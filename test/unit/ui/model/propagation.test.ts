@@ -20,7 +20,7 @@ test('a change shows which hosts have applied it, and which have failed', () => 
   expect(changePropagation(change(3), ['/x'], views)).toEqual({ hosts: 3, done: 3, failed: [] });
 });
 
-test('a change hasn’t failed if the file began to fail with another one', () => {
+test("a change hasn't failed if the file began to fail with another one", () => {
   const views = [host('a', ['/x'], [failedAt(6)])];
   expect([5, 6, 7].map((revision) => changePropagation(change(revision), [], views).failed)).toEqual([
     [],
@@ -29,12 +29,12 @@ test('a change hasn’t failed if the file began to fail with another one', () =
   ]);
 });
 
-test('a file that is in place, but whose reload has failed, hasn’t applied a change', () => {
+test("a file that is in place, but whose reload has failed, hasn't applied a change", () => {
   const views = [host('a', ['/x'], [{ ...failedAt(6), revision: 7 }])];
   expect(changePropagation(change(7), ['/x'], views).done).toBe(0);
 });
 
-test('a host that waits for a rollout slot hasn’t applied the change, nor has one that hasn’t reported since', () => {
+test("a host that waits for a rollout slot hasn't applied the change, nor has one that hasn't reported since", () => {
   const views = [waitingHost('a'), host('b', ['/web.conf'])];
   expect([3, 5, 8].map((revision) => changePropagation(change(revision), ['/web.conf'], views).done)).toEqual(
     [2, 1, 0],
@@ -57,6 +57,6 @@ test.each([
   expect(describePropagation({ hosts, done, failed: [] }, ['/etc/x.conf'])).toBe(text);
 });
 
-test('nothing is said about a change whose files aren’t known', () => {
+test("nothing is said about a change whose files aren't known", () => {
   expect(describePropagation(changePropagation(change(3), [], [host('a', ['/x'])]), [])).toBe('');
 });

@@ -17,7 +17,7 @@ export const authStatus = command({
 
 export const authEnable = command({
   description:
-    'The user root must exist: create it with `user add root`. Its role root is created if it doesn’t exist. Afterwards, scripts and backups by cron need a user too.',
+    "The user root must exist: create it with `user add root`. Its role root is created if it doesn't exist. Afterwards, scripts and backups by cron need a user too.",
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('auth enable command does not accept any arguments');
     const enable = () => invocation.call(AuthService.authEnable, {}, 'write');

@@ -93,7 +93,7 @@ export const userDelete = command({
 export const userGet = command({
   synopsis: '[--detail] <user name>',
   flags: {
-    detail: flag.boolean('also print the permissions of the user’s roles'),
+    detail: flag.boolean("also print the permissions of the user's roles"),
   },
   async run(invocation, flags) {
     const name = onlyArgument(invocation, 'user get command requires user name as its argument');

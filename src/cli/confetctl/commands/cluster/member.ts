@@ -41,7 +41,7 @@ export const memberAdd = command({
     'auto-promote': flag.boolean(
       'add a non-voting member that gets its vote once it has caught up (recommended)',
     ),
-    learner: flag.boolean('add a non-voting member, which can’t affect the quorum until `member promote`'),
+    learner: flag.boolean("add a non-voting member, which can't affect the quorum until `member promote`"),
   },
   async run(invocation, flags) {
     const [name, ...more] = invocation.args;
@@ -109,7 +109,7 @@ function nextSteps(response: MemberAddResponse, name: string): string {
 export const memberRemove = command({
   synopsis: 'NAME|ID',
   description:
-    'The member stops, and its data directory can’t be used to rejoin the cluster. If its host has managed files, drains and strict waits wait for it until you run `forget`.',
+    "The member stops, and its data directory can't be used to rejoin the cluster. If its host has managed files, drains and strict waits wait for it until you run `forget`.",
   async run(invocation) {
     const ID = await memberIdArgument(invocation);
     // Read first, because the endpoint may be the member that is removed. The removal doesn't depend on it.

@@ -14,7 +14,7 @@ import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../../invoca
 export const snapshotSave = command({
   synopsis: 'FILE [--final]',
   description:
-    'The file has the format of etcd’s snapshots. It gets its name only when it is complete and synced to disk. FILE is a regular file, or - for standard output.',
+    "The file has the format of etcd's snapshots. It gets its name only when it is complete and synced to disk. FILE is a regular file, or - for standard output.",
   flags: {
     final: flag.boolean(
       'for a move to etcd: first freeze the store, so that it refuses all changes until `alarm disarm`',
@@ -110,13 +110,13 @@ const IDENTITY_FLAGS = {
 
 const RESTORE_FLAGS = {
   settings: flag.string(
-    'file with the daemon’s settings, such as /etc/default/confetd or confetd.yml, instead of the next four flags; its members must be those of the snapshot, unless you add --initial-cluster',
+    "file with the daemon's settings, such as /etc/default/confetd or confetd.yml, instead of the next four flags; its members must be those of the snapshot, unless you add --initial-cluster",
   ),
   ...IDENTITY_FLAGS,
   'data-dir': flag.string('data directory to create; NAME.etcd if empty'),
   'move-old-data': flag.boolean('if the restore succeeds, rename the present member to member.DATE'),
   'skip-hash-check': flag.boolean(
-    'accept a wrong SHA-256, or none: a stopped member’s data directory or state.db, or etcd’s member/snap/db',
+    "accept a wrong SHA-256, or none: a stopped member's data directory or state.db, or etcd's member/snap/db",
   ),
   'bump-revision': flag.integer('add this number to the revision, so that clients never see it decrease'),
   'mark-compacted': flag.boolean(
@@ -130,7 +130,7 @@ type RestoreFlags = FlagValues<typeof RESTORE_FLAGS>;
 export const snapshotRestore = command({
   synopsis: 'FILE --data-dir DIRECTORY [flags]',
   description:
-    'Restore each member from the same file, with the same --initial-cluster, and its own --name and --initial-advertise-peer-urls. Start it with the same flags. In another account’s directory, root writes as that account.',
+    "Restore each member from the same file, with the same --initial-cluster, and its own --name and --initial-advertise-peer-urls. Start it with the same flags. In another account's directory, root writes as that account.",
   flags: RESTORE_FLAGS,
   async run(invocation, flags) {
     const path = fileArgument(invocation);

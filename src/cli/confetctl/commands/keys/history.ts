@@ -27,8 +27,8 @@ const LATEST_CHANGES = 20;
 export const history = command({
   synopsis: '[flags] [key]',
   description:
-    `Lists the changes, newest first, each with its revision and its old and new value. Without a key, it lists the latest ${LATEST_CHANGES} changes of all keys except confetd’s own. The history reaches back to the last compaction. To undo a change, see \`confetctl rollback\`.\n\n` +
-    'The author is the user who made the change. If authentication was off, it is the name in the client’s certificate, or else the Unix account of a client on the member’s host, or else "anonymous". If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing.',
+    `Lists the changes, newest first, each with its revision and its old and new value. Without a key, it lists the latest ${LATEST_CHANGES} changes of all keys except confetd's own. The history reaches back to the last compaction. To undo a change, see \`confetctl rollback\`.\n\n` +
+    'The author is the user who made the change. If authentication was off, it is the name in the client\'s certificate, or else the Unix account of a client on the member\'s host, or else "anonymous". If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing.',
   examples: [['confetctl history /web/ --prefix', 'show the recent changes of all keys below /web/']],
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),

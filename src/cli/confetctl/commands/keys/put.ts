@@ -48,7 +48,7 @@ const MISSING_VALUE = 'put command needs 1 argument and input from stdin or 2 ar
 export const put = command({
   synopsis: '[flags] <key> <value>   (reads standard input if <value> is omitted)',
   description:
-    'Without --wait, put returns as soon as the key is stored. With --wait, the exit code also says whether the files and hooks have applied the change. If they haven’t, the key is still stored, unless validGets or validGetv rejects its value. Use --check to test a value before storing it.\n\n' +
+    "Without --wait, put returns as soon as the key is stored. With --wait, the exit code also says whether the files and hooks have applied the change. If they haven't, the key is still stored, unless validGets or validGetv rejects its value. Use --check to test a value before storing it.\n\n" +
     'A value that begins with "-" goes after "--": put <key> -- <value>.',
   examples: [
     ['confetctl put /web/a 10.0.0.1:80 --wait', 'add a server, and wait until the services have it'],
@@ -70,7 +70,7 @@ export const put = command({
     const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.deps.stdin));
     if (flags.ttl < 0) throw badArguments('--ttl must not be negative');
     if (flags.ttl > 0 && (request.lease !== 0n || request.ignoreLease))
-      throw badArguments('--ttl creates a lease, so it can’t be used with --lease or --ignore-lease');
+      throw badArguments("--ttl creates a lease, so it can't be used with --lease or --ignore-lease");
     const printer = await invocation.printer();
     const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
     await submitChange(invocation, flags, origins, {

@@ -12,7 +12,7 @@ export const elect = command({
   synopsis: '<election-name> <proposal> | -l <election-name>',
   description:
     'Waits until it is the leader, prints its key and proposal, and leads until Ctrl-C. With -l, it takes no part and ' +
-    'prints each leader’s key and proposal.',
+    "prints each leader's key and proposal.",
   flags: {
     listen: flag.boolean('only print the leaders, until Ctrl-C', { short: 'l' }),
   },

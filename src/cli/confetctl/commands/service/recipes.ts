@@ -42,7 +42,7 @@ export const serviceList = command({
 export const serviceShow = command({
   synopsis: 'NAME',
   description:
-    'The recipe says how confetd checks the service’s files, how it reloads the service, and how it verifies the reload.',
+    "The recipe says how confetd checks the service's files, how it reloads the service, and how it verifies the reload.",
   flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
     const name = serviceNameArgument(invocation);

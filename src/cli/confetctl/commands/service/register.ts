@@ -37,7 +37,7 @@ const FLAGS = {
     2,
   ),
   'drain-timeout': flag.seconds('maximum time to wait until no load balancer uses the server', 60),
-  'drain-address': flag.string('HOST:PORT,… of the server, if the key’s value doesn’t contain its address'),
+  'drain-address': flag.string("HOST:PORT,… of the server, if the key's value doesn't contain its address"),
   ...HOST_FLAGS,
 };
 
@@ -53,8 +53,8 @@ const REQUESTS_PER_TTL = 5;
 export const register = command({
   synopsis: '[flags] <key> <value> [-- cmd args…]',
   description:
-    'Runs the command, usually your server, and keeps the key in the store while the command runs and the probe succeeds. After 3 failed probes, the key is removed until a probe succeeds again. While the store can’t be reached, register keeps trying.\n\n' +
-    'On SIGTERM or Ctrl-C, register drains the server: it removes the key, waits until no nginx or HAProxy uses the server, and only then passes the signal to the command. A second SIGTERM or Ctrl-C ends the wait. Other signals are passed on at once. register exits with the command’s exit code.',
+    "Runs the command, usually your server, and keeps the key in the store while the command runs and the probe succeeds. After 3 failed probes, the key is removed until a probe succeeds again. While the store can't be reached, register keeps trying.\n\n" +
+    "On SIGTERM or Ctrl-C, register drains the server: it removes the key, waits until no nginx or HAProxy uses the server, and only then passes the signal to the command. A second SIGTERM or Ctrl-C ends the wait. Other signals are passed on at once. register exits with the command's exit code.",
   examples: [
     [
       'confetctl register /web/a 10.0.0.1:80 --probe-tcp 10.0.0.1:80 -- ./server',

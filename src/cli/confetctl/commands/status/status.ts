@@ -28,7 +28,7 @@ export const status = command({
   synopsis: '[flags] [FILE | HOOK | HOST]…',
   description:
     'The output has the problems of the cluster, the files and hooks of the host that is asked, and then the other hosts: their states, their problems, and whether their templates or versions differ.\n\n' +
-    'The exit code is 1 if a file or hook has failed or is blocked on a running host, if a template’s list has keys but no valid one, if the list of a list sync is stale, if a rollout is halted, if the cluster has an error such as a member that is down, a second cluster, a backup that fails or a full store, or if the other hosts can’t be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n' +
+    "The exit code is 1 if a file or hook has failed or is blocked on a running host, if a template's list has keys but no valid one, if the list of a list sync is stale, if a rollout is halted, if the cluster has an error such as a member that is down, a second cluster, a backup that fails or a full store, or if the other hosts can't be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n" +
     `${FILE_HELP}`,
   examples: [['confetctl status --local', 'check only this host, as in a health check']],
   flags: {

@@ -30,7 +30,7 @@ export const why = command({
   description:
     'FILE is the path of a file, or the name of its resource. The output shows which keys the file reads, which change caused its last render, and what happened in the latest attempts to update it.\n\n' +
     'For a HOOK, such as notify#1, the output shows its state, its keys, which changes it has processed, and what its last run printed. Without an argument, the command explains the most severe problem.\n\n' +
-    'These details come from the host that is asked. The remaining problems of all hosts follow. The exit code is 1 if the other hosts can’t be asked.',
+    "These details come from the host that is asked. The remaining problems of all hosts follow. The exit code is 1 if the other hosts can't be asked.",
   flags: {
     local: LOCAL_FLAG,
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),

@@ -41,7 +41,7 @@ export const mk = command({
 
 export const update = command({
   synopsis: '[flags] <key> [value]',
-  description: 'Fails if the key doesn’t exist. Without <value>, it is read from standard input.',
+  description: "Fails if the key doesn't exist. Without <value>, it is read from standard input.",
   flags: TTL_FLAG,
   run: (invocation, { ttl }) => store(invocation, ttl, { query: { prevExist: 'true' } }),
 });

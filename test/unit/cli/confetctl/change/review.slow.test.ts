@@ -152,7 +152,7 @@ test.each<[string, Daemon]>([
     'a new sensitive file would',
     { check: { files: [{ dest: '/etc/a', sensitive: true, subtrees: ['/app/db'] }] } },
   ],
-  ['the user can’t see the files of other hosts', { check: {}, hidesReports: true }],
+  ["the user can't see the files of other hosts", { check: {}, hidesReports: true }],
 ])('masks a value if %s', async (_name, daemon) => {
   const { stdout } = await apply(daemon);
   expect(stdout).toContain('+ /app/db/password  (sensitive)\n');
@@ -200,7 +200,7 @@ test.each<[string, Checked | status]>([
   ['the server is an etcd', status.UNIMPLEMENTED],
   ['a file is hidden from the user', { hidden: 1 }],
   [
-    'a check can’t run',
+    "a check can't run",
     { files: [{ dest: '/etc/a', check: { result: Result.UNCHECKED, unavailable: true } }] },
   ],
 ])('only --check and --strict write nothing if %s', async (_name, check) => {

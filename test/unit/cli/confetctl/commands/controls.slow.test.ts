@@ -65,7 +65,7 @@ test('resume fails only if none of the named files was paused', async () => {
   expect(await render(['resume', '/etc/a'], { notPaused })).toMatchObject({ exitCode: 1 });
 });
 
-test('a pause reaches every endpoint, names each host, and fails for one that doesn’t respond', async () => {
+test("a pause reaches every endpoint, names each host, and fails for one that doesn't respond", async () => {
   const paused: string[] = [];
   const start = (host: string) => {
     const status = (_call: unknown, done: sendUnaryData<unknown>) =>

@@ -101,7 +101,7 @@ describe('wait', () => {
     expect(run.requests[0]?.timeoutMs).toBeLessThanOrEqual(2_000);
   });
 
-  test('fails if the daemon can’t read its newest revision', async () => {
+  test("fails if the daemon can't read its newest revision", async () => {
     expect(await wait({ ...unchanged, newest: undefined })).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('no keys'),

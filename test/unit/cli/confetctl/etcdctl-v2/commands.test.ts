@@ -186,7 +186,7 @@ test('exec-watch runs a command for each change', async () => {
   expect(await running.result).toMatchObject({ exitCode: 0, stderr: 'Ignored dir /k change\n' });
 });
 
-test('exec-watch exits if its command can’t be started', async () => {
+test("exec-watch exits if its command can't be started", async () => {
   const changes = [event('set')];
   const server = await serveV2((_request, response) => {
     const change = changes.shift();

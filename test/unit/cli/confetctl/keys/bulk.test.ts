@@ -26,6 +26,6 @@ test('a long list of short values is read in few pages', async () => {
   expect(await pageSizes(60_000, 20)).toEqual([1_000, 50_000, 9_000]);
 });
 
-test('the pages of large values don’t grow', async () => {
+test("the pages of large values don't grow", async () => {
   expect(await pageSizes(2_500, 100_000)).toEqual([1_000, 1_000, 500]);
 });

@@ -46,7 +46,7 @@ function setUp({ startsUp = true } = {}) {
   return { clock, helpers, processes, outcomes, call, emit };
 }
 
-test('calls run one at a time, and waiting for earlier ones doesn’t count against the deadline', async () => {
+test("calls run one at a time, and waiting for earlier ones doesn't count against the deadline", async () => {
   const { clock, processes, outcomes, call, emit } = setUp();
   await call('first');
   await call('second');
@@ -123,7 +123,7 @@ test.each([0, TIMEOUT_MS])(
   },
 );
 
-test('an idle helper is ended, and its exit doesn’t affect the next one', async () => {
+test("an idle helper is ended, and its exit doesn't affect the next one", async () => {
   const { processes, outcomes, call, emit } = setUp();
   await call('first');
   await emit(DONE);
@@ -146,7 +146,7 @@ test('if a helper dies, its call may have taken effect, and the next call starts
   expect(processes[1]?.requests).toEqual(['next']);
 });
 
-test('a helper that doesn’t start fails the call', async () => {
+test("a helper that doesn't start fails the call", async () => {
   const { clock, processes, outcomes, call } = setUp({ startsUp: false });
   await call('first');
   await clock.advance(30_000);

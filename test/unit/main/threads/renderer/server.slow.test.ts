@@ -100,7 +100,7 @@ async function shutDown(connection: RendererConnection, reloadTimeoutMs: number)
 }
 
 describe('a renderer behind a message port', () => {
-  test('renders the member’s keys and their changes, checks and reloads, and reports the result', async () => {
+  test("renders the member's keys and their changes, checks and reloads, and reports the result", async () => {
     await declare(
       'a',
       'v={{getv "/app/v"}}\n',

@@ -73,7 +73,7 @@ test('keys get a leading slash, values are decoded, and keys that only share a t
   await source.close();
 });
 
-test('a prefix without keys is a 404, which isn’t an error', async () => {
+test("a prefix without keys is a 404, which isn't an error", async () => {
   const server = await replayServer([{ ...list('none', 7), status: 404 }]);
   const source = await open([server.node]);
   expect((await source.load(['/none'], signal)).pairs).toEqual([]);
@@ -146,7 +146,7 @@ test('fails over to the next node, and names every node if all are down', async 
   await unreachable.close();
 });
 
-test('a response that isn’t from Consul is reported as such', async () => {
+test("a response that isn't from Consul is reported as such", async () => {
   const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', body: { page: 'hello' } }]);
   const source = await open([server.node]);
   await expect(source.load(['/app'], signal)).rejects.toThrow('is it consul?');

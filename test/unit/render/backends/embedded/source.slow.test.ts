@@ -213,7 +213,7 @@ describe('the embedded source', () => {
     expect(channel.mirror.revision).toBe(500);
   });
 
-  test('buffers at most 8 MiB for a worker that doesn’t acknowledge, and loses nothing', async () => {
+  test("buffers at most 8 MiB for a worker that doesn't acknowledge, and loses nothing", async () => {
     const channel = new Channel();
     channel.subscribe('/s');
     await runEventLoop();

@@ -156,7 +156,7 @@ test('an expired token is replaced by a new login', async () => {
   await source.close();
 });
 
-test('errors quote Vault’s message, but never a secret', async () => {
+test("errors quote Vault's message, but never a secret", async () => {
   const server = await replayServer([
     {
       request: 'POST /v1/auth/userpass/login/ann',

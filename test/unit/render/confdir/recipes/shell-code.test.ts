@@ -47,7 +47,7 @@ const RULES = [
   },
 ];
 
-describe.each(RULES)('shell code doesn’t interpret data: $advice', ({ pattern, bad, good }) => {
+describe.each(RULES)("shell code doesn't interpret data: $advice", ({ pattern, bad, good }) => {
   test('the rule tells bad code from good code', () => {
     expect([...bad, ...good].filter((text) => pattern.test(text))).toEqual(bad);
   });

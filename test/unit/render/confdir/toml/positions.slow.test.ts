@@ -120,7 +120,7 @@ describe('Positions', () => {
     expect(new Positions(many).key(['x0'])).toBeUndefined();
   });
 
-  test('doesn’t throw for long texts that aren’t TOML', () => {
+  test("doesn't throw for long texts that aren't TOML", () => {
     const size = 1 << 18;
     const long = [
       ' ',

@@ -27,7 +27,7 @@ function codes(rig: Rig, name = 'x'): readonly string[] {
 }
 
 describe('an expired certificate', () => {
-  test('doesn’t replace a valid one, whose expiry is still reported', async () => {
+  test("doesn't replace a valid one, whose expiry is still reported", async () => {
     const rig = await started();
     const { errors } = await rig.wait(await rig.put({ '/crt': expired.crt }), 1_000);
     expect(errors).toEqual([expect.stringMatching(/^\/out\/x: blocked: .* expired at 2023-/)]);
@@ -82,7 +82,7 @@ describe('an expired certificate', () => {
   });
 });
 
-describe('a certificate that isn’t valid yet', () => {
+describe("a certificate that isn't valid yet", () => {
   test('is installed when it becomes valid, and no earlier', async () => {
     const rig = await started();
     await rig.put({ '/crt': early.crt });
@@ -102,7 +102,7 @@ describe('a certificate that isn’t valid yet', () => {
   });
 });
 
-test('a key that isn’t that of the certificate beside it fails before the service sees it', async () => {
+test("a key that isn't that of the certificate beside it fails before the service sees it", async () => {
   const rig = await started({ service: SPEC }, valid.crt + valid.key);
   await rig.put({ '/crt': renewed.crt + valid.key });
   expect(codes(rig)).toEqual(['KeyUnusable']);

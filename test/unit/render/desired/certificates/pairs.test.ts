@@ -74,7 +74,7 @@ describe('a certificate and its key in separate files', () => {
     expect(rig.service.running).toEqual({ crt: first.crt, key: first.key, conf: '2' });
   });
 
-  test('a renewal with the same key doesn’t wait for a wrong key', async () => {
+  test("a renewal with the same key doesn't wait for a wrong key", async () => {
     const rig = await started();
     const { crt } = await issue('site', { privateKey: first.privateKey });
     await rig.put({ '/key': second.key });
@@ -89,7 +89,7 @@ describe('a certificate and its key in separate files', () => {
     expect(reasons(rig)).toEqual({});
   });
 
-  test('the key waits for a certificate that isn’t valid yet', async () => {
+  test("the key waits for a certificate that isn't valid yet", async () => {
     const rig = await started();
     const { crt, key } = await issue('site', { validFromMs: NOW + 3_600_000 });
     await rig.put({ '/crt': crt, '/key': key });

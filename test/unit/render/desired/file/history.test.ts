@@ -30,17 +30,17 @@ function failedCause(...results: readonly (readonly [result: keyof typeof REASON
   return history.failedCause?.revision;
 }
 
-test('a file’s failure is failedCause on the change with which it began, not on later ones', () => {
+test("a file's failure is failedCause on the change with which it began, not on later ones", () => {
   expect(failedCause(['written', 1], ['failed', 2], ['failed'], ['failed', 3])).toBe(2);
   expect(failedCause(['failed', 2], ['written', 3])).toBeUndefined();
   expect(failedCause(['failed', 2], ['written', 3], ['failed', 4], ['failed', 5])).toBe(4);
 });
 
-test('if no change was the reason, a later one isn’t either', () => {
+test("if no change was the reason, a later one isn't either", () => {
   expect(failedCause(['written', 1], ['failed'], ['failed', 2])).toBeUndefined();
 });
 
-test('the first change that a blocked file didn’t get is named', () => {
+test("the first change that a blocked file didn't get is named", () => {
   expect(failedCause(['written'], ['blocked'], ['blocked', 2], ['blocked', 3])).toBe(2);
   expect(failedCause(['blocked'], ['failed', 2], ['failed', 3])).toBe(2);
 });

@@ -172,7 +172,7 @@ describe('which keys need a render, and which concern a wait', () => {
       BLUE,
     ],
     [
-      'has only passed a key, fails, and isn’t loaded',
+      "has only passed a key, fails, and isn't loaded",
       () =>
         blue()
           .render(['/web/', ...BLUE], { reason: FAILED })

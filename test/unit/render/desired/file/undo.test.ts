@@ -46,7 +46,7 @@ describe('the rollback of a change', () => {
     expect(undo(puts(...fifty((index) => `/${index}`)))).toBeUndefined();
   });
 
-  test('doesn’t exist for leases, other layers or other backends', () => {
+  test("doesn't exist for leases, other layers or other backends", () => {
     expect(
       undo([{ key: '/a', revision: 7, changedBy: { isInternal: true } }, ...puts('/leased')]),
     ).toBeUndefined();
@@ -72,7 +72,7 @@ test.each<[string, Reconcile[], unknown[]]>([
     [a, both],
   ],
   [
-    'a rollback that hasn’t helped isn’t offered again',
+    "a rollback that hasn't helped isn't offered again",
     [
       ['Failed', a],
       ['Failed', b],
@@ -86,12 +86,12 @@ test.each<[string, Reconcile[], unknown[]]>([
     [both],
   ],
   [
-    'keys aren’t undone for a failure that began without them',
+    "keys aren't undone for a failure that began without them",
     [['UpToDate', a], ['Failed'], ['Failed', b]],
     [],
   ],
   [
-    'a correction isn’t undone',
+    "a correction isn't undone",
     [
       ['Failed', a],
       ['UpToDate', aAgain],
@@ -105,7 +105,7 @@ test.each<[string, Reconcile[], unknown[]]>([
   expect(tracker.undos).toEqual(expected);
 });
 
-test('after a restart, the wider rollback remains if the first one hasn’t helped', () => {
+test("after a restart, the wider rollback remains if the first one hasn't helped", () => {
   const tracker = new UndoTracker();
   tracker.record('Failed', aAgain, true);
   tracker.widen(both);

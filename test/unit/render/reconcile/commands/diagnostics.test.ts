@@ -91,7 +91,7 @@ test('output that names no line keeps its words, but not the name of the staged 
   expect(aboutDestination(output, examined)).toBe(`${dest} is no good, ask app.conf\n`);
 });
 
-test('a warning of haproxy isn’t taken for the cause of its alert', () => {
+test("a warning of haproxy isn't taken for the cause of its alert", () => {
   const warning = `[WARNING]  (71) : config : parsing [${path}:2] : further entries are NOOP.\n`;
   const alert = "[ALERT]    (71) : config : Proxy 'f': unable to find required default_backend: 'web'.\n";
   expect(diagnostics(warning + alert, examined)).toBeUndefined();

@@ -8,6 +8,6 @@ test('the last error is kept, however many lines follow it', () => {
   expect(lastLinesWithError(output).split('\n')).toEqual(['FATAL: the reason', ...AFTER]);
 });
 
-test('an error among the last lines isn’t repeated', () => {
+test("an error among the last lines isn't repeated", () => {
   expect(lastLinesWithError('a\nFATAL: the reason\nb')).toBe('a\nFATAL: the reason\nb');
 });

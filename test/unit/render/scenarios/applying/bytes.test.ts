@@ -52,7 +52,7 @@ async function fileOf(
   return file?.content ?? rig.status('t').lastError;
 }
 
-describe('a value that isn’t UTF-8', () => {
+describe("a value that isn't UTF-8", () => {
   test.each([
     ['tmpl', '{{getv "/bin"}}'],
     ['hbs', '{{{getv "/bin"}}}'],
@@ -103,7 +103,7 @@ describe('a value that isn’t UTF-8', () => {
   });
 });
 
-describe('a key that isn’t UTF-8', () => {
+describe("a key that isn't UTF-8", () => {
   test.each([
     ['tmpl', '{{range gets "/odd/*"}}{{base .Key}}={{.Value}}{{end}}'],
     ['hbs', '{{#gets "/odd/*"}}{{base key}}={{value}}{{/gets}}'],
@@ -113,7 +113,7 @@ describe('a key that isn’t UTF-8', () => {
   });
 });
 
-describe('a template that isn’t UTF-8', () => {
+describe("a template that isn't UTF-8", () => {
   const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 
   test.each([
@@ -142,7 +142,7 @@ describe('a template that isn’t UTF-8', () => {
     ['\xe9\xe9{{index 1 1}}', 't.tmpl:1:4: executing'],
     ['{{\xe9}}', "unrecognized character in action: U+FFFD '\ufffd'"],
     ['{{end `\xe9\xe9\xe9\xe9`}}', 'unexpected "`\\xe9\\xe9\\xe9\\xe9`" in end'],
-  ])('has Go’s errors (%s)', async (text, expected) => {
+  ])("has Go's errors (%s)", async (text, expected) => {
     expect(await fileOf('tmpl', latin1(text))).toContain(expected);
   });
 });

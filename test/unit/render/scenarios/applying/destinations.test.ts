@@ -201,7 +201,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/out')).toEqual(['/out/x', '/out/y']);
   });
 
-  test('keeps a file’s ACL, also one that was set later', async () => {
+  test("keeps a file's ACL, also one that was set later", async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     rig.files.put('/out/x', 'old');
     rig.files.setAcl('/out/x', 'user:nginx:r');

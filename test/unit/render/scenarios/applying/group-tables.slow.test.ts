@@ -25,7 +25,7 @@ describe('a group', () => {
       expect(options.env).toMatchObject({ CONFETD_DEST: '/out/x\n/out/y' });
   });
 
-  test('swaps none where one member can’t be rendered, and all once it can', async () => {
+  test("swaps none where one member can't be rendered, and all once it can", async () => {
     const rig = await rigOf().start(...pair());
     await rig.put({ '/a': null, '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
@@ -46,7 +46,7 @@ describe('a group', () => {
     expect(rig.status('y')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
-  test('swaps none where one member’s check fails', async () => {
+  test("swaps none where one member's check fails", async () => {
     const rig = rigOf();
     rig.onRun = (command) => (command === 'check' ? 1 : 0);
     await rig.start(...pair({}, { checkCmd: 'check' }));
@@ -55,7 +55,7 @@ describe('a group', () => {
     expect(rig.commands).toEqual(['check']);
   });
 
-  test('puts the first file back where the second can’t be swapped', async () => {
+  test("puts the first file back where the second can't be swapped", async () => {
     const rig = await rigOf().start(...pair());
     let broken = true;
     rig.files.fail = (step, path) =>

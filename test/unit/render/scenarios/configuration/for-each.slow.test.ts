@@ -400,14 +400,14 @@ describe('a key whose name is not allowed', () => {
     expect(files(rig)).toEqual(names.map((name) => `${name}.conf`));
   });
 
-  test('isn’t a token of ACME that begins with a dash, if no command gets the file', async () => {
+  test("isn't a token of ACME that begins with a dash, if no command gets the file", async () => {
     const keys = { '/sites/-A_b-9': '1', '/sites/--to=x': '1', '/port': '80' };
     expect(files(await rigOf(keys, sites({ reloadCmd: undefined })))).toEqual(['-A_b-9.conf']);
     for (const more of [{ checkCmd: 'check' }, { verifyCmd: 'verify' }, { service: SPEC }])
       expect(files(await rigOf(keys, sites({ reloadCmd: undefined, ...more })))).toEqual([]);
   });
 
-  test('may be in any level with a wildcard; the other levels are the operator’s', async () => {
+  test("may be in any level with a wildcard; the other levels are the operator's", async () => {
     const declared = sites(
       { dest: '/out/{{item}}', createDestDirs: true },
       { glob: '/my apps/*/*', root: '/my apps' },
@@ -431,7 +431,7 @@ describe('a key whose name is not allowed', () => {
     expect(warnings(rig)).toEqual([]);
   });
 
-  test('doesn’t count as the item that lets the last file be pruned', async () => {
+  test("doesn't count as the item that lets the last file be pruned", async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' }, sites({ minEntries: 1 }));
     await rig.put({ '/sites/a': null, '/sites/a b': '1' });
     expect(files(rig)).toEqual(['a.conf']);

@@ -108,7 +108,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect(rig.out('x')).toBe('1: 10.0.0.1');
   });
 
-  test('keeps an existing file that can’t be read for a moment', async () => {
+  test("keeps an existing file that can't be read for a moment", async () => {
     for (const fail of eachReadFailing('/out/x')) {
       const { rig, file } = setUp(extension);
       rig.files.put('/out/x', 'old');

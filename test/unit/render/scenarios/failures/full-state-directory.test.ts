@@ -8,7 +8,7 @@ function fillStateDirectory(rig: Rig): void {
     step === 'create' && path.startsWith('/state') ? systemError('ENOSPC', path) : undefined;
 }
 
-test('a file that was replaced although its record can’t be saved isn’t said to be the previous one', async () => {
+test("a file that was replaced although its record can't be saved isn't said to be the previous one", async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
   rig.template('x', '$/a');
   await rig.start(resource('x'));
@@ -26,7 +26,7 @@ test('a file that was replaced although its record can’t be saved isn’t said
   }
 });
 
-test('a file that isn’t replaced because its journal can’t be saved still serves', async () => {
+test("a file that isn't replaced because its journal can't be saved still serves", async () => {
   const rig = await started();
   fillStateDirectory(rig);
   const { problems } = await rig.renderer.wait(await rig.put({ '/a': '2' }), 1);

@@ -158,7 +158,7 @@ describe('backup', () => {
     expect(kept(rig)).toEqual(['good', 'original', undefined]);
   });
 
-  test('that can’t be made keeps the file', async () => {
+  test("that can't be made keeps the file", async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'original');
     rig.files.fail = (step, path) =>

@@ -6,7 +6,7 @@ import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
 
 describe('contents that a service has rejected', () => {
-  test('are not tried again either if that can’t be saved', async () => {
+  test("are not tried again either if that can't be saved", async () => {
     const rig = await started();
     rig.files.fail = (step, path) =>
       step === 'rename' && path.startsWith('/state') && rig.service.applied.at(-1)?.includes('bad') === true
@@ -206,7 +206,7 @@ describe('a file that an operator edits while its service loads it', () => {
   });
 });
 
-describe('a rejected file that can’t be replaced because the disk is full', () => {
+describe("a rejected file that can't be replaced because the disk is full", () => {
   test('is only restored, and not tried again', async () => {
     const rig = await started();
     rig.service.endsWhenBad = true;
@@ -245,7 +245,7 @@ test.each([
   ['reloadTimeout', 'reload_cmd_timeout'],
   ['proofTimeout', 'proof.timeout'],
 ] as const)(
-  'a change and a rollback that exceed the %s aren’t called rejected',
+  "a change and a rollback that exceed the %s aren't called rejected",
   async (exceeded, setting) => {
     const rig = await started();
     const apply = rig.service.apply.bind(rig.service);

@@ -95,7 +95,7 @@ test.each([
   expect(next.status('x').state).toBe('up_to_date');
 });
 
-test('the deletion of a list’s keys is applied together with an unrelated edit', async () => {
+test("the deletion of a list's keys is applied together with an unrelated edit", async () => {
   const rig = await started();
   await rig.renderer.controls.pause('/out/x', 0);
   await rig.put({ '/s/a': null });
@@ -242,7 +242,7 @@ describe.each<[string, Partial<Resource>, string, Partial<Resource>, string | un
   },
 );
 
-test('hidden keys that can’t be read count as existing, and aren’t followed', async () => {
+test("hidden keys that can't be read count as existing, and aren't followed", async () => {
   const source = new SelectiveSource();
   source.put({ '/s/a': '1', '/t/a': '2' });
   const rig = await new Rig({ source }).template('x', '*/s/* */t/*').start(resource('x', KEYS));

@@ -147,7 +147,7 @@ describe('a paused destination', () => {
     expect(both(rig)).toEqual(['2', '2']);
   });
 
-  test('isn’t resumed alone while everything is paused', async () => {
+  test("isn't resumed alone while everything is paused", async () => {
     const rig = await rigOf();
     await rig.renderer.controls.pause('/out/x', 0, 'alice');
     await rig.renderer.controls.pause(undefined, 0, 'bob');

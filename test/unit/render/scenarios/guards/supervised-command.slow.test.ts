@@ -29,7 +29,7 @@ const isComplete = ({ events }: Rig): boolean => events.some(({ type }) => type 
 const rendered = (...resources: readonly Resource[]): Promise<Rig> =>
   new Rig({ source: sourceOf({ '/a': '1', '/sites/one': '' }) }).template('x', '$/a').start(...resources);
 
-describe('a supervised command whose keys don’t arrive', () => {
+describe("a supervised command whose keys don't arrive", () => {
   test('may start with the files in place after the timeout, which change when the keys do arrive', async () => {
     const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
     await rig.advance(TIMEOUT_MS - 1);
@@ -59,7 +59,7 @@ describe('a supervised command whose keys don’t arrive', () => {
     await vi.waitUntil(() => isComplete(rig), { timeout: 30_000, interval: 1 });
   });
 
-  test('doesn’t start with a file that confetd has never rendered, unless that is paused', async () => {
+  test("doesn't start with a file that confetd has never rendered, unless that is paused", async () => {
     const rig = await withoutKeys(new Rig().template('x', '$/a'), resource('x'));
     rig.files.put('/out/x', 'welcome');
     expect(await verdictOf(rig)).toContain('nothing shows that confetd has rendered /out/x');
@@ -138,7 +138,7 @@ describe('a supervised command in a container whose image has the file', () => {
     ['an empty store', '*/s/* */deny/*', {}],
     ['a missing key', '$/s/a */deny/*', {}],
     ['min_entries', '*/s/* */deny/*', { minEntries: 1 }],
-  ])('waits while %s keeps the image’s file in place', async (_cause, template, more) => {
+  ])("waits while %s keeps the image's file in place", async (_cause, template, more) => {
     const rig = await container(template, {}).start(
       resource('x', { ...WEB, subtrees: ['/deny', '/s'], ...more }),
     );

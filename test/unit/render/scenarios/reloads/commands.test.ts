@@ -58,7 +58,7 @@ describe('check, verify and reload', () => {
   });
 
   test.each([{ checkCmd: 'check {{.src}}' }, { verifyCmd: 'verify' }])(
-    'the reason survives the lines that follow it, as in Varnish’s output: %j',
+    "the reason survives the lines that follow it, as in Varnish's output: %j",
     async (command) => {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
       rig.output = () => `Symbol not found\n${'a detail\n'.repeat(10)}`;

@@ -18,7 +18,7 @@ async function withIgnoredChange(): Promise<Rig> {
   return rig;
 }
 
-test('a file that is not in effect stays, fails alone, and isn’t reloaded again and again', async () => {
+test("a file that is not in effect stays, fails alone, and isn't reloaded again and again", async () => {
   const rig = await withIgnoredChange();
   const { reloads } = rig.service;
   await rig.advance(3_600_000);
@@ -98,7 +98,7 @@ test('each one-shot run fails until the service has been restarted', async () =>
   expect(await isOk()).toBe(true);
 });
 
-test('it doesn’t pass for a removed file if it can’t be read just before a reload', async () => {
+test("it doesn't pass for a removed file if it can't be read just before a reload", async () => {
   const rig = await withIgnoredChange();
   const apply = rig.service.apply.bind(rig.service);
   rig.service.apply = async (change, signal) => {
@@ -118,7 +118,7 @@ test('it doesn’t pass for a removed file if it can’t be read just before a r
   }
 });
 
-test('an unreadable file doesn’t pass for a removed one when its change is resumed after a crash', async () => {
+test("an unreadable file doesn't pass for a removed one when its change is resumed after a crash", async () => {
   const first = await started();
   let crashed = first.files;
   first.service.during = () => {
@@ -136,7 +136,7 @@ test('an unreadable file doesn’t pass for a removed one when its change is res
   }
 });
 
-test('a file that stays unreadable isn’t reloaded again and again', async () => {
+test("a file that stays unreadable isn't reloaded again and again", async () => {
   const rig = await withIgnoredChange();
   const { reloads } = rig.service;
   let reads = 0;

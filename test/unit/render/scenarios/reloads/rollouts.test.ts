@@ -144,7 +144,7 @@ test.each([
   });
 });
 
-test('a file that was rejected before doesn’t halt the rollout of another one', async () => {
+test("a file that was rejected before doesn't halt the rollout of another one", async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   await rig.put({ '/b': 'bad' });
@@ -155,7 +155,7 @@ test('a file that was rejected before doesn’t halt the rollout of another one'
   expect(slots.ended.slice(1)).toEqual(['passed']);
 });
 
-test('confetd ends while it has a slot: it remains this host’s slot, and the next start says how it has ended', async () => {
+test("confetd ends while it has a slot: it remains this host's slot, and the next start says how it has ended", async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   let begun = (): void => {};
@@ -256,7 +256,7 @@ test('after a restart, a pending change has the revision of its key', async () =
   expect(slots.asked.at(-1)).toMatchObject({ revision, observedRevision: revision + 1 });
 });
 
-test('a change that arrives after the files were made hasn’t been seen', async () => {
+test("a change that arrives after the files were made hasn't been seen", async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const other = (): void => {
@@ -286,7 +286,7 @@ test('a host that is notified of a free slot asks for it immediately', async () 
   expect(rig.out('x')).toBe('2');
 });
 
-test('a notification that arrives before the denial has been recorded isn’t lost', async () => {
+test("a notification that arrives before the denial has been recorded isn't lost", async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const ask = slots.acquire.bind(slots);

@@ -20,7 +20,7 @@ test.each([
   expect(rig.service.applied.slice(1)).toEqual(reloads);
 });
 
-test('a service isn’t reloaded for a restored script until its files pass their verification', async () => {
+test("a service isn't reloaded for a restored script until its files pass their verification", async () => {
   const rig = await start({ ...SCRIPT, verifyCmd: 'verify' });
   rig.onRun = () => 1;
   await rig.put({ '/a': '2' });

@@ -211,7 +211,7 @@ describe('a reload of a service that the end of confetd interrupts', () => {
 });
 
 describe('a service that was taking a file when confetd was killed', () => {
-  test('has to prove it at the next start, even if the source can’t be reached', async () => {
+  test("has to prove it at the next start, even if the source can't be reached", async () => {
     const rig = await started();
     const { source, service } = rig;
     const resumed: (boolean | undefined)[] = [];

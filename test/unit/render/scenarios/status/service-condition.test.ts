@@ -254,7 +254,7 @@ describe('a probe', () => {
   });
 });
 
-describe('a file that the service didn’t include', () => {
+describe("a file that the service didn't include", () => {
   const sites = pair({ service: { ...SPEC, driver: 'nginx' }, verifyCmd: 'verify' });
 
   async function excluded() {
@@ -460,7 +460,7 @@ test("a check whose program is missing says nothing about the service's next sta
   expect([codesOf(rig, 'x'), codesOf(rig, 'y')]).toEqual([['VerifyFailed'], []]);
 });
 
-test('the retries of a change don’t speed up the repetitions of a failed check', async () => {
+test("the retries of a change don't speed up the repetitions of a failed check", async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => 1;
   await rig.put({ '/a': '2' });

@@ -35,7 +35,7 @@ test.each([
   expect(advised()).toEqual(['/a /b']);
 });
 
-test('a rollback that hasn’t helped an edited template isn’t advised again', async () => {
+test("a rollback that hasn't helped an edited template isn't advised again", async () => {
   const { rig, advised } = await setUp();
   await rig.put({ '/a': null });
   await rig.template('x', '$/a $/c').configure(resource('x'));
@@ -44,7 +44,7 @@ test('a rollback that hasn’t helped an edited template isn’t advised again',
   expect(advised()).toEqual([]);
 });
 
-test('a rollback after which the reload still fails isn’t advised again', async () => {
+test("a rollback after which the reload still fails isn't advised again", async () => {
   const { rig, reload, advised } = await setUp();
   reload.ok = false;
   await rig.put({ '/a': '2' });

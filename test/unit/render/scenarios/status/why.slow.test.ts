@@ -69,7 +69,7 @@ describe('what a file depends on', () => {
     expect((await ask(rig)).directories).toEqual({ count: 1, list: [{ directory: '/s/', names: 3 }] });
   });
 
-  test('shows a directory of Handlebars’ data as a directory, and not as a missing key', async () => {
+  test("shows a directory of Handlebars' data as a directory, and not as a missing key", async () => {
     const rig = new Rig({ source: sourceOf({ '/a/b/c': '1', '/tls/key': '2' }) });
     const template = await compile('{{default 80 a.b.port}}{{#if tls}}s{{/if}}');
     withTemplate(rig, (context) => template.render(context).text);

@@ -89,12 +89,12 @@ describe('roles', () => {
     for (const dest of ['/a', '/b']) host.commands.set(`load ${dest}`, () => ({}));
   });
 
-  test('a reload command with {{dest}} runs for each file, and the patterns of the main file don’t apply', async () => {
+  test("a reload command with {{dest}} runs for each file, and the patterns of the main file don't apply", async () => {
     const result = await apply([write('/a', 'listen 1'), write('/b', 'listen 2')]);
     expect([result.status, reasons(), host.ran]).toEqual(['active', [], ['load /a', 'load /b']]);
   });
 
-  test('each distinct reload runs, the main file’s first, and the probe follows the last', async () => {
+  test("each distinct reload runs, the main file's first, and the probe follows the last", async () => {
     setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
     host.pages.set('http://web/', () => ({
       status: web.loaded === 'second' && host.ran.length === 0 ? 503 : 200,
@@ -205,7 +205,7 @@ describe('a setting that is read only at the start', () => {
     expect(await apply([write(CONFIG, 'user deadly')])).toMatchObject({ status: 'rejected' });
   });
 
-  test('is unverified if the previous content isn’t known', async () => {
+  test("is unverified if the previous content isn't known", async () => {
     const result = await apply([write(CONFIG, 'user a', { before: undefined })]);
     expect([result.status, reasons()]).toEqual(['unverified', []]);
   });
@@ -247,7 +247,7 @@ describe('compare_cmd', () => {
     expect(await apply([write(CONFIG, 'first second')])).toMatchObject({ status: 'active' });
   });
 
-  test('doesn’t stand in for a proof that can’t be observed', async () => {
+  test("doesn't stand in for a proof that can't be observed", async () => {
     setSpec({ ...spec, proof: { type: 'log', loaded: 'loaded', refused: undefined } });
     host.files.lines = () => Promise.reject(new Error('permission denied'));
     expect(await apply([write(CONFIG, 'first second')])).toMatchObject({ status: 'unverified' });
@@ -268,7 +268,7 @@ describe('compare_cmd', () => {
     expect(reasons()).toEqual([]);
   });
 
-  test('doesn’t take a file for in effect because confetd has forgotten its earlier version', async () => {
+  test("doesn't take a file for in effect because confetd has forgotten its earlier version", async () => {
     await apply([write(CONFIG, 'second')]);
     forgetServices();
     await recheck();
@@ -283,7 +283,7 @@ describe('compare_cmd', () => {
     expect(types(result)).toBe('reload proof compare reload start proof compare');
   });
 
-  test('rejects a file that even a restart doesn’t put into force', async () => {
+  test("rejects a file that even a restart doesn't put into force", async () => {
     host.commands.set(COMMAND, () => exit(1, 'serial 5'));
     expect(await apply([write(CONFIG, 'second', { allowsRestart: true })])).toMatchObject({
       status: 'rejected',
@@ -302,7 +302,7 @@ describe('compare_cmd', () => {
   test.each([
     [false, ['bad is still there']],
     [true, []],
-  ])('finds a rollback that the service doesn’t take; allow_restart: %s', async (allowsRestart, expected) => {
+  ])("finds a rollback that the service doesn't take; allow_restart: %s", async (allowsRestart, expected) => {
     await apply([write(CONFIG, 'first bad')]);
     setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
     host.pages.set('http://web/', () => ({ status: kept.get(web.main)?.has('bad') ? 503 : 200 }));
@@ -335,12 +335,12 @@ describe('an error in the log', () => {
   ])('%s the line of the load', (_side, load) => {
     const [OLD, BOTH] = [load('error: imklog\n'), load('error: imklog\nerror: new\n')];
 
-    test('doesn’t count if the service made it at a start that confetd hasn’t seen', async () => {
+    test("doesn't count if the service made it at a start that confetd hasn't seen", async () => {
       log(OLD);
       expect(await statusAfter(OLD)).toBe('active');
     });
 
-    test('doesn’t count if that start is in the rotated log', async () => {
+    test("doesn't count if that start is in the rotated log", async () => {
       host.texts.set(`${LOG}.1`, OLD);
       expect(await statusAfter(OLD)).toBe('active');
     });
@@ -358,7 +358,7 @@ describe('an error in the log', () => {
       expect(await statusAfter(OLD, { isResumed: true })).toBe('active');
     });
 
-    test('counts if the rollback doesn’t end it', async () => {
+    test("counts if the rollback doesn't end it", async () => {
       log(OLD);
       await statusAfter(BOTH);
       expect(await statusAfter(BOTH, { purpose: 'rollback' })).toBe('rejected');

@@ -64,7 +64,7 @@ test.each([
   expect(host.ran).toEqual([]);
 });
 
-test('root runs no check while systemd doesn’t say how the unit is started', async () => {
+test("root runs no check while systemd doesn't say how the unit is started", async () => {
   host.systemd = true;
   setSpec({ ...spec, unit: 'web.service' });
   await expect(services(spec).configuration?.checkContext('unit')).rejects.toThrow(

@@ -19,7 +19,7 @@ import {
 
 beforeEach(newHost);
 
-describe('a service that isn’t running', () => {
+describe("a service that isn't running", () => {
   test('is left stopped if it was stopped on purpose', async () => {
     web.main?.onSignal('SIGTERM');
     expect(await apply('second')).toEqual({
@@ -32,7 +32,7 @@ describe('a service that isn’t running', () => {
     });
   });
 
-  test('isn’t started by a rollback if it was stopped after the rejection', async () => {
+  test("isn't started by a rollback if it was stopped after the rejection", async () => {
     await apply('broken');
     web.main?.onSignal('SIGTERM');
     expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'stopped' });
@@ -70,7 +70,7 @@ describe('a service that isn’t running', () => {
     expect(await apply('third')).toMatchObject({ status: 'active' });
   });
 
-  test('isn’t started by a later change if it was started and stopped in between', async () => {
+  test("isn't started by a later change if it was started and stopped in between", async () => {
     await apply('deadly');
     await apply('broken', { purpose: 'rollback' });
     host.texts.set(CONFIG, 'repaired');
@@ -79,7 +79,7 @@ describe('a service that isn’t running', () => {
     expect(await apply('third')).toMatchObject({ status: 'stopped' });
   });
 
-  test('hasn’t rejected its file if systemd stopped it during the proof', async () => {
+  test("hasn't rejected its file if systemd stopped it during the proof", async () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service' });
     let state = 'active';
@@ -139,7 +139,7 @@ describe('a service that isn’t running', () => {
     expect(steps(result)[0]).toBe('+ start: systemctl restart -- web.service: exit 0');
   });
 
-  test('isn’t blamed for an automatic restart that was already scheduled when it was started', async () => {
+  test("isn't blamed for an automatic restart that was already scheduled when it was started", async () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service' });
     let restarts = 0;
@@ -160,7 +160,7 @@ describe('a service that isn’t running', () => {
     expect(restarts).toBe(0);
   });
 
-  test('isn’t started or restarted while systemd is unresponsive', async () => {
+  test("isn't started or restarted while systemd is unresponsive", async () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service', reload: 'restart' });
     host.commands.set(
@@ -179,7 +179,7 @@ describe('a service that isn’t running', () => {
     expect(await apply('second')).toMatchObject(expected);
   });
 
-  test('that confetd can’t start keeps its new file', async () => {
+  test("that confetd can't start keeps its new file", async () => {
     setSpec({ ...webSpec, startCmd: undefined });
     web.crash();
     expect(await apply('second')).toMatchObject({
@@ -221,7 +221,7 @@ test('a service that confetd has stopped for a restart is started by the next co
   expect(web.loaded).toBe('third');
 });
 
-describe('a service whose process can’t be looked up after confetd has stopped it for a restart', () => {
+describe("a service whose process can't be looked up after confetd has stopped it for a restart", () => {
   /** Lets that many lookups fail after the first signal. */
   function failLookups(count: number): void {
     setSpec({ ...webSpec, reload: 'restart', reloadTimeoutMs: 10 });
@@ -282,14 +282,14 @@ describe('in a container', () => {
     host.isContained = true;
   });
 
-  test('a service isn’t started if a process that can’t be seen listens on a port', async () => {
+  test("a service isn't started if a process that can't be seen listens on a port", async () => {
     web.crash();
     listenOutOfSight();
     expect(await apply('second')).toMatchObject({ status: 'rejected', reason: advice, notified: false });
     expect(host.ran).toEqual([]);
   });
 
-  test('a service isn’t started if its PID belongs to an older process, which gets no signal', async () => {
+  test("a service isn't started if its PID belongs to an older process, which gets no signal", async () => {
     web.crash();
     const other = host.start('node', { startedAtMs: -1_000, onSignal: () => expect.unreachable() });
     host.texts.set(PID_FILE, `${other.pid}`);
@@ -297,7 +297,7 @@ describe('in a container', () => {
     expect(host.ran).toEqual([]);
   });
 
-  test('a PID file from before the container’s start doesn’t keep files from being written', async () => {
+  test("a PID file from before the container's start doesn't keep files from being written", async () => {
     web.crash();
     listenOutOfSight();
     host.ages.set(PID_FILE, 2 * 3_600_000);

@@ -51,7 +51,7 @@ test.each([
   expect(await reloadCommands()).toEqual(expected);
 });
 
-test('a unit that only sends a signal isn’t needed', async () => {
+test("a unit that only sends a signal isn't needed", async () => {
   setUnit(CHANGED, '/bin/kill -HUP $MAINPID');
   expect(await reloadCommands()).toEqual([]);
 });
@@ -62,7 +62,7 @@ test('ExecReloadPost= runs, even if ExecReload= only sends a signal', async () =
   expect(await reloadCommands()).toEqual([RELOAD]);
 });
 
-test('a one-shot that the unit runs doesn’t wait for the unit', async () => {
+test("a one-shot that the unit runs doesn't wait for the unit", async () => {
   setUnit(CHANGED);
   host.texts.set('/proc/self/cgroup', '0::/system.slice/web.service\n');
   expect(await reloadCommands()).toEqual([]);
@@ -72,13 +72,13 @@ test.each([
   [{}, [RELOAD]],
   [{ proof: { type: 'exit' } } as const, [RELOAD, 'web reload']],
   [{ hasOwnReload: true }, ['web reload']],
-])('a reload command runs if the proof needs it, or if it is the resource’s: %j', async (more, expected) => {
+])("a reload command runs if the proof needs it, or if it is the resource's: %j", async (more, expected) => {
   setSpec({ ...spec, reload: { command: 'web reload' }, ...more });
   setUnit(CHANGED);
   expect(await reloadCommands()).toEqual(expected);
 });
 
-test('a failure of the unit’s reload rejects the change', async () => {
+test("a failure of the unit's reload rejects the change", async () => {
   setUnit(CHANGED);
   host.commands.set(RELOAD, () => ({ ok: false, exit: { type: 'exited', code: 1 } }));
   expect(await apply('second')).toMatchObject({ status: 'rejected' });

@@ -24,13 +24,13 @@ test.each([
   expect(changes.before(1).files[0]?.before?.[0]).toBe(oldest);
 });
 
-test('doesn’t keep the larger buffer that a file’s content is a part of', () => {
+test("doesn't keep the larger buffer that a file's content is a part of", () => {
   const changes = new BalancerHistory();
   add(changes, 1, Buffer.alloc(64 * 1024).subarray(0, 10));
   expect(changes.before(1).files[0]?.before?.buffer.byteLength).toBe(10);
 });
 
-test('a revision that has changed no file isn’t attributed to the next change', () => {
+test("a revision that has changed no file isn't attributed to the next change", () => {
   const changes = new BalancerHistory();
   changes.add({ files: [], purpose: 'change', checkMs: 0, since: 5, revision: 6 });
   expect([4, 5, 6, 7].filter((revision) => changes.causedBy(revision) !== undefined)).toEqual([5, 6]);

@@ -30,12 +30,12 @@ test.each<[string, ProcessLookup, string | undefined]>([
     'systemd may start web.service again',
   ],
   ['is active without a known process', { state: 'oneshot', unit: UNIT }, 'web.service is active'],
-  ['can’t be identified', { state: 'unknown', reason: 'two masters' }, 'web may be running: two masters'],
+  ["can't be identified", { state: 'unknown', reason: 'two masters' }, 'web may be running: two masters'],
 ])('a unit that %s', async (_what, lookup, expected) => {
   expect(await look(new SimulatedHost(), lookup)).toBe(expected);
 });
 
-test('a worker without its master counts, but another instance doesn’t', async () => {
+test("a worker without its master counts, but another instance doesn't", async () => {
   const host = new SimulatedHost();
   host.start('web', { pid: 800, title: 'web -f /other.cfg' });
   expect(await look(host)).toBeUndefined();

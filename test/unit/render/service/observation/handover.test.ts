@@ -91,7 +91,7 @@ describe('another process on the address of a service', () => {
     expect([problemOf(result), result.tookMs < 4_200]).toEqual([undefined, true]);
   });
 
-  test('counts although confetd can’t see it', async () => {
+  test("counts although confetd can't see it", async () => {
     host.hiddenListeners.push({ protocol: 'tcp', address: '0.0.0.0', port: 80, inode: 7 });
     expect(problemOf(await change('new'))?.reason).toContain("a process that confetd can't see");
   });
@@ -126,7 +126,7 @@ describe('another process on the address of a service', () => {
     expect(all).not.toHaveBeenCalled();
   });
 
-  test('leaves the proof as it is if the service’s processes may not be examined', async () => {
+  test("leaves the proof as it is if the service's processes may not be examined", async () => {
     listener('other');
     host.sockets.heldBy = () => Promise.reject(systemError('EACCES'));
     const result = await change('new');
@@ -204,7 +204,7 @@ describe('a service that no file can make exit', () => {
   });
 });
 
-describe('a service that can’t be found', () => {
+describe("a service that can't be found", () => {
   beforeEach(() => web.crash());
 
   test('is neither stopped nor started while something serves its port', async () => {

@@ -39,7 +39,7 @@ test('a service that a change has left without a process has crashed, even witho
   expect(await status()).toBe('crashed');
 });
 
-test('the health doesn’t wait for a change', async () => {
+test("the health doesn't wait for a change", async () => {
   const service = services(spec);
   let duringChange: number | undefined;
   host.clock.schedule(
@@ -69,7 +69,7 @@ describe('without systemd', () => {
     expect(await status()).toBe('running');
   });
 
-  test('occasional restarts, binary upgrades and confetd’s own restarts are no crash loop', async () => {
+  test("occasional restarts, binary upgrades and confetd's own restarts are no crash loop", async () => {
     expect(await replaceRepeatedly(4, 60_000)).not.toContain('crashed');
     for (let upgrade = 0; upgrade < 4; upgrade++) {
       web.start();
@@ -82,7 +82,7 @@ describe('without systemd', () => {
     }
   });
 
-  test('a process that is only guessed to be the service isn’t terminated for a crash loop', async () => {
+  test("a process that is only guessed to be the service isn't terminated for a crash loop", async () => {
     setSpec({ ...webSpec, pidFile: undefined, logFile: undefined });
     expect((await replaceRepeatedly(3, 2_000)).at(-1)).toBe('crashed');
     expect(steps(await apply('second'))[0]).toContain('SIGHUP');
@@ -160,7 +160,7 @@ describe('with systemd', () => {
     expect(await status()).toBe('crashed');
   });
 
-  test('the restarts of a failed unit don’t count for a process that was started by hand', async () => {
+  test("the restarts of a failed unit don't count for a process that was started by hand", async () => {
     Object.assign(unit, { ActiveState: 'failed', NRestarts: 5 });
     expect(await status()).toBe('running');
   });
@@ -173,7 +173,7 @@ describe('with systemd', () => {
     expect([await status(), host.ran]).toEqual(['running', []]);
   });
 
-  test('a crash loop that began before confetd’s start is ended by a restart with the new files', async () => {
+  test("a crash loop that began before confetd's start is ended by a restart with the new files", async () => {
     unit.NRestarts = 18;
     const result = await apply('corrected');
     expect(result.status).toBe('active');

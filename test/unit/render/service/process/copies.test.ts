@@ -25,7 +25,7 @@ describe('a service with mounts of its own', () => {
     expect(await stale()).toEqual([DEST]);
   });
 
-  test('lacks a file if it sees another one that can’t be compared, but not if it sees the same one', async () => {
+  test("lacks a file if it sees another one that can't be compared, but not if it sees the same one", async () => {
     sees(DEST, 'old');
     host.files.read = () => Promise.reject(systemError('EACCES'));
     expect(await stale()).toEqual([DEST]);

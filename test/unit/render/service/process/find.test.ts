@@ -42,13 +42,13 @@ describe('the main process', () => {
     expect((await find({ programs: ['/opt/sbin/web'] })).state === 'running').toBe(isMain);
   });
 
-  test('is searched for if the PID file can’t be read', async () => {
+  test("is searched for if the PID file can't be read", async () => {
     host.files.read = () => Promise.reject(systemError('EACCES'));
     const { pid } = host.start('web');
     expect(await find()).toMatchObject({ state: 'running', main: { pid } });
   });
 
-  test('is in the PID file of another user only if it is that user’s process', async () => {
+  test("is in the PID file of another user only if it is that user's process", async () => {
     host.owners.set(PID_FILE, 33);
     const [own, ofRoot] = [host.start('web', { user: 33 }), host.start('web')];
     host.start('web', { pids: [300, 7] });
@@ -63,7 +63,7 @@ describe('the main process', () => {
     }
   });
 
-  test('doesn’t count as crashed if the PID file of another user names a process group of root', async () => {
+  test("doesn't count as crashed if the PID file of another user names a process group of root", async () => {
     host.owners.set(PID_FILE, 33);
     host.texts.set(PID_FILE, '4711');
     expect(await find()).toMatchObject({ state: 'crashed', exitedPid: 4711 });
@@ -79,7 +79,7 @@ describe('the main process', () => {
     expect(await find()).toMatchObject({ state: 'running', main: { pid } });
   });
 
-  test('isn’t guessed if several containers have its PID', async () => {
+  test("isn't guessed if several containers have its PID", async () => {
     host.start('web', { pids: [100, 1] });
     host.start('web', { pids: [102, 1] });
     host.start('init', { pid: 1 });
@@ -91,7 +91,7 @@ describe('the main process', () => {
     });
   });
 
-  test('isn’t guessed if there are several candidates, whose PIDs are reported', async () => {
+  test("isn't guessed if there are several candidates, whose PIDs are reported", async () => {
     const first = host.start('web');
     const second = host.start('web');
     expect(await find()).toEqual({
@@ -146,7 +146,7 @@ describe('the main process', () => {
     expect(await find({ startCmd, id: 'web x=y' })).toMatchObject({ state: 'running', main: { pid } });
   });
 
-  test('isn’t guessed for a service with custom settings, or one that would be restarted', async () => {
+  test("isn't guessed for a service with custom settings, or one that would be restarted", async () => {
     const { pid } = host.start('web');
     expect(await find()).toMatchObject({ state: 'running' });
     expect(await find({ id: 'web config=/srv/web.conf' })).toMatchObject({
@@ -178,8 +178,8 @@ describe('the main process', () => {
   });
 });
 
-describe('a service that isn’t running', () => {
-  test('isn’t confused with another instance, which has its own log file or PID file', async () => {
+describe("a service that isn't running", () => {
+  test("isn't confused with another instance, which has its own log file or PID file", async () => {
     const { files } = host.start('web');
     expect(await find()).toMatchObject({ state: 'running' });
     host.texts.set('/var/log/web.log', 'a line\n');
@@ -236,7 +236,7 @@ describe('a service that isn’t running', () => {
   test.each([
     ['failed', 'crashed'],
     ['inactive', 'stopped'],
-  ])('isn’t a process of another account that imitates a unit which is %s', async (state, expected) => {
+  ])("isn't a process of another account that imitates a unit which is %s", async (state, expected) => {
     host.systemd = true;
     host.commands.set(`systemctl show --property=${UNIT_PROPERTIES} -- web.service`, () => ({
       output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n`,

@@ -40,7 +40,7 @@ describe('a service that has crashed', () => {
     [`${MASKED} ActiveState=failed`, 'masked'],
     ['LoadState=masked UnitFileState=masked-runtime ActiveState=failed', 'masked'],
     [`${DISABLED} ActiveState=failed`, 'failed and disabled'],
-  ])('isn’t started with %s', async (properties, state) => {
+  ])("isn't started with %s", async (properties, state) => {
     setUnit(properties);
     const expected = { status: 'stopped', reason: expect.stringContaining(`web.service is ${state}`) };
     expect(await apply('second')).toMatchObject(expected);
@@ -126,7 +126,7 @@ describe("systemd's start limit", () => {
 test.each([
   ['by that unit if it was its main process', () => web.main?.pid, [RESET, RESTART]],
   ['by its start_cmd if the unit had only started it', () => 7, ['web -c /etc/web.conf']],
-])('a service that ran in a unit which isn’t configured is started %s', async (_how, mainPid, expected) => {
+])("a service that ran in a unit which isn't configured is started %s", async (_how, mainPid, expected) => {
   setSpec(webSpec);
   host.texts.set(`/proc/${web.main?.pid}/cgroup`, '0::/system.slice/web.service\n');
   setUnit(`LoadState=loaded ActiveState=active MainPID=${mainPid()}`);

@@ -168,7 +168,7 @@ describe('with systemd', () => {
     expect((await apply('new')).status).toBe('rejected');
   });
 
-  test('a restart while the health is monitored doesn’t excuse a later failure of the probe', async () => {
+  test("a restart while the health is monitored doesn't excuse a later failure of the probe", async () => {
     let status = 200;
     host.pages.set('http://web/', () => ({ status }));
     setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
@@ -231,7 +231,7 @@ describe('with systemd', () => {
     expect(host.clock.monotonicMs()).toBeLessThan(11_000);
   });
 
-  test('confetd doesn’t wait for a unit that has started it', async () => {
+  test("confetd doesn't wait for a unit that has started it", async () => {
     stop();
     Object.assign(unit, { ActiveState: 'activating', SubState: 'start-pre' });
     host.texts.set('/proc/self/cgroup', '0::/system.slice/web.service\n');

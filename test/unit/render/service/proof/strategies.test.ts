@@ -123,7 +123,7 @@ describe('a log file', () => {
       expect(await next(main, forever)).toMatchObject({ reason: 'it reports', quote: '"line 4"' });
     });
 
-    test('proves nothing if it is a link, which the service’s user may have made', async () => {
+    test("proves nothing if it is a link, which the service's user may have made", async () => {
       renameSync(log, `${log}.1`);
       symlinkSync(`${log}.1`, log);
       await expect(startProof()).rejects.toThrow(`set log_file to the file itself`);
@@ -173,7 +173,7 @@ describe('a log file', () => {
     test.each([
       ['web is ready\n', 'active'],
       ['error: line 3\nweb is ready\n', 'rejected'],
-    ])('doesn’t hide %j', async (journal, state) => {
+    ])("doesn't hide %j", async (journal, state) => {
       write('web is ready');
       const poll = await pollAfter(journal);
       write('a line of another program');
@@ -189,14 +189,14 @@ describe('a log file', () => {
       expect(run).not.toHaveBeenCalled();
     });
 
-    test('doesn’t make an error new that it never gets', async () => {
+    test("doesn't make an error new that it never gets", async () => {
       write('web is ready');
       setJournal(0, 'error: an old one\nweb is ready\n');
       const poll = await pollAfter('error: an old one\nweb is ready\n');
       expect(await poll()).toMatchObject({ state: 'active' });
     });
 
-    test('doesn’t make an error new that it gets later', async () => {
+    test("doesn't make an error new that it gets later", async () => {
       write('error: an old one\nweb is ready');
       const poll = await pollAfter('error: an old one\nweb is ready\n');
       expect(await poll()).toMatchObject({ state: 'active' });
@@ -226,7 +226,7 @@ describe('a log file', () => {
     },
   );
 
-  test('proves nothing if the service doesn’t write to it', async () => {
+  test("proves nothing if the service doesn't write to it", async () => {
     await expect(captureBaseline(proof)).rejects.toThrow(`it doesn't write to ${path}: set its log_file`);
     const spec = { ...webSpec, proof, logFile: undefined };
     await expect(
@@ -253,7 +253,7 @@ describe('sockets', () => {
     });
   });
 
-  test('for UDP don’t count, because clients of a DNS server have them too', async () => {
+  test("for UDP don't count, because clients of a DNS server have them too", async () => {
     host.listen(main, 22);
     const poll = await captureBaseline({ type: 'sockets' });
     main.sockets.clear();
@@ -278,7 +278,7 @@ describe('sockets', () => {
       expect(await poll(main, forever)).toMatchObject({ state });
     });
 
-    test('that the service doesn’t write still prove a reload, and show nothing while they are shared', async () => {
+    test("that the service doesn't write still prove a reload, and show nothing while they are shared", async () => {
       host.listen(main, 22);
       const poll = await captureBaseline(proof);
       expect(await poll(main, forever)).toMatchObject({ state: 'pending', isInconclusive: false });
@@ -342,7 +342,7 @@ describe('a query', () => {
     },
   );
 
-  test('that fails before the reload can’t prove anything', async () => {
+  test("that fails before the reload can't prove anything", async () => {
     await expect(captureBaseline(queryProof({ http: url }))).rejects.toThrow('ECONNREFUSED');
     host.pages.set(url, () => ({ text: 'nothing' }));
     await expect(captureBaseline(queryProof({ http: url }))).rejects.toThrow(

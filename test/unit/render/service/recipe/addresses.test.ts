@@ -31,7 +31,7 @@ test('addresses are found by the patterns of a service', () => {
   ]);
 });
 
-test('an address that moves to another file isn’t new', () => {
+test("an address that moves to another file isn't new", () => {
   const files = [
     { dest: 'a', before: Buffer.from('listen 80;'), after: Buffer.from('') },
     { dest: 'b', before: undefined, after: Buffer.from('listen 80;\nlisten 81;') },

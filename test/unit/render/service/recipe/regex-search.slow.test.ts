@@ -15,7 +15,7 @@ const change = (before: string, after: string) => [
   { dest: '/etc/web.conf', before: Buffer.from(before), after: Buffer.from(after) },
 ];
 
-test.each(['\n', '\r\n', '\r', ' \t\n'])('many blank lines don’t slow a search down: %j', (line) => {
+test.each(['\n', '\r\n', '\r', ' \t\n'])("many blank lines don't slow a search down: %j", (line) => {
   const blank = line.repeat(100_000);
   const spec = { ...webSpec, listen: ['^\\s*listen (\\d+)'], restartFor: ['^\\s*user .*'] };
   const file = `${blank}  listen 80${blank}user web`;
@@ -31,7 +31,7 @@ test('a pattern that takes too long finds nothing', () => {
   expect(parseAddresses(file, spec)).toEqual([{ host: undefined, port: 80 }]);
 });
 
-test('ranges of ports don’t fill the memory', () => {
+test("ranges of ports don't fill the memory", () => {
   const file = Buffer.from('listen 1-65535\n'.repeat(20_000));
   expect(parseAddresses(file, { ...webSpec, listen: ['^listen (.*)'] })).toHaveLength(65_536);
 });

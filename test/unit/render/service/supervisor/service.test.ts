@@ -148,7 +148,7 @@ describe('a SIGHUP to confetd', () => {
     expect(loads).toEqual(['SIGUSR1 1 1', 'SIGUSR1 2 1']);
   });
 
-  test('doesn’t try a rejected content again', async () => {
+  test("doesn't try a rejected content again", async () => {
     const { rig, loads } = await supervised({ reloadSignal: 'SIGUSR1', probe });
     await rig.put({ '/x': 'ill' });
     await hangUp(rig);

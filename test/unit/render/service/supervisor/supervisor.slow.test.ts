@@ -129,7 +129,7 @@ describe('a supervised child', () => {
     expect(log()).not.toContain('two');
   });
 
-  test('gets its kill signal, and then SIGKILL for its whole group if it doesn’t exit in time', async () => {
+  test("gets its kill signal, and then SIGKILL for its whole group if it doesn't exit in time", async () => {
     const command = script(
       "trap 'say quit' QUIT; trap '' TERM",
       "(trap '' TERM QUIT; while :; do say alive; sleep 0.02; done) &",
@@ -154,7 +154,7 @@ describe('a supervised child', () => {
     expect(shellExitCode(await subject.exited)).toBe(code);
   });
 
-  test('that can’t be started gets a shell’s exit code', async () => {
+  test("that can't be started gets a shell's exit code", async () => {
     const missing = await supervise({ command: ['/no/such/program'] });
     missing.start();
     expect(shellExitCode(await missing.exited)).toBe(127);

@@ -223,7 +223,7 @@ describe('data', () => {
     go('sortByLength', list);
     expect(list.at(-1)).toBe('aa');
   });
-  test('reverse doesn’t modify its argument', () => {
+  test("reverse doesn't modify its argument", () => {
     const list = [1, 2];
     go('reverse', list);
     expect(list).toEqual([1, 2]);

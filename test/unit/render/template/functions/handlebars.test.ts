@@ -9,7 +9,7 @@ const hbs = (name: string, ...args: readonly Value[]): Value =>
   callWith(contextFor('handlebars'), name, ...args);
 const float = (value: number): Float64 => new Float64(value);
 
-describe('Handlebars doesn’t distinguish integers from JSON numbers', () => {
+describe("Handlebars doesn't distinguish integers from JSON numbers", () => {
   test.each(['print', 'html', 'js', 'urlquery'])(
     '%s shows them as {{x}} does, without an exponent',
     async (name) => {

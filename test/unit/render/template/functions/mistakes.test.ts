@@ -14,7 +14,7 @@ async function go(text: string): Promise<{ text: string; warnings: string[] }> {
   return { text: await render({ text, language: 'go', keys, env, onWarning }), warnings };
 }
 
-describe('what can’t have been meant is an error in Handlebars, and a warning in Go', () => {
+describe("what can't have been meant is an error in Handlebars, and a warning in Go", () => {
   test.each([
     ['getv "app/name" "d"', 'd', ADD_SLASH],
     ['exists "app/name"', 'false', ADD_SLASH],
@@ -102,7 +102,7 @@ describe('arguments in the wrong order', () => {
   });
 });
 
-describe('a function that reads outside of the resource’s keys', () => {
+describe("a function that reads outside of the resource's keys", () => {
   const setup: RenderSetup = {
     keys: { '/p/app/a': '1', '/p/db/host': 'db1' },
     prefix: '/p',

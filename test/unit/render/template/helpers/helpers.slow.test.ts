@@ -82,10 +82,10 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
       '\nexports.f = () => +setTimeout(() => {});',
       'h.js:2: Error: a helper must not call setTimeout',
     ],
-    ['doesn’t parse', 'exports.f = () => 1;\n\nlet let;', 'helpers/h.js:3: SyntaxError'],
+    ["doesn't parse", 'exports.f = () => 1;\n\nlet let;', 'helpers/h.js:3: SyntaxError'],
     ['is an ES module', 'export const f = () => 1;', 'helpers are CommonJS'],
     ['registers itself', 'Handlebars.registerHelper("f", () => 1);', 'there is no Handlebars object'],
-    ['isn’t exported', 'function f() {}', 'h.js:1: the file exports no function'],
+    ["isn't exported", 'function f() {}', 'h.js:1: the file exports no function'],
   ])('a helper that %s is reported with its file and line', async (_, code, message) => {
     expect(await run(code)).toContain(message);
   });
@@ -102,7 +102,7 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
     );
   });
 
-  test('a broken file doesn’t affect the templates that call none of its helpers', async () => {
+  test("a broken file doesn't affect the templates that call none of its helpers", async () => {
     put('helpers/g.cjs', 'module.exports = () => require("node:path").basename("/a/b");');
     expect(await run('exports.f = (text) => text.trim(', '{{trim (g 1)}}')).toBe('b');
   });
@@ -145,7 +145,7 @@ test('a file that loops while it is loaded is stopped', async () => {
   expect(helpers?.errors[0]?.message).toContain('h.js:1: loading the file exceeded the render timeout');
 });
 
-test('pairs keep their fields in Go, and a helper can’t change its arguments', async () => {
+test("pairs keep their fields in Go, and a helper can't change its arguments", async () => {
   put('helpers/h.js', 'exports.f = (pairs) => pairs.reverse();');
   put('templates/t.tmpl', '{{$p := gets "/s/*"}}{{range f $p}}{{.Key}}{{end}} {{range $p}}{{.Key}}{{end}}');
   expect(await outcome('t.tmpl')).toBe('/s/b/s/a /s/a/s/b');

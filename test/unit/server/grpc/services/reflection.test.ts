@@ -54,7 +54,7 @@ test.each([path, path.replace('.v1.', '.v1alpha.')])('%s lists all services', as
   }
 });
 
-test('a symbol’s file comes with its imports; an unknown one is an error in the response', async () => {
+test("a symbol's file comes with its imports; an unknown one is an error in the response", async () => {
   const response = await reflect({ $case: 'fileContainingSymbol', value: 'etcdserverpb.KV.Range' });
   const files = response?.$case === 'fileDescriptorResponse' ? response.value.fileDescriptorProto : [];
   expect(files.map((file) => /etcd_\w+\.proto/.exec(file.toString('latin1'))?.[0])).toEqual([

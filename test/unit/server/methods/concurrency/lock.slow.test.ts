@@ -66,7 +66,7 @@ test('a client that disconnects while it waits is removed from the queue, and ke
   expect(third.value?.key.toString()).toBe('mutex/3');
 });
 
-test('a client that disconnects before it learns that it has the lock doesn’t keep it', async () => {
+test("a client that disconnects before it learns that it has the lock doesn't keep it", async () => {
   const { clock, methods, grant, waiters } = await started();
   await grant(1n);
   const caller = client();
@@ -123,7 +123,7 @@ test('when the member stops, the wait ends with an error that lets the client tr
   expect(waiting.error).toMatchObject({ code: 'unavailable', message: 'etcdserver: server stopped' });
 });
 
-test('errors have etcd’s messages, and the code UNKNOWN as in etcd', async () => {
+test("errors have etcd's messages, and the code UNKNOWN as in etcd", async () => {
   const { methods, until } = await started();
   await expect(until(methods.Lock.lock({ name, lease: 7n }))).rejects.toMatchObject({
     code: 'unknown',

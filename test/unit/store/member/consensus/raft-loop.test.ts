@@ -69,7 +69,7 @@ function committedEntries(count: number): Message {
   return message(MessageType.APP, 2, { entries: entries(1, ...terms), commit: count });
 }
 
-test('messages wait neither for a write that they don’t depend on, nor until entries are applied', async () => {
+test("messages wait neither for a write that they don't depend on, nor until entries are applied", async () => {
   const { loop, clock, steps, propose } = follower();
   propose();
   loop.receive([committedEntries(2)]);

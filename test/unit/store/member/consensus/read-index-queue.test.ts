@@ -94,7 +94,7 @@ test('a response to a request of an earlier boot is ignored', async () => {
   expect(results).toEqual([]);
 });
 
-test('reads beyond the limit are rejected with etcd’s error, whatever state the pending ones are in', async () => {
+test("reads beyond the limit are rejected with etcd's error, whatever state the pending ones are in", async () => {
   const { reads, results, add, confirm } = started();
   const third = Math.floor(MAX_READS / 3);
   for (let at = 0; at < third; at++) add('first', 0);

@@ -162,9 +162,9 @@ test('a member that was removed is rejected', async () => {
   expect(wal.lastIndex).toBe(4);
 });
 
-test('a member that never received the cluster’s data is rejected', async () => {
+test("a member that never received the cluster's data is rejected", async () => {
   const { store, wal, contents } = await directory([], 0, 0);
   await expect(forceNewCluster({ identity: self, wal, contents, store })).rejects.toThrow(
-    /member 1 was started but never received the cluster’s data/,
+    /member 1 was started but never received the cluster's data/,
   );
 });

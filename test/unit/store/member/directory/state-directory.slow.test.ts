@@ -4,7 +4,7 @@ import { repeats } from '../../../../support/nightly.js';
 import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
 
 describe('state directory', () => {
-  test('installs a snapshot with the metadata that it contains, and keeps this member’s local rows', async () => {
+  test("installs a snapshot with the metadata that it contains, and keeps this member's local rows", async () => {
     const machine = await new Machine(1).setUp();
     const directory = await machine.open();
     expect(read(directory.backend)).toBe(5);
@@ -24,7 +24,7 @@ describe('state directory', () => {
   });
 
   test.each(['crashProcess', 'losePower'] as const)(
-    'has a complete state, never older than the WAL’s snapshot record, after any number of crashes (%s)',
+    "has a complete state, never older than the WAL's snapshot record, after any number of crashes (%s)",
     async (crash) => {
       let crashes = 0;
       for (let seed = 1; seed <= repeats(200); seed++) {

@@ -187,7 +187,7 @@ describe('RaftLogStorage', () => {
     expect(log.entries(301, 303, ALL)).toEqual(entries(301, 302, 4));
   });
 
-  test('a failed read is reported, and retried at raft’s next request', async () => {
+  test("a failed read is reported, and retried at raft's next request", async () => {
     const { wal } = await filledLog(100);
     let broken = true;
     const flaky = {
@@ -211,7 +211,7 @@ describe('RaftLogStorage', () => {
     expect(events).toEqual({ fetched: 0, failures: [] });
   });
 
-  test('rejects a state whose history differs from the log’s', async () => {
+  test("rejects a state whose history differs from the log's", async () => {
     const { wal } = await filledLog(10);
     expect(() => createStorage(wal, { index: 7, term: 9 }, [])).toThrow('not from the same data directory');
   });

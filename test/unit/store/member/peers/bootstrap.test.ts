@@ -221,7 +221,7 @@ describe('an initial member of a new cluster', () => {
     expect(message).toContain(`${MEMBER_REMOVED}, according to b`);
   });
 
-  test('is rejected if its --initial-cluster or token differs from a peer’s', async () => {
+  test("is rejected if its --initial-cluster or token differs from a peer's", async () => {
     const options = memberOptions('a', THREE);
     const { message } = await new FakePeers().at(B, { clusterId: 0xabcn }).failure(options);
     expect(message).toContain(`the flags describe cluster ${formatId(options.cluster.clusterId)}`);
@@ -331,7 +331,7 @@ describe('a member that joins', () => {
     expect(message).toContain('9=http://10.0.0.44:2380');
   });
 
-  test('does not need the cluster’s token', async () => {
+  test("does not need the cluster's token", async () => {
     const clusterDigest = hashClusterToken('another');
     const peers = new FakePeers().at(B, { clusterId: 0xc1n, members, tokenDigest: clusterDigest });
     expect(await peers.clock.until(peers.bootstrap(joiner()))).toMatchObject({
@@ -340,7 +340,7 @@ describe('a member that joins', () => {
     });
   });
 
-  test('is rejected if it uses another member’s URL', async () => {
+  test("is rejected if it uses another member's URL", async () => {
     const rows = [member(1n, 'a', A), member(9n, 'old', D)];
     const { message } = await new FakePeers().at(A, { clusterId: 0xc1n, members: rows }).failure(joiner());
     expect(message).toContain(`${D} belongs to member old (9) of the cluster, but this one is --name d`);

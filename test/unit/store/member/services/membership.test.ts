@@ -268,7 +268,7 @@ describe('removing', () => {
 });
 
 describe('promoting', () => {
-  test('a learner is ready at nine tenths of the leader’s log, not before', async () => {
+  test("a learner is ready at nine tenths of the leader's log, not before", async () => {
     await cluster(started(1n), learner(4n));
     fake.match.set(1n, 1_000);
     fake.match.set(4n, 899);
@@ -363,7 +363,7 @@ describe('forwarding to the leader', () => {
   });
 });
 
-describe('when the leader’s response is lost', () => {
+describe("when the leader's response is lost", () => {
   const LOST = 'the connection was closed';
   const moved = { ...started(2n), peerUrls: ['http://10.0.0.7:2380'] };
 
@@ -403,7 +403,7 @@ describe('when the leader’s response is lost', () => {
     expect(fake.forwarded).toHaveLength(2);
   });
 
-  test('an earlier removal doesn’t count as success', async () => {
+  test("an earlier removal doesn't count as success", async () => {
     fake.removed.add(7n);
     loseResponse();
     expect(await errorMessage(membership.remove(removing(7n)))).toBe(LOST);

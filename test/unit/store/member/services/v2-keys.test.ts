@@ -35,7 +35,7 @@ test('v2 and v3 share their keys, but v3 sees no lease behind a TTL', async () =
   expect(showEvent(read)).toBe('get /a/b=2 2/3 @3');
 });
 
-test('a path that isn’t clean is rejected', async () => {
+test("a path that isn't clean is rejected", async () => {
   const clock = new VirtualClock();
   const member = await clock.until(new SimHost(clock, 1).start());
   for (const path of ['a', '/a/', '/a//b', '/a/../b']) {
@@ -145,7 +145,7 @@ test('a TTL ends when v3 overwrites or deletes its key', async () => {
   expect(host.state.range('leases', { start: '', end: undefined, limit: 9 })).toEqual([]);
 });
 
-test('clients can’t use the lease behind a TTL', async () => {
+test("clients can't use the lease behind a TTL", async () => {
   const clock = new VirtualClock();
   const member = await clock.until(new SimHost(clock, 1).start());
   await clock.until(member.v2.change(set('/a', { ttl: 100 })));

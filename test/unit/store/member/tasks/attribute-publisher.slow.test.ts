@@ -3,7 +3,7 @@ import { World } from '../../../../sim/world.js';
 
 const ELECTION_MS = 1_000;
 
-test('a new cluster knows each member’s client URLs soon after it has a leader, not an election timeout later', async () => {
+test("a new cluster knows each member's client URLs soon after it has a leader, not an election timeout later", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const world = new World(seed, { profile: 'crashes' });
     world.faulty = false;

@@ -6,7 +6,7 @@ import {
 } from '../../../../../src/store/member/tasks/election-monitor.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 
-test('logs the loss and the recovery of the quorum once each, with the members’ names', () => {
+test("logs the loss and the recovery of the quorum once each, with the members' names", () => {
   const clock = new VirtualClock();
   const lines: unknown[] = [];
   const status = { leader: 2n, term: 5 };

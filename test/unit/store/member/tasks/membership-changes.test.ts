@@ -41,7 +41,7 @@ test('a removed member that stays connected is cut off after the request timeout
   expect(seen).toEqual({ peers: [2n], departing: [] });
 });
 
-test('a removed member is dropped as soon as it isn’t connected, because its URL may be used again', () => {
+test("a removed member is dropped as soon as it isn't connected, because its URL may be used again", () => {
   expect(afterRemoval(new Set([2n])).seen).toEqual({ peers: [2n], departing: [] });
   const connected = new Set([2n, 3n]);
   const { seen, tick } = afterRemoval(connected);

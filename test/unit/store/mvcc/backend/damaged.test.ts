@@ -26,7 +26,7 @@ test('a large database that is truncated within its last page fails the verifica
   await expect.poll(() => onFailure).toHaveBeenCalledWith(expect.any(DamagedStateError));
 });
 
-test('etcd’s data directory is recognized', async () => {
+test("etcd's data directory is recognized", async () => {
   const path = join(await temporaryDirectory(), 'db');
   await writeFile(path, 'etcd keeps a file here');
   await expect(openDatabase(path)).rejects.toMatchObject({

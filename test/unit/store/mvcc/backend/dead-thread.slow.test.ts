@@ -63,7 +63,7 @@ test('a writing thread that dies before it has copied fails the copy', async () 
   await expectCleanFailure();
 });
 
-test('closing doesn’t wait for a write that hangs', async () => {
+test("closing doesn't wait for a write that hangs", async () => {
   const { open } = await createDatabase();
   let isHanging = false;
   const startThread = (directory: string) => {
@@ -87,7 +87,7 @@ test('closing doesn’t wait for a write that hangs', async () => {
 test.each([
   ['throws', () => new Worker('throw new Error("no threads left")', { eval: true })],
   [
-    'can’t be created',
+    "can't be created",
     () => {
       throw new Error('no threads left');
     },

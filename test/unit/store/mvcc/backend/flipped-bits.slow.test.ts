@@ -153,7 +153,7 @@ async function openWithEach(bits: (bytes: Buffer) => readonly Bit[]): Promise<nu
   return refusals;
 }
 
-test('whichever byte of the file’s header changes, the database is right, or is refused', async () => {
+test("whichever byte of the file's header changes, the database is right, or is refused", async () => {
   const bitsOfByte = NIGHTLY ? sequence(8) : [0, 2];
   const refusals = await openWithEach(() =>
     sequence(FILE_HEADER_BYTES).flatMap((at) => bitsOfByte.map((bit): Bit => [at, bit])),
@@ -161,7 +161,7 @@ test('whichever byte of the file’s header changes, the database is right, or i
   expect(refusals).toBeGreaterThan(40);
 });
 
-test(`damage to a page’s header or pointers passes the verification only if it is harmless (seed ${SEED})`, {
+test(`damage to a page's header or pointers passes the verification only if it is harmless (seed ${SEED})`, {
   timeout: 600_000,
 }, async () => {
   const random = new Prng(SEED);
@@ -245,7 +245,7 @@ test('a large database is verified in the background, and before it is used once
 test.each([
   ['small', []],
   ['large', [BALLAST]],
-])('a %s database that has just been verified isn’t verified again, but its reads are', async (_, more) => {
+])("a %s database that has just been verified isn't verified again, but its reads are", async (_, more) => {
   const { open, flip, bytes } = await createDatabase([...rowsOf(3, 20), ...more]);
   const verify = vi.spyOn(SqliteWriter.prototype, 'verify');
   onTestFinished(() => verify.mockRestore());
@@ -260,7 +260,7 @@ test.each([
   expect(onFailure).toHaveBeenCalledOnce();
 });
 
-test('writes during the verification in the background are not taken for damage, and don’t keep it from ending', async () => {
+test("writes during the verification in the background are not taken for damage, and don't keep it from ending", async () => {
   const rows = 3_000;
   // The last table, so that all others are verified before this damage is found.
   const last: Write = { table: 'meta', key: 'last', value: Buffer.from('the last value') };

@@ -144,7 +144,7 @@ describe('a revision of very many events', () => {
     expect(store.tables.range('past', { start: '', end: undefined, limit: 1_000 })).toEqual([]);
   });
 
-  test('is delivered from the new state’s history if a snapshot replaces the state meanwhile', async () => {
+  test("is delivered from the new state's history if a snapshot replaces the state meanwhile", async () => {
     const leader = openStore();
     commitLarge(leader);
     put(leader, 'k11', 'second');

@@ -15,7 +15,7 @@ import { undoAdvice } from './undo.js';
 export const apply = command({
   synopsis: '[flags] PATH… | [flags] -- COMMAND',
   description:
-    'With PATH, apply stores a file of keys once, as from git. PATH is a YAML or JSON file, a directory of such files, or - for standard input. apply shows what would change, and runs the services’ checks. If a check fails, nothing is stored.\n\n' +
+    "With PATH, apply stores a file of keys once, as from git. PATH is a YAML or JSON file, a directory of such files, or - for standard input. apply shows what would change, and runs the services' checks. If a check fails, nothing is stored.\n\n" +
     'With COMMAND, and --interval or --follow, apply is a list sync: it keeps running, and stores each list of keys that COMMAND prints, without checks. If COMMAND fails, the keys stay, and it is run again.',
   examples: [
     ['confetctl apply keys.yaml --wait', 'check and store a file, and wait for the hosts'],

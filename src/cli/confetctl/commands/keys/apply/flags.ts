@@ -6,7 +6,7 @@ import { MAX_TXN_OPS_FLAG } from '../../../keys/bulk.js';
 export const APPLY_FLAGS = {
   prefix: flag.string('refuse a file that has keys outside of this path'),
   prune: flag.boolean('delete the other keys under --prefix, except those that others have leased'),
-  check: flag.boolean('--check also fails if a check can’t run; --check=false skips the checks', {
+  check: flag.boolean("--check also fails if a check can't run; --check=false skips the checks", {
     default: true,
   }),
   'dry-run': flag.boolean('show and check the changes without writing them'),

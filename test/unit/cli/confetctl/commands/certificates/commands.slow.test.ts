@@ -142,7 +142,7 @@ test('a temporary directory from an interrupted run is not mistaken for a host',
   expect((await init('b~csLWfa=10.0.0.3')).stderr).toContain('expected NAME=ADDRESS');
 });
 
-test('a host can’t have the address of another one, unless that is removed', async () => {
+test("a host can't have the address of another one, unless that is removed", async () => {
   expect((await init('a=10.0.0.1', 'b=10.0.0.1')).stderr).toContain(
     'a and b have the same address, 10.0.0.1',
   );

@@ -109,7 +109,7 @@ describe('the backends that a reload puts at risk', () => {
     ['', false],
     [`listen web\n${A} disabled`, false],
     [WEB, true],
-  ])('go by the previous file %j if HAProxy can’t be asked', async (before, hadServerUp) => {
+  ])("go by the previous file %j if HAProxy can't be asked", async (before, hadServerUp) => {
     const { atRisk } = await haproxy(before, `${WEB}\n${CHECK}`, null);
     expect(await atRisk()).toEqual([{ name: 'web', hadServerUp }]);
   });

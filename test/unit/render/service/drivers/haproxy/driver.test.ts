@@ -58,7 +58,7 @@ describe('an update', () => {
     expect(haproxy.servers.get('a')?.weight).toBe(2);
   });
 
-  test('isn’t sent to a second instance that has replaced the socket', async () => {
+  test("isn't sent to a second instance that has replaced the socket", async () => {
     haproxy.pid = () => 7;
     expect((await rig.update(heavier(), main)).text).toContain('belongs to another HAProxy, process 7');
     expect(haproxy.commands.join()).not.toContain('set server');
@@ -101,7 +101,7 @@ describe('an update', () => {
     expect(await isLikelyToFail()).toBe(false);
   });
 
-  test('isn’t run if HAProxy reads a hard link that the swap has left behind', async () => {
+  test("isn't run if HAProxy reads a hard link that the swap has left behind", async () => {
     const identify = host.files.identify.bind(host.files);
     host.texts.set(CONFIG, backend());
     const files = change(backend(), backend('weight 2'), '/etc/link.cfg');
@@ -195,7 +195,7 @@ test.each<[string, () => readonly FileChange[]]>([
   expect((await rig.analyze(files(), main)).reloadCause).toContain(cause);
 });
 
-test('servers take a reload on a branch that wasn’t tested', async () => {
+test("servers take a reload on a branch that wasn't tested", async () => {
   haproxy.version = '3.6.0';
   expect((await rig.analyze(heavier(), main)).reloadCause).toContain("weren't tested with HAProxy 3.6");
 });
@@ -226,7 +226,7 @@ describe('without permission to use the socket', () => {
   });
 });
 
-test('addresses have their protocols, and one with `transparent` needn’t be local', async () => {
+test("addresses have their protocols, and one with `transparent` needn't be local", async () => {
   const before = 'frontend f\n bind :80\n';
   const files = change(before, `${before} bind quic4@10.0.0.1:443\n bind 10.0.0.2:80 transparent\n`);
   const quic = { host: '10.0.0.1', port: 443, protocol: 'udp', dest: CONFIG };
@@ -237,7 +237,7 @@ test('addresses have their protocols, and one with `transparent` needn’t be lo
   }
 });
 
-test('a file that HAProxy doesn’t read has no addresses, and is reported', async () => {
+test("a file that HAProxy doesn't read has no addresses, and is reported", async () => {
   host.texts.set(CONFIG, 'defaults\n errorfile 503 /etc/page.cfg\n');
   const files = [
     ...change('', 'frontend f\n bind :80\n', '/etc/other.cfg'),
@@ -248,7 +248,7 @@ test('a file that HAProxy doesn’t read has no addresses, and is reported', asy
   expect((await rig.analyze(files, undefined)).unused).toEqual(new Set());
 });
 
-test('only a .cfg file that isn’t part of the configuration is possibly unused', async () => {
+test("only a .cfg file that isn't part of the configuration is possibly unused", async () => {
   const files = [CONFIG, '/etc/other.cfg', '/etc/a.pem', '/etc/a.map'].map((dest) => ({ dest }));
   for (const { dest } of files) host.texts.set(dest, 'defaults\n');
   const found = rig.driver.findPossiblyUnused?.({ spec: haproxySpec, main }, files, forever);

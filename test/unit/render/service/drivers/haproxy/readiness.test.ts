@@ -84,13 +84,13 @@ test('a result that may be from before the change counts only once another check
   expect(await changed(`${A} weight 0`, A, true).stateWith(PASSED)).toBe('ready');
 });
 
-test('a server that tracks another one is judged by that one’s checks', async () => {
+test("a server that tracks another one is judged by that one's checks", async () => {
   const { stateWith } = changed(A, `${A}\nserver t 10.0.0.1:81 track a`);
   expect(await stateWith(`${FAILED}\nweb,t,DOWN,,web/a`)).toBe('pending');
   expect(await stateWith(`${PASSED}\nweb,t,UP,,web/a`)).toBe('ready');
 });
 
-test('a server that is missing from the statistics isn’t taken for one that a condition has left out', async () => {
+test("a server that is missing from the statistics isn't taken for one that a condition has left out", async () => {
   const { stateWith } = changed('', `.if defined(A)\n${A}\n.endif`);
   await expect(stateWith('')).rejects.toThrow('incomplete');
   expect(await stateWith('web,b,UP,L7OK,')).toBe('ready');

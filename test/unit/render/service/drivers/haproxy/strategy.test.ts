@@ -79,7 +79,7 @@ test('a reload has succeeded when the new worker responds and the old one is sto
   ]);
 });
 
-test('a request that the master never answers for a worker doesn’t hold up the proof', async () => {
+test("a request that the master never answers for a worker doesn't hold up the proof", async () => {
   respondWith({ 'show proc': list(4, 0, 50) });
   const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   const responses: Record<string, string> = { 'show proc': list(5, 0, 51) };
@@ -241,7 +241,7 @@ test('without a master socket, a new worker has to outlive the loading', async (
   expect(await poll(main, forever)).toEqual({ state: 'active', reason: 'a new worker process' });
 });
 
-test('a reload without a new worker doesn’t count as loaded because confetd may not signal HAProxy', async () => {
+test("a reload without a new worker doesn't count as loaded because confetd may not signal HAProxy", async () => {
   host.start('haproxy', { parent: main.pid });
   host.processes.signal = () => {
     throw systemError('EPERM');
@@ -261,7 +261,7 @@ test.each([
   expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'no new worker process', hint });
 });
 
-test('a process of another user can name only that user’s socket', async () => {
+test("a process of another user can name only that user's socket", async () => {
   const requests: string[] = [];
   host.unixSockets.set(MASTER, (text) => {
     requests.push(text);

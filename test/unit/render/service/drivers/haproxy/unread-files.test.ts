@@ -99,7 +99,7 @@ describe('a drain', () => {
     expect((await servers([]))?.servers).not.toEqual([]);
   });
 
-  test('follows a map of 6 MB, and names one that it can’t read', async () => {
+  test("follows a map of 6 MB, and names one that it can't read", async () => {
     host.texts.set('/a.map', `/${'a'.repeat(52)} green\n`.repeat(100_000));
     expect(await routes(BY_MAP)).toBe('');
     denied.add('/a.map');
@@ -107,7 +107,7 @@ describe('a drain', () => {
     expect(await routes(BY_MAP.replace('%[', 'api_%['))).toBe('');
   });
 
-  test('doesn’t go by the files if the worker’s list of servers is too long', async () => {
+  test("doesn't go by the files if the worker's list of servers is too long", async () => {
     state = new Error('too long');
     await expect(routes(`listen web\n${SERVER} disabled`)).rejects.toThrow('too long');
   });
@@ -129,7 +129,7 @@ describe('a strict wait', () => {
     return finish(rig.driver.readiness?.(query, signal));
   }
 
-  test('fails if a file that it can’t read gives a server a health check', async () => {
+  test("fails if a file that it can't read gives a server a health check", async () => {
     host.texts.set('/main.cfg', `listen web\n${SERVER}`);
     denied.add('/other.cfg');
     expect(await readiness()).toEqual({ state: 'ready' });
@@ -140,7 +140,7 @@ describe('a strict wait', () => {
     });
   });
 
-  test('judges a backend that a map it can’t read may have left unused', async () => {
+  test("judges a backend that a map it can't read may have left unused", async () => {
     const text = (rule: string) =>
       `frontend f\nuse_backend %[path,map(/a.map)]\n${rule}\nbackend web\n${SERVER} check`;
     const before = [{ dest: '/main.cfg', before: Buffer.from(text('')), after: undefined }];
@@ -153,7 +153,7 @@ describe('a strict wait', () => {
   });
 });
 
-test('a reload with a server state file is unverified if a file can’t be read', async () => {
+test("a reload with a server state file is unverified if a file can't be read", async () => {
   const correct = (line: string) => {
     host.texts.set('/main.cfg', `defaults\n${line}\nlisten web\n${SERVER}`);
     return finish(rig.strategy.correct?.(main, signal));

@@ -34,7 +34,7 @@ test.each([
   'Backup Server web/t is DOWN via web/a. 3 active and 1 backup servers left.',
   'Server web/e remains in forced drain mode.',
   "config: Can't open global server state file 'state': No such file or directory",
-])('HAProxy’s saved state is no warning about a file: %s', (text) => {
+])("HAProxy's saved state is no warning about a file: %s", (text) => {
   expect(readHaproxyWarnings(`[WARNING]  (7) : config : ${text}\n`)).toEqual([]);
 });
 

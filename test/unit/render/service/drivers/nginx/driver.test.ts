@@ -228,7 +228,7 @@ describe('the paths', () => {
     expect(await locate()).toMatchObject({ pidFile: '/c', logFile: '/d' });
   });
 
-  test('of the system’s nginx don’t count in a copy of its main file', async () => {
+  test("of the system's nginx don't count in a copy of its main file", async () => {
     const copy = {
       ...SPEC,
       id: 'copy',
@@ -269,7 +269,7 @@ describe('a file is unused', () => {
     expect(addresses.after).toEqual([{ host: undefined, port: 1, protocol: 'tcp', dest: SITE }]);
   });
 
-  test('but not if another file isn’t understood, or nginx runs in a container', async () => {
+  test("but not if another file isn't understood, or nginx runs in a container", async () => {
     expect((await analyze(files, startMaster('', { pids: [7, 1] }))).unused).toEqual(new Set());
     host.texts.set('/etc/nginx/sites/other', 'content_by_php_block { }');
     expect((await analyze(files, startMaster())).unused).toEqual(new Set());
@@ -333,7 +333,7 @@ test('neither an included file nor a known certificate is possibly unused', asyn
   expect(await host.finish(Promise.resolve(found))).toEqual(['/etc/nginx/b.pem', '/etc/nginx/gzip.conf']);
 });
 
-test('a file with nothing but comments may belong to a module, so it isn’t unused', async () => {
+test("a file with nothing but comments may belong to a module, so it isn't unused", async () => {
   const files = [change('/etc/nginx/modsecurity/local.conf', '', '# No rules; yet.\n\n')];
   expect((await analyze(files, startMaster())).unused).toEqual(new Set());
 });
@@ -406,7 +406,7 @@ describe('startup settings', () => {
     expect([(await compare(a, b)).state, (await compare(b, a)).state]).toEqual([forth, back]);
   });
 
-  test('a port doesn’t move while another file keeps it open', async () => {
+  test("a port doesn't move while another file keeps it open", async () => {
     host.texts.set('/etc/nginx/sites/other', listen('1'));
     expect((await compare(listen('1'), listen('127.0.0.1:1'))).state).toBe('same');
   });
@@ -458,7 +458,7 @@ describe('the proof', () => {
   const foreign = (pid: number): string => `[emerg] 1#0: unknown directive "[emerg] ${pid}#"`;
 
   test.each([
-    ['ends with the master’s emergency', 20, own, false, new RegExp(`^rejected: ${SERVICE_RELOAD_FAILED}$`)],
+    ["ends with the master's emergency", 20, own, false, new RegExp(`^rejected: ${SERVICE_RELOAD_FAILED}$`)],
     [
       'ends with an error of Lua in the master',
       20,

@@ -37,7 +37,7 @@ test.each([
   'content_by_php_block { }',
   'a {'.repeat(100_000),
   `a ${'b'.repeat(1_000_000)};`,
-])('the parser stops at what it doesn’t understand: %#', (text) => {
+])("the parser stops at what it doesn't understand: %#", (text) => {
   expect(parse(text).isComplete).toBe(false);
 });
 

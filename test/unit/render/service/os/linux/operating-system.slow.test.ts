@@ -37,7 +37,7 @@ test('a process is found with its name, parent and command line until it has exi
   const pid = child.pid ?? 0;
   const found = await eventually(async () => {
     const entry = await host.processes.find(pid);
-    if (entry?.program !== 'a ) b') throw new Error('the program hasn’t started');
+    if (entry?.program !== 'a ) b') throw new Error("the program hasn't started");
     return entry;
   });
   expect(found).toMatchObject({ pid, parent: process.pid });
@@ -175,7 +175,7 @@ test('a process has a file open, also if it is named by a link', async () => {
   expect(await host.processes.hasOpen(process.pid, join(directory, 'missing'))).toBe(false);
 });
 
-test('a program is found in PATH, and a missing one isn’t', async () => {
+test("a program is found in PATH, and a missing one isn't", async () => {
   expect(await host.files.hasProgram('sh')).toBe(true);
   expect(await host.files.hasProgram('no-such-program')).toBe(false);
 });

@@ -31,7 +31,7 @@ describe('a missing key', () => {
   });
 });
 
-test('a syntax error has confd’s wording, with the path', async () => {
+test("a syntax error has confd's wording, with the path", async () => {
   expect(await renderError('a\n{{range}}')).toBe(
     'Unable to process template templates/t.tmpl, template: t.tmpl:2: missing value for range',
   );
@@ -67,7 +67,7 @@ describe('include', () => {
       }),
     ).toBe('server a:1;|[SERVER B;]');
   });
-  test('without data the dot has no value, and variables aren’t inherited', async () => {
+  test("without data the dot has no value, and variables aren't inherited", async () => {
     expect(await render('{{$x := 1}}{{include "partials/server.tmpl"}}', { files })).toBe(
       'server <no value>;',
     );
@@ -140,7 +140,7 @@ describe('include', () => {
     );
   });
   test.each(['../secret.tmpl', '/etc/passwd', 'partials/../../x', '..', '.', '', 'a/', 'a\0b'])(
-    'a computed name can’t leave the directory: %j',
+    "a computed name can't leave the directory: %j",
     async (name) => {
       expect(await renderError('\n\n{{include (getv "/n")}}', { files, keys: { '/n': name } })).toBe(
         'template: t.tmpl:3:2: executing "t.tmpl" at <include (getv "/n")>: error calling include: ' +
@@ -229,7 +229,7 @@ describe('data from outside the store', () => {
       await render('{{range lookupSRV "db" "tcp" "local"}}{{.Target}}{{else}}none{{end}}', { lookupCache }),
     ).toBe('none');
   });
-  test('service records have Go’s fields and kinds', async () => {
+  test("service records have Go's fields and kinds", async () => {
     const lookupCache = new LookupCache();
     const record = { target: 'a.local.', port: 5432, priority: 1, weight: 2 };
     lookupCache.set({ type: 'service', service: 'db', proto: 'tcp', domain: 'local' }, { value: [record] });

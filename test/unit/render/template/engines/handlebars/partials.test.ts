@@ -115,7 +115,7 @@ describe('partials', () => {
     );
   });
 
-  test('a partial that failed doesn’t affect the next render', async () => {
+  test("a partial that failed doesn't affect the next render", async () => {
     const template = await compile('{{> server (get "/s/a")}}', { files });
 
     for (let time = 0; time < 40; time++)

@@ -118,7 +118,7 @@ test('shows only the files that are named, by path or resource, and says which t
   });
 });
 
-test('shows every host in --endpoints, and fails if one doesn’t respond', async () => {
+test("shows every host in --endpoints, and fails if one doesn't respond", async () => {
   const servers = [await daemon({ sourceRevision: 3 }), await daemon({ sourceRevision: 4 }), await serve([])];
   const [a = '', b = '', etcd = ''] = servers.map(({ endpoint }) => endpoint);
   const status = (...args: readonly string[]) =>
@@ -189,7 +189,7 @@ test.each([
   }
 });
 
-test('has the daemon’s list of problems in JSON', async () => {
+test("has the daemon's list of problems in JSON", async () => {
   const reason = {
     code: 'NotRunning',
     severity: 'warning',

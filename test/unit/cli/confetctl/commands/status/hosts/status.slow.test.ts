@@ -115,7 +115,7 @@ const numbered = (length: number, fields: (index: number) => Partial<FakeHost>):
   Array.from({ length }, (_, index) => ({ name: `web${index + 1}`, ...fields(index + 1) }));
 
 describe('status', () => {
-  test('shows the halt in the hosts’ reports once, and only while the rollout is halted', async () => {
+  test("shows the halt in the hosts' reports once, and only while the rollout is halted", async () => {
     const reason = { code: 'RolloutHalted', message: 'by an operator', rollout: 'web', isError: true };
     const details = { problems: [{ subject: 'web', reason, more: 0 }] };
     const { ctl, set } = await fleet(numbered(2, () => ({ details })));
@@ -311,7 +311,7 @@ describe('members that are down', () => {
     expect([exitCode, stdout + stderr]).toEqual([1, expect.stringMatching(text)]);
   });
 
-  test('a member without files doesn’t claim to show its host', async () => {
+  test("a member without files doesn't claim to show its host", async () => {
     const { ctl, store } = await fleet([], undefined, () => view(noLeader, true, false, false));
     store.hangs = true;
     const { stdout } = await ctl('status', '--command-timeout=500ms');
@@ -320,7 +320,7 @@ describe('members that are down', () => {
 });
 
 describe('why', () => {
-  test('doesn’t call a stopped host free of problems', async () => {
+  test("doesn't call a stopped host free of problems", async () => {
     const { ctl } = await fleet([
       { name: 'm1' },
       { name: 'm2', presence: 'stopped', problemFiles: broken() },
@@ -430,7 +430,7 @@ describe('asked at a host', () => {
     expect(await ctl('status', '/typo')).toMatchObject({ exitCode: 1, stdout: '' });
   });
 
-  test('a file isn’t called fine if it may be among the failures that a report leaves out', async () => {
+  test("a file isn't called fine if it may be among the failures that a report leaves out", async () => {
     const details = { counts: { failed: 30, blocked: 0, paused: 0, pending: 0 } };
     const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', problemFiles: broken('/b'), details }], own());
     expect((await ctl('status', '/a')).exitCode).toBe(1);
@@ -450,7 +450,7 @@ describe('asked at a host', () => {
     expect(fields[0]).toEqual(fields[1]);
   });
 
-  test('an endpoint that hangs doesn’t hide the hosts', async () => {
+  test("an endpoint that hangs doesn't hide the hosts", async () => {
     const { endpoint } = await fleet([{ name: 'm1' }, { name: 'm2' }], own());
     const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
     onTestFinished(() => void silent.close());
@@ -460,7 +460,7 @@ describe('asked at a host', () => {
     expect(stdout).toContain('2 hosts: 2 up to date');
   });
 
-  test('the host is shown although the store doesn’t answer', async () => {
+  test("the host is shown although the store doesn't answer", async () => {
     const { ctl, store } = await fleet([{ name: 'm1' }, { name: 'm2' }], own());
     store.hangs = true;
     expect((await ctl('status', '--local')).exitCode).toBe(0);

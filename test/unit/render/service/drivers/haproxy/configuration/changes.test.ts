@@ -244,7 +244,7 @@ test('the defaults may be in an earlier file, and may be named', () => {
   );
 });
 
-test('servers of peers and rings don’t count as backend servers', () => {
+test("servers of peers and rings don't count as backend servers", () => {
   const text = (address: string): string => `${file(a)}peers p\n server x ${address}\n`;
   expect(changes(text('10.0.0.1:1'), text('10.0.0.2:1'))).toContain('f:10: `server`');
 });

@@ -23,7 +23,7 @@ test.each([
   });
 });
 
-test('a variable that isn’t known stays as it is', () => {
+test("a variable that isn't known stays as it is", () => {
   expect(tokenize(`bind ":\${PORT-80}" # c`)).toMatchObject({
     words: ['bind', `:\${PORT-80}`],
     hasVariables: true,
@@ -32,7 +32,7 @@ test('a variable that isn’t known stays as it is', () => {
 });
 
 test.each(['a "b', "a 'b", 'a \\xZ', 'a "$"', 'a "${B"', 'a\rb', 'a # \0'])(
-  '%j isn’t well-formed',
+  "%j isn't well-formed",
   (text) => {
     expect(tokenize(text).isWellFormed).toBe(false);
   },

@@ -190,7 +190,7 @@ describe('maps', () => {
     expect(requests.at(-1)).toBe('clear map @7 /a.map\n');
   });
 
-  test('after an update that has timed out, the previous files must be loaded even if the reload can’t be sent', async () => {
+  test("after an update that has timed out, the previous files must be loaded even if the reload can't be sent", async () => {
     const request = host.sockets.request.bind(host.sockets);
     host.sockets.request = (path, text, signal) =>
       text.startsWith('commit') ? new Promise(() => {}) : request(path, text, signal);
@@ -224,13 +224,13 @@ describe('maps', () => {
     });
   });
 
-  test('a name that can’t be found, and may be a second one for the map, takes a reload', async () => {
+  test("a name that can't be found, and may be a second one for the map, takes a reload", async () => {
     responses.unshift([/^show acl\n/, listing('maps/a.map')]);
     expect((await update(change()))?.text).toContain("maps/a.map, which confetd can't find");
     expect(sent('prepare')).toEqual([]);
   });
 
-  test('a map that HAProxy doesn’t list is never taken for a configuration', async () => {
+  test("a map that HAProxy doesn't list is never taken for a configuration", async () => {
     const file = replaced('/b.map', 'map', 'cache c\n/a https://x/#one\n', 'cache c\n/a https://x/#two\n');
     expect(await update(file)).toMatchObject({
       ok: false,
@@ -307,7 +307,7 @@ describe('maps', () => {
     ['a\0b 1\n', "isn't text"],
     ['\xff 1\n', "isn't text"],
     [`\n${'a'.repeat(3_000)}\n`, 'line 2 is too long'],
-  ])('what the socket can’t carry is refused (%#)', (text, reason) => {
+  ])("what the socket can't carry is refused (%#)", (text, reason) => {
     expect(() => runToCompletion(parsePatterns('map', Buffer.from(text, 'latin1')))).toThrow(reason);
   });
 });
@@ -355,12 +355,12 @@ describe('certificates', () => {
     expect(sent('show ssl cert /')).toEqual([]);
   });
 
-  test('an alias that confetd can’t resolve may be the same file', async () => {
+  test("an alias that confetd can't resolve may be the same file", async () => {
     responses.unshift([/^show ssl cert\n/, '# filename\n/a.pem\n@sites/site\n\n']);
     expect((await update(change()))?.text).toContain("@sites/site, which confetd can't find");
   });
 
-  test('a key that HAProxy wouldn’t read at its start isn’t sent', async () => {
+  test("a key that HAProxy wouldn't read at its start isn't sent", async () => {
     host.texts.set('/haproxy.cfg', 'global\n ssl-load-extra-files none\n').set('/a.pem.key', pair.key);
     expect((await update(change(pair.crt)))?.text).toContain(NO_PRIVATE_KEY);
   });
@@ -371,13 +371,13 @@ describe('certificates', () => {
     expect(requests.at(-1)).toBe('abort ssl cert /a.pem\n');
   });
 
-  test('a certificate that has gone into another transaction isn’t committed', async () => {
+  test("a certificate that has gone into another transaction isn't committed", async () => {
     responses.unshift([/^set/, 'Transaction updated for certificate /b.pem!\n\n']);
     expect(await update(change())).toMatchObject({ ok: false });
     expect(sent('commit')).toEqual([]);
   });
 
-  test('a private key isn’t quoted, even if HAProxy repeats it', async () => {
+  test("a private key isn't quoted, even if HAProxy repeats it", async () => {
     const line = pair.key.split('\n')[1] ?? '';
     responses.unshift([/^set/, `Unknown command: '${line}'\n`]);
     expect(await update(change())).toMatchObject({
@@ -386,7 +386,7 @@ describe('certificates', () => {
     });
   });
 
-  test('the owner of a certificate doesn’t get the key beside it', async () => {
+  test("the owner of a certificate doesn't get the key beside it", async () => {
     main = start(99);
     host.owners.set(SOCKET, 99).set('/a.pem', 99);
     host.texts.set('/a.pem.key', pair.key);

@@ -189,7 +189,7 @@ test('servers are added before others are removed', async () => {
   expect(rig.haproxy.commands.indexOf('set server web/a state maint')).toBeGreaterThan(added);
 });
 
-test('an operator’s settings for other servers are preserved', async () => {
+test("an operator's settings for other servers are preserved", async () => {
   const rig = new Rig({ a, b: a });
   Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true, weight: 9 });
   expect(await rig.change({ a, b: a, c: a })).toMatchObject({ ok: true });
@@ -203,7 +203,7 @@ test('a changed line resets what an operator has set for that server', async () 
   expect(rig.haproxy.servers.get('a')).toMatchObject({ isDrained: false, weight: 1 });
 });
 
-test('a server that was disabled by hand isn’t enabled without weight', async () => {
+test("a server that was disabled by hand isn't enabled without weight", async () => {
   const rig = new Rig({ a });
   Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true });
   expect((await rig.change({ a: { ...a, weight: 0 } }))?.text).toContain('web/a was disabled by hand');
