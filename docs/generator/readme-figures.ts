@@ -1,6 +1,6 @@
 // The figures of the READMEs' table, from docs/benchmarks.md.
+import { deepStrictEqual } from 'node:assert';
 import { readFileSync } from 'node:fs';
-import { formatRatio } from '../../bench/report.js';
 
 const benchmarks = readFileSync('docs/benchmarks.md', 'utf8');
 const FORK = 'The maintained fork of confd';
@@ -53,19 +53,25 @@ function untilClients(name: string): readonly string[] {
   return [...COMPARISON.map(row), ratioToFork(name)];
 }
 
-function badChanges(): readonly string[] {
+/** The READMEs tell the results of the bad changes in words, which somebody has to rewrite if they change. */
+function checkBadChanges(): void {
   const bad = rows('Bad changes');
-  const besideFork = rows(FORK, '', 1);
-  const broken = (table: readonly Row[], program: string) =>
-    table.filter((row) => row(program).includes("can't start again")).length;
-  const [ours, confd] = [broken(bad, 'confetd'), broken(bad, 'confd 0.16')];
-  const ratios = [ours / confd, broken(besideFork, 'confetd') / broken(besideFork, 'fork')].map(formatRatio);
-  return [`${ours} / ${bad.length}`, `${confd} / ${bad.length}`, ...ratios];
+  const count = (table: readonly Row[], program: string, result: string) =>
+    table.filter((row) => row(program).includes(result)).length;
+  deepStrictEqual(
+    {
+      changes: bad.length,
+      harmless: count(bad, 'confetd', 'not affected'),
+      breakConfd: count(bad, 'confd 0.16', "can't start again"),
+      breakFork: count(rows(FORK, '', 1), 'fork', "can't start again"),
+    },
+    { changes: 6, harmless: 6, breakConfd: 2, breakFork: 2 },
+    'the results of the bad changes have changed: correct both READMEs, and the figures in this check',
+  );
 }
 
 function figures(): readonly (readonly string[])[] {
   return [
-    badChanges(),
     untilClients('HAProxy, 5,000 servers: one is added'),
     untilClients('nginx, 300 sites: one upstream'),
     untilClients('nginx, one site: one upstream'),
@@ -76,6 +82,7 @@ function figures(): readonly (readonly string[])[] {
 
 /** Replaces the figures in the rows of a README's table, and keeps the names of the rows. */
 export function withFigures(readme: string): string {
+  checkBadChanges();
   const all = figures();
   let count = 0;
   const page = readme.replace(

@@ -69,7 +69,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     );
     await host.sh('mkdir /home/blog; systemctl reload nginx');
     for (const file of ['templates/shop.hbs', 'conf.d/shop.toml'])
-      await host.write(`/etc/confetd/${file}`, readme.block(file));
+      await host.write(`/etc/confetd/${file}`, readme.block(file).replace('out/sites', '/etc/nginx/conf.d'));
     await host.write(
       '/etc/confetd/conf.d/log.toml',
       `[[hook]]\nkeys = ["/shop"]\ncommand = 'echo $CONFETD_KEY >>$HOME/keys.log'\n`,

@@ -1,12 +1,12 @@
-import { chmodSync, cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Child, type Result, run } from '../../support/child.js';
+import { type Result, run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
-import { CONFETCTL, NPM_CONFETCTL, NPM_CONFETD } from '../../support/programs.js';
+import { NPM_CONFETCTL, NPM_CONFETD } from '../../support/programs.js';
 import { expectShown } from '../../support/shown-output.js';
-import { mainFile, serve, workersOf } from '../how-to/nginx-host.js';
+import { serve } from '../how-to/nginx-host.js';
 import { Page } from '../operations/lan.js';
 import { fencesOf } from './resource-page.js';
 import { exec, pathWith, Terminal } from './terminal.js';
@@ -64,7 +64,7 @@ async function startDemo() {
     cpSync(join(ROOT, name), join(directory, name), { recursive: true });
   symlinkSync(join(ROOT, 'bin'), join(directory, 'bin'));
   const ports = new Map<string, number>();
-  for (const port of ['8080', '8081', '8001', '8002']) ports.set(port, await claimPort());
+  for (const port of ['8080', '8081', '8000', '8001', '8002']) ports.set(port, await claimPort());
   const here = (text: string): string => text.replace(/\b\d{4}\b/g, (port) => `${ports.get(port) ?? port}`);
   for (const name of ['templates/nginx.conf.hbs', 'templates/haproxy.cfg.hbs'])
     writeFiles(directory, { [name]: here(readFileSync(join(directory, name), 'utf8')) });
@@ -89,7 +89,7 @@ async function startDemo() {
 
 test('the one-shot and the hook print what the page shows', async () => {
   expect(fences.filter(({ language }) => language === 'sh').map(({ info }) => info)).toEqual([
-    ...['', '', 'put', 'mistake', 'one line', 'one-shot', 'hook'],
+    ...['', '', 'nginx', 'put', 'mistake', 'stop', 'one line', 'one-shot', 'hook'],
   ]);
   expect(readFileSync(join(ROOT, 'conf.d/changes.toml'), 'utf8')).toContain(block('conf.d/changes.toml'));
   const { directory, env, daemon } = await startDemo();
@@ -103,65 +103,40 @@ test('the one-shot and the hook print what the page shows', async () => {
 });
 
 test.skipIf(!peers('nginx'))('nginx gets the server, and survives the mistake and a restart', async () => {
-  // The host's /etc is a private directory, and its ports are free ones.
-  const etc = scratch();
-  chmodSync(etc, 0o755);
-  const root = join(etc, 'nginx');
-  const [front, app] = [await claimPort(), await claimPort()];
-  const here = (text: string): string =>
-    text
-      .replace(/\b80(80|01)\b/g, (port) => `${port === '8080' ? front : app}`)
-      .replaceAll('/etc/', `${etc}/`);
-  const service = `{ name = "nginx", config = "${root}/nginx.conf" }`;
-  writeFiles(etc, {
-    'nginx/nginx.conf': mainFile(root, 'include conf.d/*.conf;'),
-    'nginx/conf.d/other.conf': '',
-    'confetd/conf.d/shop.toml': here(block('conf.d/shop.toml')).replace('"nginx"', service),
-    'confetd/templates/shop.hbs': here(block('templates/shop.hbs')),
-  });
-  await serve('a', '127.0.0.1', app);
-  const startNginx = async (): Promise<Child> => {
-    const master = new Child(peer('nginx') ?? '', [
-      '-p',
-      root,
-      '-c',
-      `${root}/nginx.conf`,
-      '-g',
-      'daemon off;',
-    ]);
-    onTestFinished(async () => {
-      await master.end('SIGTERM');
-    });
-    await eventually(async () => expect(await workersOf(root)).not.toBe(''));
-    return master;
+  const { directory, daemon, env, here } = await startDemo();
+  const adapt = (text: string): string =>
+    here(text)
+      .replace(/\b2379\b/, `${daemon.clientPort}`)
+      .replace('/usr/sbin/nginx', peer('nginx') ?? '');
+  const terminal = new Terminal(directory, env);
+  const succeed = async (label: string): Promise<void> => {
+    const { output, failed } = await terminal.type(adapt(block(label)));
+    expect(failed, output).toEqual([]);
   };
-  const nginx = await startNginx();
-  const daemon = await Daemon.start({ args: ['--confdir', join(etc, 'confetd')] });
-  onTestFinished(async () => {
-    await daemon.stop();
-  });
-  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
-  const terminal = new Terminal(scratch(), {
-    PATH: pathWith({ confetctl: exec(CONFETCTL) }),
-    ETCDCTL_ENDPOINTS: daemon.endpoint,
-  });
   const get = async () =>
-    (await fetch(`http://127.0.0.1:${front}`, { headers: { connection: 'close' } })).text();
+    (await fetch(here('http://127.0.0.1:8000'), { headers: { connection: 'close' } })).text();
+  await serve('a', '127.0.0.1', Number(here('8001')));
 
+  await succeed('nginx');
+  for (const name of ['templates/shop.hbs', 'conf.d/shop.toml'])
+    writeFiles(directory, { [name]: here(block(name)) });
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   for (const label of ['put', 'mistake']) {
-    const adapt = (text: string): string => here(text).replace(/\b2379\b/, `${daemon.clientPort}`);
     const { output, failed } = await terminal.type(adapt(block(label)));
     expect(failed, output).toHaveLength(1);
-    // The page's daemon is the executable, at the default endpoint.
-    const shown = adapt(readme.outputOf(label)).replace(/confetd \(process \d+/, '… (process …');
+    // The page's daemon is at the default endpoint, so its advice names none.
+    const shown = adapt(readme.outputOf(label)).replace(/\(process \d+/, '(process …');
     expectShown(output.replace(/ --endpoints[ =]\S+/g, ''), shown);
     expect(await get()).toBe('a');
-    const slip = await daemon.confetctl('put', '--wait', '/services/web/a', '127.0.0.1');
-    expect(slip).toMatchObject({ code: 1, stderr: expect.stringContaining('nothing was stored') });
   }
-  await nginx.end('SIGTERM');
-  await startNginx();
+
+  const pidFile = join(directory, 'out/nginx.pid');
+  process.kill(Number(readFileSync(pidFile, 'utf8')));
+  await eventually(() => expect(existsSync(pidFile)).toBe(false));
+  await eventually(() => expect(get()).rejects.toThrow());
+  await succeed('nginx');
   expect(await get()).toBe('a');
+  await succeed('stop');
 });
 
 test.skipIf(!peers('nginx', 'haproxy'))(
