@@ -4,7 +4,7 @@
  * - A read fails over to the next endpoint. A write whose outcome is unknown is never sent again.
  * - A watch resumes after a broken stream without gaps or duplicates. It ends if its revision was compacted, or if the
  *   cluster was replaced or restored from a backup.
- * - A watch whose stream has fallen silent is opened again on a new connection.
+ * - A watch whose stream has fallen silent is opened again on a new connection (watch-monitor.ts).
  * - The client logs in on each connection, and again when the server rejects its token.
  * - grpc-js is loaded only when the first connection is needed.
  *

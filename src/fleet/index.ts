@@ -2,9 +2,12 @@
  * What the hosts of a cluster coordinate through ordinary keys and leases, in confetd's store or in etcd.
  *
  * - Reports (`hosts/`): each host publishes a small summary of its files and hooks, and their details when they change.
+ *   `reporter.ts` writes the records, and deletes them when the host leaves. `causes.ts` groups problems by their cause.
  * - Requests (`requests/`): a command such as `put --wait` or `del --drain` asks all hosts, and each answers for itself.
+ *   `counted.ts` says which hosts must answer, and `control.ts` carries out a pause, resume, retry or accept.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
- * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
+ *   `decide.ts` grants the slots, and `results.ts` begins and ends a halt.
+ * - Hooks (`hooks/coordinator.ts`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.
  * - List syncs (`list-syncs/`): one `confetctl apply --follow` at a time writes a prefix, under a lease that survives it.

@@ -4,6 +4,7 @@
  * - This level: errors and their codes (errors.ts), keys as byte strings (bytes.ts), backoff, the mutex, and work that
  *   yields to the event loop (sliced.ts). Also what both halves must agree on: etcd's errors, the reserved keys
  *   (keyspace.ts), and how the history of a store is identified (store-history.ts).
+ * - package.ts finds confetd's own code and files, in the npm package or in the executable.
  * - io/: the interfaces for time, disk, network, randomness and logging. node/, fs/, net/ and log/ implement them.
  * - linux/: the system calls that Node.js lacks.
  * - subprocess/ runs commands, flags/ parses command lines, and text/ formats and escapes text.

@@ -3,6 +3,7 @@
  * and the renderer, as config/ describes them. Nothing in src/ imports it, so this file exports nothing.
  *
  * - daemon/ starts the daemon's components in order, and closes them in reverse. Start reading at daemon/daemon.ts.
+ *   renderer.ts there orders the renderer's shutdown, after which the host may leave the fleet.
  * - commands/ has the commands that run once and exit: `--onetime`, and those that subcommands.ts lists. help.ts has the help,
  *   and complete.ts the shell's completions.
  * - adapters/ implements the dependencies of other directories with this machine, or with the member in this process.

@@ -4,7 +4,8 @@
  * A request passes through `listener/` (TCP, TLS, protocol detection), then `http2/` or `http/`, then one of the
  * protocols `grpc/`, `json-gateway/` and `v2-http/`. The protocols never call the member or the renderer. They call the
  * method table, `methods/table.ts`, in which each method states the permission that it requires; `authorization/`
- * checks it before the handler runs. `peers/` receives Raft traffic, and `proxy/` forwards requests to a cluster.
+ * checks it before the handler runs, and decides what a caller may see of a file (`authorization/visibility.ts`).
+ * `peers/` receives Raft traffic, and `proxy/` forwards requests to a cluster.
  * `connection/` has what all protocols share: a client's address, and the memory budget for requests. Each part counts
  * in `metrics-registry/`; `metrics/` adds the state of the member and the renderer, and serves the metrics port.
  * `problems/` finds what is wrong with the member, and joins that with the renderer's problems into the daemon's one list.

@@ -1,8 +1,9 @@
 /**
  * The file system: the real implementations of `Disk` (../io/disk.ts), and access to paths that can't be trusted.
  *
- * safe-path.ts keeps other accounts from redirecting a path, and mounts/ keeps a mount that hangs from blocking a thread.
- * complete-files.ts keeps a file from being loaded while it is being written.
+ * safe-path.ts keeps other accounts from redirecting a path, and mounts/isolate.ts passes operations on a network mount to
+ * a helper process, so that a mount that hangs blocks no thread. complete-files.ts keeps a file from being loaded while it
+ * is being written.
  */
 
 export { becomeOwnerOf } from './become-owner.js';

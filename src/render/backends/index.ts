@@ -5,6 +5,7 @@
  *
  * A source delivers a snapshot and then whole revisions in order, and reconnects by itself. It reports a key as deleted
  * only if it knows that; if the key may have been lost with the store's data, it delivers a new snapshot instead.
+ * etcdv3/restores.ts, for example, notices that an etcd cluster was restored from a backup.
  *
  * To add a backend:
  * 1. Create its directory, with the type of its settings and a class that implements `Source`. If the store can only be

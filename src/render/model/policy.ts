@@ -1,9 +1,9 @@
-/** How a renderer behaves. Only the entry points know whether it is a daemon, a one-shot run or a preview. */
+/** How a daemon, a one-shot run and a preview differ. Each entry point passes its policy to the parts that they share. */
 export interface Policy {
   /** Whether checks, verify commands and reloads run. If not, as with `--sync-only`, reloads stay due. */
   readonly runsCommands: boolean;
   /** Whether later reconciles follow, which retry failed files, repair edits, and wait for a rollout. */
-  readonly retries: boolean;
+  readonly isDaemon: boolean;
   /** Whether a reload waits for the interval since the last one. */
   readonly limitsReloadRate: boolean;
   /** Whether many files are evaluated a slice at a time, so that a change of keys can overtake them. */

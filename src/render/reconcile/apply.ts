@@ -110,7 +110,7 @@ async function abandon(batch: Batch, group: GroupParts, found: BatchFailure): Pr
     }
     failure = await diagnose(batch, group, failure);
   }
-  const isWatched = group.policy.retries && (await group.watch.onFailed(batch, failure));
+  const isWatched = group.policy.isDaemon && (await group.watch.onFailed(batch, failure));
   batch.finish(group.pacing.onFailed(batch, { ...failure, isWatched }));
   if (!failure.defersReload) await reloadIfDue(batch, group);
   return await finish(batch, group, failure.keepsJournal);

@@ -33,7 +33,7 @@ export interface GroupParts {
   readonly listener: ReconcileListener;
   readonly disk: ObserveDeps & { readonly clock: Clock };
   readonly clock: Clock;
-  readonly policy: Pick<Policy, 'runsCommands' | 'retries'>;
+  readonly policy: Pick<Policy, 'runsCommands' | 'isDaemon'>;
   /** Aborted when confetd begins to stop. */
   readonly stopping: AbortSignal;
 }

@@ -8,6 +8,10 @@
  * `controller.ts` assigns files to reload groups, and `reload-group.ts` runs one reconcile of a group at a time. `rules/`
  * decides, without I/O, which changes are tried when. `commands/` runs checks and puts a service's operations in order,
  * and `rollout/` takes turns with other hosts.
+ *
+ * `rules/probe-owners.ts` chooses the probes of a change, and `rules/failed-probes.ts` keeps out content that has failed
+ * one. After a failure, `failure-watch.ts` looks whether its cause may have ended. `rechecks.ts` repeats the checks and
+ * probes that have failed although no change was at fault.
  */
 
 export { type Awaited, awaitBackends } from './await-backends.js';

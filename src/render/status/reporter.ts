@@ -52,7 +52,7 @@ export interface ReporterDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
-  readonly policy: Pick<Policy, 'logsLikeConfd' | 'retries'>;
+  readonly policy: Pick<Policy, 'logsLikeConfd' | 'isDaemon'>;
   readonly options: Pick<
     RenderOptions,
     | 'diffs'
@@ -239,7 +239,7 @@ export class Reporter implements ReconcileListener {
       const reason = 'reason' in result ? result.reason : undefined;
       const isFirst = file.history.isEmpty;
       // A user who asks for a retry expects a result. A one-shot repeats checks by itself.
-      const isRequested = dirty?.request === 'retry' && this.#deps.policy.retries;
+      const isRequested = dirty?.request === 'retry' && this.#deps.policy.isDaemon;
       const isNew = isRequested || !isDeepStrictEqual(file.history.entries[0]?.reason, reason);
       // A file that has only been recovered has yet to be compared with its keys.
       if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
@@ -353,7 +353,7 @@ export class Reporter implements ReconcileListener {
     this.#onExplained(file, reason);
     return explain(reason, {
       dest,
-      isDaemon: policy.retries,
+      isDaemon: policy.isDaemon,
       storeFlags: options.storeFlags,
       resyncIntervalMs: options.resyncIntervalMs,
       undos: history?.undo.undos,
@@ -425,7 +425,7 @@ export class Reporter implements ReconcileListener {
     const because = file.history.because(dirty);
     // The file that the error points to reports it. A daemon is about to try the rest of the batch without that file.
     if (result.type === 'failedInBatch' && reason.code === 'GroupBlocked')
-      log[this.#deps.policy.retries ? 'debug' : 'warn'](
+      log[this.#deps.policy.isDaemon ? 'debug' : 'warn'](
         { dest, resource },
         `${dest} was rolled back because of ${reason.by}`,
       );
@@ -453,7 +453,7 @@ export class Reporter implements ReconcileListener {
           isRepeated: dests.every((one) => group.managedFiles.get(one)?.isReloadExhausted),
         }
       : failureInPlace(reload);
-    const retryAtMs = policy.retries ? failure && file && group.retryAtMs(file) : undefined;
+    const retryAtMs = policy.isDaemon ? failure && file && group.retryAtMs(file) : undefined;
     const retryInMs = retryAtMs === undefined ? undefined : retryAtMs - clock.monotonicMs();
     const service = isService ? summaryOf(reload) : undefined;
     const { status, reason: outcome, output } = withProbeDoubt(result, reload.probeDoubt);

@@ -13,6 +13,9 @@
  * - `consensus/`: the raft loop, proposals and read indexes;
  * - `services/`: requests for leases, users, membership, history and the v2 API;
  * - `tasks/`: background tasks, such as lease expiry, compaction and the corruption check.
+ *
+ * A member serves clients only after `tasks/catch-up.ts`. A change of the membership is checked on the leader
+ * (`services/membership.ts`), and again on every member that applies it (`apply/membership.ts`).
  */
 
 export { Alarms } from './apply/alarms.js';

@@ -31,7 +31,7 @@ export interface GroupRolloutDeps extends EarlierKeysDeps {
   readonly slots: RolloutSlots | undefined;
   readonly log: Log;
   readonly expansion: Pick<Expansion, 'parents' | 'changedRevision'>;
-  readonly policy: Pick<Policy, 'joinsRollouts' | 'retries'>;
+  readonly policy: Pick<Policy, 'joinsRollouts' | 'isDaemon'>;
   readonly options: Pick<RenderOptions, 'isEphemeral'>;
 }
 
@@ -138,7 +138,7 @@ export class GroupRollout {
       service: this.#key,
       isReadOnly,
       // A one-shot run can't wait, so it gets the last good revision whatever an earlier run has left.
-      ...(!policy.retries && { isNew: this.#goodRevision === undefined }),
+      ...(!policy.isDaemon && { isNew: this.#goodRevision === undefined }),
     };
     const deadlineMs = clock.monotonicMs() + swapWithinMs(this.#managedFiles.resources);
     this.#turn = { is: 'Asking', files };
