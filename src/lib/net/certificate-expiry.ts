@@ -1,6 +1,6 @@
-import { X509Certificate } from 'node:crypto';
 import { type Clock, sleep } from '../io/clock.js';
 import type { Log } from '../io/log.js';
+import type { Validity } from './certificate-validity.js';
 
 export const DAY_MS = 24 * 60 * 60 * 1000;
 export const EXPIRES_SOON_MS = 30 * DAY_MS;
@@ -30,7 +30,7 @@ export async function repeatDaily(
 }
 
 interface CertificateFile {
-  readonly pem: Buffer;
+  readonly validity: Validity;
   readonly file: string;
   /** Begins the warning, as in `--cert-file /etc/a.crt`. */
   readonly name: string;
@@ -39,15 +39,20 @@ interface CertificateFile {
 
 /** Warns if a certificate isn't valid today, or won't be in a month. */
 export function warnAboutValidity(
-  { pem, file, name, remedy = 'replace it; no restart is needed' }: CertificateFile,
+  {
+    validity: { validFromMs, validToMs },
+    file,
+    name,
+    remedy = 'replace it; no restart is needed',
+  }: CertificateFile,
   { clock, log }: Pick<DailyCheckDeps, 'clock' | 'log'>,
 ): void {
   const now = clock.wallMs();
-  const { validFrom, validTo } = new X509Certificate(pem);
-  const remainingMs = Date.parse(validTo) - now;
+  const [validFrom, validTo] = [validFromMs, validToMs].map((ms) => new Date(ms).toJSON());
+  const remainingMs = validToMs - now;
   if (remainingMs < 0) {
     log.warn({ file, validTo }, `${name} has expired, so connections that verify it fail: ${remedy}`);
-  } else if (now < Date.parse(validFrom)) {
+  } else if (now < validFromMs) {
     log.warn({ file, validFrom }, `${name} is not valid yet, so connections that verify it fail`);
   } else if (remainingMs < EXPIRES_SOON_MS) {
     log.warn({ file, validTo }, `${name} expires in ${Math.ceil(remainingMs / DAY_MS)} days: ${remedy}`);

@@ -7,6 +7,13 @@ export {
   repeatDaily,
   warnAboutValidity,
 } from './certificate-expiry.js';
+export {
+  bundleValidity,
+  chainValidity,
+  readCertificates,
+  type Validity,
+  validityWithIssuers,
+} from './certificate-validity.js';
 export { nodeDns } from './dns.js';
 export { hostCaOption } from './host-cas.js';
 export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';

@@ -1,7 +1,5 @@
-import { X509Certificate } from 'node:crypto';
-import { readFile, stat } from 'node:fs/promises';
 import { messageOf } from '../../lib/index.js';
-import { silentLog } from '../../lib/io/index.js';
+import { type Clock, silentLog } from '../../lib/io/index.js';
 import { loadReloadableTls } from '../../lib/net/index.js';
 import {
   type CertificateLook,
@@ -10,7 +8,7 @@ import {
   type OwnProblems,
   type RenewableTls,
 } from '../../server/index.js';
-import { CLIENT_CERTIFICATE_FLAGS } from './client-certificates.js';
+import { CLIENT_CERTIFICATE_FLAGS, readValidity } from './client-certificates.js';
 import type { DaemonContext } from './context.js';
 
 /** Returns the look at the certificates of the daemon's listeners, and at those with which it connects to others. */
@@ -26,7 +24,7 @@ export async function watchCertificateProblems(
       loadReloadableTls([flags[flag]], {
         clock,
         log: silentLog,
-        read: () => lookAt(`--${flag}`, flags[flag]),
+        read: () => lookAt(`--${flag}`, flags[flag], clock),
       }),
     ),
   );
@@ -36,11 +34,13 @@ export async function watchCertificateProblems(
   };
 }
 
-async function lookAt(flag: string, file: string): Promise<CertificateLook & { readonly cert?: Buffer }> {
+async function lookAt(
+  flag: string,
+  file: string,
+  clock: Clock,
+): Promise<CertificateLook & { readonly cert?: Buffer }> {
   try {
-    // A pipe can be read only once.
-    if (!(await stat(file)).isFile()) return { flag };
-    return { flag, expiresMs: Date.parse(new X509Certificate(await readFile(file)).validTo) };
+    return { flag, expiresMs: (await readValidity(file, clock))?.validToMs };
   } catch (error) {
     return { flag, failure: `${flag} ${file}: ${messageOf(error)}` };
   }

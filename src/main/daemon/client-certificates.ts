@@ -1,9 +1,22 @@
 import { readFile, stat } from 'node:fs/promises';
 import { messageOf } from '../../lib/index.js';
-import { repeatDaily, warnAboutValidity } from '../../lib/net/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import {
+  chainValidity,
+  readCertificates,
+  repeatDaily,
+  type Validity,
+  warnAboutValidity,
+} from '../../lib/net/index.js';
 import type { DaemonContext } from './context.js';
 
 export const CLIENT_CERTIFICATE_FLAGS = ['client-cert', 'client-cert-file', 'peer-client-cert-file'] as const;
+
+/** When the certificate in a file is valid. Undefined for a pipe, which can be read only once. */
+export async function readValidity(file: string, clock: Clock): Promise<Validity | undefined> {
+  if (!(await stat(file)).isFile()) return undefined;
+  return chainValidity(await readCertificates(await readFile(file), clock));
+}
 
 /**
  * Warns now, and then once a day, if a certificate with which this daemon connects to others has expired, or will soon.
@@ -23,8 +36,8 @@ export async function monitorClientCertificates({
       const file = flags[flag];
       const name = `--${flag} ${file}`;
       try {
-        // A pipe can be read only once.
-        if ((await stat(file)).isFile()) warnAboutValidity({ pem: await readFile(file), file, name }, deps);
+        const validity = await readValidity(file, clock);
+        if (validity !== undefined) warnAboutValidity({ validity, file, name }, deps);
       } catch (error) {
         log.warn({ file }, `can't check when ${name} expires: ${messageOf(error)}`);
       }

@@ -1,15 +1,18 @@
-import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import {
+  bundleValidity,
   certificateIn,
   certificateWithKey,
+  chainValidity,
   type DailyCheckDeps,
   loadReloadableTls,
   type PemFile,
+  readCertificates,
   repeatDaily,
+  type Validity,
   warnAboutValidity,
 } from '../../lib/net/index.js';
 import { parseRevocationList, type RevokedSerials } from './revocation.js';
@@ -52,9 +55,15 @@ export interface ListenerTls {
   readonly protocol?: TlsProtocol;
 }
 
+interface LoadedTls extends ListenerTls {
+  readonly certValidity: Validity;
+  /** Set if there is a `ca`. */
+  readonly caValidity?: Validity;
+}
+
 /** Returns the latest contents that could be used. */
 export interface RenewableTls {
-  (): Promise<ListenerTls>;
+  (): Promise<LoadedTls>;
   /** Why the files that the last call has found can't be used; undefined if they can. */
   failure(): string | undefined;
 }
@@ -72,7 +81,7 @@ export async function loadTls(
   files: TlsFiles,
   prefix: '' | 'peer-',
   deps: TlsDeps,
-): Promise<ListenerTls | undefined> {
+): Promise<LoadedTls | undefined> {
   const { certFile, keyFile, trustedCaFile = '', clientCertAuth = false, crlFile = '' } = files;
   const [certFlag, keyFlag] = [`--${prefix}cert-file`, `--${prefix}key-file`];
   const [caFlag, authFlag] = [`--${prefix}trusted-ca-file`, `--${prefix}client-cert-auth`];
@@ -108,11 +117,15 @@ export async function loadTls(
   const ca = trustedCaFile === '' ? undefined : await read(trustedCaFile, caFlag);
   if (ca !== undefined) certificateIn(ca);
   const { allowed, protocol } = files;
-  const tls: ListenerTls = {
+  const chain = await readCertificates(cert.pem, deps.clock);
+  const bundle = ca && (await readCertificates(ca.pem, deps.clock));
+  const tls: LoadedTls = {
     cert: cert.pem,
     key: key.pem,
+    certValidity: chainValidity(chain),
     clientCertAuth,
     ...(ca === undefined ? {} : { ca: ca.pem }),
+    ...(bundle === undefined ? {} : { caValidity: bundleValidity(bundle, chain) }),
     ...(crlFile === '' ? {} : { revoked: await readRevoked(crlFile, crlFlag, deps.clock) }),
     ...(allowed === undefined ? {} : { allowed }),
     ...(protocol === undefined ? {} : { protocol }),
@@ -160,7 +173,7 @@ function checkUsable(cert: PemFile, key: PemFile): void {
 }
 
 function warnAboutCertificates(
-  { cert, ca }: ListenerTls,
+  { certValidity, caValidity }: LoadedTls,
   { certFile, trustedCaFile = '', selfSigned = false }: TlsFiles,
   prefix: '' | 'peer-',
   deps: TlsDeps,
@@ -171,10 +184,10 @@ function warnAboutCertificates(
         remedy: 'restart confetd, which then generates a new one',
       }
     : { name: `--${prefix}cert-file ${certFile}` };
-  warnAboutValidity({ pem: cert, file: certFile, ...wording }, deps);
-  if (ca === undefined) return;
+  warnAboutValidity({ validity: certValidity, file: certFile, ...wording }, deps);
+  if (caValidity === undefined) return;
   const name = `--${prefix}trusted-ca-file ${trustedCaFile}`;
-  warnAboutValidity({ pem: ca, file: trustedCaFile, name }, deps);
+  warnAboutValidity({ validity: caValidity, file: trustedCaFile, name }, deps);
 }
 
 /**
@@ -194,10 +207,10 @@ export async function renewableTls(
     return undefined;
   }
   let failure: string | undefined;
-  const read = async (): Promise<ListenerTls> => {
+  const read = async (): Promise<LoadedTls> => {
     try {
       // Undefined only if no file is configured.
-      const tls = (await loadTls(files, prefix, deps)) as ListenerTls;
+      const tls = (await loadTls(files, prefix, deps)) as LoadedTls;
       failure = undefined;
       return tls;
     } catch (error) {
@@ -212,12 +225,12 @@ export async function renewableTls(
 
 /** The certificates that the listeners use, each with the flag that names it. `expiresMs` is a Unix time. */
 export async function lookAtListeners(clients: RenewableTls | undefined, peers: RenewableTls | undefined) {
-  const expiry = (pem: Buffer): number => Date.parse(new X509Certificate(pem).validTo);
   const look = async (prefix: string, latest: RenewableTls | undefined) => {
     if (latest === undefined) return [];
-    const { cert, ca } = await latest();
-    const own = { flag: `${prefix}cert-file`, expiresMs: expiry(cert), failure: latest.failure() };
-    return ca === undefined ? [own] : [own, { flag: `${prefix}trusted-ca-file`, expiresMs: expiry(ca) }];
+    const { certValidity, caValidity } = await latest();
+    const own = { flag: `${prefix}cert-file`, expiresMs: certValidity.validToMs, failure: latest.failure() };
+    if (caValidity === undefined) return [own];
+    return [own, { flag: `${prefix}trusted-ca-file`, expiresMs: caValidity.validToMs }];
   };
   return (await Promise.all([look('--', clients), look('--peer-', peers)])).flat();
 }

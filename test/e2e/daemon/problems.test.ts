@@ -87,3 +87,47 @@ test.each([
   await eventually(async () => expect(await gauge(plain)).toEqual([]));
   expect(await status()).not.toMatch(/--(cert|key)-file/);
 });
+
+test('of a bundle of CAs, the one that has issued the certificate of the daemon counts', async () => {
+  const inDays = (days: number) => ({ ca: true, validToMs: Date.now() + days * DAY_MS });
+  const [unused, old, next] = await Promise.all([
+    issue('unused', inDays(-100)),
+    issue('CA', inDays(5)),
+    issue('CA', inDays(1000)),
+  ]);
+  const { crt, key, privateKey } = await issue('host', { by: old });
+  const cwd = directoryWith({ 'ca.crt': unused.crt + next.crt + old.crt, 'host.crt': crt, 'host.key': key });
+  const [plain, secure] = [`127.0.0.1:${await claimPort()}`, `127.0.0.1:${await claimPort()}`];
+  const daemon = spawnConfetd(
+    [
+      ...[
+        '--no-render',
+        `--data-dir=${scratch()}`,
+        `--listen-peer-urls=http://127.0.0.1:${await claimPort()}`,
+      ],
+      ...[
+        `--listen-client-urls=http://${plain},https://${secure}`,
+        `--advertise-client-urls=http://${plain}`,
+      ],
+      ...['--cert-file=host.crt', '--key-file=host.key', '--trusted-ca-file=ca.crt'],
+    ],
+    { cwd },
+  );
+  onTestFinished(async () => {
+    await daemon.end('SIGTERM');
+  });
+  const daysLeft = async () => {
+    const samples = samplesOf(await scrape(plain), 'confetd_certificate_expiry_timestamp_seconds');
+    const seconds = samples.find(({ labels }) => labels.flag === '--trusted-ca-file')?.value ?? 0;
+    return Math.round((seconds * 1000 - Date.now()) / DAY_MS);
+  };
+  expect(await eventually(daysLeft, { what: () => daemon.output })).toBe(5);
+  await eventually(async () =>
+    expect(await gauge(plain)).toEqual(['TlsCertificateExpires warning --trusted-ca-file']),
+  );
+  await daemon.printed('--trusted-ca-file ca.crt expires in 5 days');
+
+  writeFiles(cwd, { 'host.crt': (await issue('host', { by: next, privateKey })).crt });
+  await eventually(async () => expect(await gauge(plain)).toEqual([]));
+  expect(await daysLeft()).toBe(1000);
+});

@@ -1,5 +1,6 @@
 /** Decides whether a file's certificate or revocation list is usable, and may replace another. All functions are pure. */
 import type { KeyObject } from 'node:crypto';
+import { type Validity, validityWithIssuers } from '../../../lib/net/index.js';
 import type { CertificateProblem, KeyProblem } from '../../model/index.js';
 import type { Certificate, Pem } from './pem.js';
 
@@ -20,15 +21,12 @@ function leafOf({ certificates, key }: Pem): Certificate | undefined {
   return others.length === 0 && (leaf === first || leaf?.issuers.length !== 0) ? leaf : undefined;
 }
 
-/** When a file's certificate is valid, in Unix milliseconds; undefined if it has none. */
-export function validityOf(pem: Pem): Pick<Certificate, 'validFromMs' | 'validToMs'> | undefined {
+/** When a file's certificate is valid; undefined if it has none. */
+export function validityOf(pem: Pem): Validity | undefined {
   const leaf = leafOf(pem);
   if (leaf === undefined) return undefined;
-  // Clients have their own copy of a root, and can often do without a cross-signed one. But they need the first issuer.
   const issuers = pem.certificates.filter((_one, at) => leaf.issuers.includes(at));
-  const isNeeded = issuers.length > 0 && !issuers.some(({ isSelfIssued }) => isSelfIssued);
-  const issuerEndMs = isNeeded ? Math.max(...issuers.map(({ validToMs }) => validToMs)) : leaf.validToMs;
-  return { validFromMs: leaf.validFromMs, validToMs: Math.min(leaf.validToMs, issuerEndMs) };
+  return validityWithIssuers(leaf, issuers);
 }
 
 /** What is wrong with a file at a time in Unix milliseconds, the worst first. */
