@@ -3,7 +3,6 @@ import { wrongOrder } from '../../functions/argument-order.js';
 import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
 import { suggestFunction } from '../../functions/suggestions.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
-import { looksLikeVariable } from '../../variable-names.js';
 import {
   argumentsInResult,
   IS_OPERATOR,
@@ -15,15 +14,16 @@ import {
 } from './arguments.js';
 import { callFunction, PARAM_DESCRIPTIONS, rejectAmbiguousName } from './calls.js';
 import { checkPrintedChoice } from './conditions.js';
-import { type Data, Scope } from './data.js';
 import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.js';
+import { asPath, isBare } from './names.js';
 import { callHelper } from './own-helpers.js';
 import { elseAdvice } from './parse.js';
-import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.js';
+import { PathCompiler } from './path-compiler.js';
+import { acceptsGroup, follow, isRequired, type Need } from './paths.js';
 import { textOf } from './print.js';
-import type { Evaluate, Program } from './run.js';
-import { type Expression, pathNode, type Sites } from './sites.js';
-import { type Frame, knownField, ROOT, TRAITS, UNKNOWN } from './static-types.js';
+import type { Evaluate } from './run.js';
+import type { Expression, Sites } from './sites.js';
+import { type Frame, ROOT, TRAITS, UNKNOWN } from './static-types.js';
 
 /** A name with its arguments: a mustache, the opening of a block, or a subexpression. */
 export interface CallNode {
@@ -37,7 +37,6 @@ export interface CallNode {
 const MAX_DEPTH = 100;
 const MAX_TEXT_LENGTH = 60;
 
-const VARIABLES = 'root revision src dest item name nl tab index key first last partial-block'.split(' ');
 const GO_WORD = /^(range|end|define|template|block|\$.*)$/;
 /** Functions in whose arguments `\n` is surely meant as a line break. */
 const TAKES_SEPARATORS = /^(join|split|splitList|print|printf|println)$/;
@@ -46,13 +45,13 @@ const TAKES_SEPARATORS = /^(join|split|splitList|print|printf|println)$/;
 export class Expressions {
   readonly #sites: Sites;
   readonly #functions: ReadonlyMap<string, TemplateFunction>;
-  /** The names that were read from outside their block, each after the ID of that block's context. */
-  readonly #outerNames = new Set<string>();
+  readonly #paths: PathCompiler;
   #depth = 0;
 
   constructor(sites: Sites, functions: ReadonlyMap<string, TemplateFunction>) {
     this.#sites = sites;
     this.#functions = functions;
+    this.#paths = new PathCompiler(sites);
   }
 
   argument(node: hbs.AST.Expression, frame: Frame, need: Need): Expression {
@@ -184,9 +183,9 @@ export class Expressions {
     const fn = frame.params.has(name.original) ? undefined : this.functionOf(name);
     const [context = UNKNOWN] = frame.contexts;
     if (fn === undefined || TRAITS[context.type]?.fields?.includes(fn.name))
-      return this.#path(name, frame, need);
+      return this.#paths.compile(name, frame, need);
     if (needsArguments(fn)) {
-      if (context.key !== '') return this.#path(name, frame, need);
+      if (context.key !== '') return this.#paths.compile(name, frame, need);
       this.#sites.fail(
         name,
         `${fn.name} is a function that needs arguments: for the key write this.${fn.name}`,
@@ -198,80 +197,6 @@ export class Expressions {
       return call.evaluate(run, args, options);
     };
     return { ...call, evaluate };
-  }
-
-  #path(name: hbs.AST.PathExpression, frame: Frame, need: Need): Expression {
-    const { original: text, parts, depth } = name;
-    const [first = '', ...rest] = parts;
-    const isImplicit = !name.data && !isScoped(name);
-    if (isImplicit && keyArgument(first) !== undefined && text.startsWith(`${first}/`))
-      this.#sites.fail(name, `put the key in quotes, as in {{${first} "${text.slice(first.length)}"}}`);
-    if (name.data && !VARIABLES.includes(first))
-      this.#sites.fail(name, `unknown @${first}: there are @${VARIABLES.join(' @')}`);
-    if (
-      name.data &&
-      /^(index|key|first|last)$/.test(first) &&
-      frame.contexts.every(({ key }) => key !== undefined)
-    )
-      this.#sites.fail(name, `${text} is absent here: it exists only inside {{#each}}`);
-    const param = isImplicit ? frame.params.get(first) : undefined;
-    const shellMistake = param === undefined && shellSyntaxIn(text);
-    if (shellMistake) this.#sites.fail(name, shellMistake);
-    const isNamed = name.data || param !== undefined;
-    const fields = isNamed ? rest : parts;
-    if (!isNamed && depth >= frame.contexts.length && frame.contexts.at(-1) === ROOT)
-      this.#sites.fail(name, `${text} leaves the template: only {{#each}} and {{#with}} add a level`);
-
-    let known = name.data ? (first === 'root' ? ROOT : UNKNOWN) : (param ?? frame.contexts[depth] ?? UNKNOWN);
-    let { key, id } = known;
-    for (const field of fields) {
-      frame.usage.add('field', id);
-      if (id !== undefined) id += `/${field}`;
-      const next = knownField(known, field);
-      known = typeof next === 'string' ? this.#sites.fail(name, next + adviceForName(name, frame)) : next;
-      key = known.key ?? key;
-    }
-    if (key && fields.length > 0) this.#sites.addKey(name, key);
-    frame.usage.add(acceptsGroup(need) ? 'whole' : 'single', id);
-    const overridesOuter = this.#watchPlacement(name, fields, isNamed, frame);
-
-    const alternatives = (): string[] => [
-      ...frame.params.keys(),
-      ...VARIABLES.map((variable) => `@${variable}`),
-    ];
-    const start = isNamed ? 'named' : isImplicit ? 'implicit' : 'this';
-    const path: Path = {
-      text,
-      fields,
-      start,
-      need,
-      alternatives,
-      isLiteralKey: known.key !== undefined,
-      needsEntries: () => frame.usage.has('list', id) || frame.usage.has('field', id),
-      needOfLoops: () => frame.needOfLoops?.(id),
-      ...(!isRequired(need) && { overridesOuter, isUnusedOutside: () => isUnusedOutside(first, frame) }),
-    };
-    const expression = { node: name, text, known: { ...known, id }, sources: id === undefined ? [] : [id] };
-    if (!isNamed && depth === 0)
-      return { ...expression, params: [], evaluate: (run) => follow(run, run.scope.data, path) };
-    // Handlebars resolves the start. It would take `@item` for a block parameter `item`, unless it begins with a dot.
-    const head = { ...pathNode(isNamed ? [first] : [], param ? 'param' : '.'), data: name.data, depth };
-    const evaluate: Evaluate = (run, [data]) => follow(run, startOf(data), path);
-    return { ...expression, params: [head], evaluate, hasOwnBreak: name.data && first === 'nl' };
-  }
-
-  /** Returns `Path.overridesOuter`, or undefined if the name leaves no doubt about where it is looked up. */
-  #watchPlacement(
-    name: hbs.AST.PathExpression,
-    fields: readonly string[],
-    isNamed: boolean,
-    { contexts }: Frame,
-  ): Path['overridesOuter'] {
-    const entry = `${contexts[0]?.id} ${fields.join('/')}`;
-    if (isNamed || name.depth > 0) this.#outerNames.add(entry);
-    if (isNamed || fields.length === 0 || contexts[name.depth] === ROOT) return undefined;
-    if (name.depth > 0) return () => false;
-    return isScoped(name) ? undefined : () => this.#outerNames.has(entry);
   }
 
   #lookup(node: CallNode, frame: Frame, need: Need): Expression {
@@ -318,28 +243,6 @@ export function hasArguments({ params, hash }: CallNode): boolean {
   return params.length > 0 || Boolean(hash);
 }
 
-/** In Handlebars, a literal in the place of a name is a name, as in `{{"a b"}}`. */
-export function asPath(node: hbs.AST.Expression): hbs.AST.PathExpression {
-  if (node.type === 'PathExpression') return node as hbs.AST.PathExpression;
-  const name = String((node as hbs.AST.StringLiteral).original);
-  return { ...pathNode([name], name), loc: node.loc };
-}
-
-/** Whether a name begins with `this`, `.` or `..`, and so means data. In `[this]`, the word is a field. */
-function isScoped({ original, parts }: hbs.AST.PathExpression): boolean {
-  return original.length > parts.join('.').length;
-}
-
-/** `..` is a scope. `@partial-block` is a function, which Handlebars' `if` would call. */
-function startOf(resolved: Data | Scope | Program): Data {
-  if (resolved instanceof Scope) return resolved.data;
-  return typeof resolved === 'function' || resolved;
-}
-
-function isBare(name: hbs.AST.PathExpression): boolean {
-  return name.parts.length === 1 && !isScoped(name);
-}
-
 /**
  * Whether a call without arguments is impossible or, as for `list`, pointless. Inside a block, such a name can only
  * mean a field, so a new function never takes a name such as `title` away from a template.
@@ -357,32 +260,6 @@ function mistakeIn(literal: string, { name }: TemplateFunction, index: number): 
     return `${name} takes the name of a variable, such as "APP_PORT", without $ or /`;
   if (!TAKES_SEPARATORS.test(name) || !/(?<!\\)\\[nt]/.test(literal)) return undefined;
   return 'quotes have no escapes, so \\n and \\t would stay as they are: write @nl or @tab, as in {{{join list @nl}}}; for the two characters write (replace … @nl "\\n" -1)';
-}
-
-/** Whether there are enclosing contexts, and the file reads this field of none of them. */
-function isUnusedOutside(field: string, { contexts: [, ...outer], usage }: Frame): boolean {
-  const isUsed = (id: string) => usage.ofFile.has('single', id) || usage.ofFile.has('whole', id);
-  return outer.length > 0 && !outer.some(({ id }) => isUsed(`${id}/${field}`));
-}
-
-/** Returns the error for a name such as `$PORT` or `PORT:-80`. */
-function shellSyntaxIn(text: string): string | undefined {
-  const [, variable = '', fallback] = /^\$?(\w+)(?::-(.*))?$/.exec(text) ?? [];
-  if (variable === text || !looksLikeVariable(variable)) return undefined;
-  const form = fallback === undefined ? variable : `{{default "${fallback}" ${variable}}}`;
-  return `${text} is the syntax of a shell: write ${form}`;
-}
-
-/** Returns the advice for a name that the current block lacks, such as where to find it, or ''. */
-function adviceForName(name: hbs.AST.PathExpression, { contexts, params }: Frame): string {
-  const [first = ''] = name.parts;
-  if (isGoVariable(name.original)) return ESCAPE_ADVICE;
-  if (isScoped(name) || params.has(first)) return '';
-  const levels = contexts.findIndex(({ type }) => TRAITS[type]?.fields?.includes(first));
-  if (levels > 0) return `: for that of the enclosing block write ${'../'.repeat(levels)}${name.original}`;
-  return levels < 0 && (name.parts.length > 1 || looksLikeVariable(first))
-    ? `: for a key write @root.${name.original}`
-    : '';
 }
 
 function callText(name: string, args: readonly Expression[]): string {
