@@ -7,10 +7,10 @@ import { abbreviateList } from '../../../progress.js';
 import { matchFiles } from '../../files/selection.js';
 import { LOCAL_FLAG } from '../../hosts/scope.js';
 import { badArguments, command } from '../../invocation/command.js';
+import { explain, mostSevere } from './explanation/explain.js';
 import { otherProblems } from './files/other-problems.js';
 import { responseJson } from './files/status.js';
 import { statusText } from './files/status-text.js';
-import { explain, mostSevere } from './files/why.js';
 import { type AskedDaemon, type HostStatus, showOverview } from './hosts/overview.js';
 import {
   findProblems,

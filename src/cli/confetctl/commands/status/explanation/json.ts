@@ -1,0 +1,84 @@
+/** The explanation of a file or a hook as JSON. Times are in RFC 3339, and names match the fields of the response. */
+import type { GoJson, GoJsonObject } from '../../../../../lib/text/index.js';
+import {
+  type HookStatus,
+  type RenderCause,
+  type RenderReconcile,
+  RenderReconcile_Trigger,
+  type RenderWhyResponse,
+} from '../../../../../proto/generated/render.js';
+import { stateName } from '../../../../../proto/index.js';
+import { snakeCase } from '../../../../output/json-line.js';
+import { hookJson } from '../../../files/hooks.js';
+import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from '../../../files/json.js';
+import { describeAuthor } from '../files/status-text.js';
+
+export function fileJson(response: RenderWhyResponse): GoJsonObject {
+  const { status, cause, caused, newest } = response;
+  return {
+    dest: status?.dest,
+    resource: status?.name,
+    ...snakeCase(response, 'file', 'line'),
+    template: response.templateFiles[0],
+    template_files: response.templateFiles,
+    item: response.item === '' ? null : response.item,
+    ...statusJson(status?.status),
+    ...(status && snakeCase(status, 'wantedRevision', 'reloadDue')),
+    ...snakeCase(response, 'sensitive', 'known', 'subtrees'),
+    keys: listJson(response.keys, (item) => snakeCase(item, 'key', 'exists', 'revision')),
+    globs: listJson(response.globs, (item) => snakeCase(item, 'glob', 'matches', 'revision')),
+    directories: listJson(response.directories, (item) => snakeCase(item, 'directory', 'names')),
+    others: listJson(response.others, (item) => snakeCase(item, 'kind', 'name', 'state')),
+    newest: newest === undefined ? null : snakeCase(newest, 'key', 'revision'),
+    cause: cause === undefined ? null : causeJson(cause),
+    caused: caused === undefined ? null : reconcileJson(caused),
+    reconciles: response.reconciles.map(reconcileJson),
+    check: commandJson(status?.check),
+    verify: commandJson(response.verify),
+    reload: commandJson(status?.reload),
+    service: serviceJson(status?.service),
+    lines: status?.lines === undefined ? null : { ...status.lines },
+    ...(response.diff === '' ? {} : { diff: response.diff }),
+  };
+}
+
+export function hookWhyJson(hook: HookStatus): GoJsonObject {
+  return {
+    ...hookJson(hook),
+    subtrees: hook.subtrees,
+    patterns: hook.patterns,
+    last_run: commandJson(hook.lastRun),
+    last_output: hook.lastOutput,
+  };
+}
+
+function causeJson({ revision, at, count, keys }: RenderCause): GoJson {
+  return {
+    revision,
+    at: timeJson(at),
+    count,
+    keys: keys.map((change) => ({
+      ...snakeCase(change, 'key', 'revision'),
+      type: change.deleted ? 'delete' : 'put',
+      author: describeAuthor(change) || null,
+      changed_at: timeJson(change.changedAt),
+    })),
+  };
+}
+
+function listJson<T>(
+  page: { readonly count: number; readonly list: readonly T[] } | undefined,
+  json: (item: T) => GoJson,
+): GoJson {
+  return { count: page?.count ?? 0, list: (page?.list ?? []).map(json) };
+}
+
+function reconcileJson(reconcile: RenderReconcile): GoJson {
+  return {
+    at: timeJson(reconcile.at),
+    trigger: enumJson(RenderReconcile_Trigger, reconcile.startedBy),
+    state: stateName(reconcile),
+    reason: reasonJson(reconcile.problem),
+    ...snakeCase(reconcile, 'written', 'durationMs', 'revision', 'times'),
+  };
+}

@@ -1,0 +1,26 @@
+/** The layout that all paragraphs of an explanation share. */
+import { printableLine } from '../../../../../lib/text/index.js';
+import type { CommandStatus } from '../../../../../proto/generated/render.js';
+import { formatAge, formatTook } from '../../../../output/time.js';
+
+export function paragraph(lines: readonly string[]): string {
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
+}
+
+export function field(name: string, value: string): string {
+  return `  ${name.padEnd(10)}  ${value}`;
+}
+
+/** A field with several lines, of which only the first has the name. */
+export function fieldLines(name: string, values: readonly string[]): string[] {
+  return values.map((value, index) => field(index === 0 ? name : '', value));
+}
+
+export function outputLines(output: string): string[] {
+  return output === '' ? [] : fieldLines('output', output.split('\n'));
+}
+
+/** Such as `3m2s ago, took 1.7 ms`. */
+export function timing({ at, durationMs }: Pick<CommandStatus, 'at' | 'durationMs'>, nowMs: number): string {
+  return `${formatAge(at, nowMs)} ago, took ${formatTook(durationMs)}`;
+}

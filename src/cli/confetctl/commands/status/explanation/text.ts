@@ -1,0 +1,93 @@
+/** The explanation of a file or a hook as text. */
+import { oneLine, plural } from '../../../../../lib/text/index.js';
+import type {
+  HookStatus,
+  Reason,
+  RenderWhyResponse,
+  ResourceStatus,
+} from '../../../../../proto/generated/render.js';
+import { stateName, stateText, warningLabel } from '../../../../../proto/index.js';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
+import { describeNextStep } from '../files/status-text.js';
+import { dependencyLines } from './dependencies.js';
+import { historyLines } from './history.js';
+import { field, fieldLines, outputLines, paragraph, timing } from './layout.js';
+
+/** A paragraph for the file, one for its last render, and one for each kind of dependency. */
+export function fileText(response: RenderWhyResponse, nowMs: number, connection: ConnectionContext): string {
+  return [
+    overviewLines(response, nowMs, connection),
+    historyLines(response, nowMs),
+    dependencyLines(response),
+    diffLines(response),
+  ]
+    .filter((lines) => lines.length > 0)
+    .map(paragraph)
+    .join('\n');
+}
+
+function diffLines({ diff }: RenderWhyResponse): string[] {
+  return diff === '' ? [] : diff.trimEnd().split('\n');
+}
+
+export function hookText(hook: HookStatus, nowMs: number, connection: ConnectionContext): string {
+  const { name, subtrees, patterns, backlog, runs, failures } = hook;
+  return paragraph([
+    ...stateLines(`hook ${name}`, { ...hook, running: undefined, reloadDue: false }, nowMs, connection),
+    field('keys', (patterns.length > 0 ? patterns : subtrees).map((entry) => entry || '/').join(', ')),
+    ...(backlog > 0 ? [field('backlog', `${plural(backlog, 'change')} to deliver`)] : []),
+    field('runs', `${runs} on this host since the renderer started, of which ${failures} failed`),
+    ...lastRunLines(hook, nowMs),
+  ]);
+}
+
+function lastRunLines({ lastRun, lastOutput }: HookStatus, nowMs: number): string[] {
+  if (lastRun === undefined) return [];
+  const result = `${oneLine(lastRun.outcome)}, at revision ${lastRun.revision}, ${timing(lastRun, nowMs)}`;
+  return [field('last run', result), ...outputLines(lastOutput)];
+}
+
+/** The state of a file or a hook, why it is in it, and what happens next. */
+function stateLines(
+  subject: string,
+  progress: Pick<ResourceStatus, 'status' | 'wantedRevision' | 'running' | 'reloadDue'>,
+  nowMs: number,
+  connection: ConnectionContext,
+): string[] {
+  const { status, wantedRevision } = progress;
+  const { reason, warnings = [], appliedRevision = 0 } = status ?? {};
+  const next = describeNextStep(progress, nowMs);
+  const reasonLines = (label: string, { message, code, steps }: Reason): string[] => [
+    field(label, `${oneLine(message)} (${code})`),
+    ...fieldLines('to do', stepLines(steps, connection, '')),
+  ];
+  return [
+    `${subject}: ${stateText(stateName(status))}${describeRevisions(appliedRevision, wantedRevision)}`,
+    ...(reason === undefined ? [] : reasonLines('because', reason)),
+    ...(next === '' ? [] : [field('next', next)]),
+    ...warnings.flatMap((warning) => reasonLines(warningLabel(warning), warning)),
+  ];
+}
+
+function describeRevisions(applied: number, wanted: number): string {
+  if (applied === 0) return '';
+  return applied < wanted
+    ? `; it has revision ${applied}, the keys are at ${wanted}`
+    : ` at revision ${applied}`;
+}
+
+function overviewLines(response: RenderWhyResponse, nowMs: number, connection: ConnectionContext): string[] {
+  const { status: resource, file, line, templateFiles, item } = response;
+  if (resource === undefined) return [];
+  const { name, dest } = resource;
+  const [template = resource.src, ...partials] = templateFiles;
+  return [
+    ...stateLines(dest, resource, nowMs, connection),
+    field('resource', `${name} (${file}:${line})`),
+    ...(item === '' ? [] : [field('item', item)]),
+    ...(resource.sensitive
+      ? [field('sensitive', 'its content and the output of its commands are shown only with --reveal')]
+      : []),
+    ...fieldLines('template', [template, ...partials]),
+  ];
+}
