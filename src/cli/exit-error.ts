@@ -24,7 +24,7 @@ export class ExitError extends Error {
   }
 }
 
-export const NO_RENDERER = 'this server renders no files: it is etcd, or confetd with --no-render';
+const NO_RENDERER = 'this server renders no files: it is etcd, or confetd with --no-render';
 
 /** No endpoint of a command renders files. The program adds how to reach a daemon that does. */
 export class NoRendererError extends ExitError {

@@ -86,7 +86,7 @@ export {
   type Variant,
   variantsOf,
 } from './hosts/totals.js';
-export { ALIVE_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys, listSyncKey } from './keys.js';
+export { ALIVE_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys } from './keys.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.js';
 export { CLAIM_TTL_MS, PrefixClaim } from './list-syncs/claim.js';
 export { isListSyncLease, type KeyLease, keyLease } from './list-syncs/key-lease.js';

@@ -37,7 +37,6 @@ export {
   abridgeProblems,
   type ProblemClass,
   problemsOfStatus,
-  SEVERITIES,
   type Severity,
 } from './problems.js';
 export {

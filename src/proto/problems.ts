@@ -4,9 +4,8 @@ import { groupsOf } from '../lib/index.js';
 import { NextStep, type Problem, type Reason, type RenderStatusResponse } from './generated/render.js';
 import type { BriefStatus } from './render-status.js';
 
-/** The most urgent first. Alerts have the same names in their label `severity`. */
-export const SEVERITIES = ['critical', 'warning'] as const;
-export type Severity = (typeof SEVERITIES)[number];
+/** Alerts have the same names in their label `severity`. */
+export type Severity = 'critical' | 'warning';
 
 /** The columns that the renderer's and the member's tables of reasons share. See `Reason` in render.proto. */
 export interface ProblemClass {

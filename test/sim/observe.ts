@@ -41,7 +41,7 @@ export function observe(next: Observer | undefined): void {
   observer = next;
 }
 
-export function describeConf({ voters, learners }: ConfState): string {
+function describeConf({ voters, learners }: ConfState): string {
   const list = (ids: readonly bigint[]) => ids.map((id) => id.toString(16).slice(0, 4)).join(' ');
   return learners.length === 0 ? `[${list(voters)}]` : `[${list(voters)} | ${list(learners)}]`;
 }

@@ -25,7 +25,7 @@ export interface WorldOptions {
 }
 
 /** Counts what happened in a run, for the summary. */
-export class Counters {
+class Counters {
   crashes = 0;
   /** Members that halted on their own. */
   halts = 0;

@@ -53,7 +53,7 @@ export function canBootHosts(): boolean {
 }
 
 /** The read-only lower layer of all hosts of a release. */
-export const baseTree = (suite: Suite): Promise<string> => debianTree(suite, PACKAGES);
+const baseTree = (suite: Suite): Promise<string> => debianTree(suite, PACKAGES);
 
 /** The base tree with the daemons of all recipes, none of which is enabled. It takes minutes to build, and 1 GB. */
 async function treeWithDaemons(suite: Suite): Promise<string> {

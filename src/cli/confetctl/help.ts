@@ -45,7 +45,7 @@ const MAIN_COMMANDS: Sections = {
   ],
 };
 
-export const EXAMPLES: Sections[string] = [
+const EXAMPLES: Sections[string] = [
   ['confetctl put /app/port 8080 --wait', 'store a key, and wait for its files'],
   ['confetctl put /app/port 80 --check', 'store it only if the services accept their files'],
   ['confetctl del /app/web1 --drain', 'remove a server, and wait until it is unused'],

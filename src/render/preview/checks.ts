@@ -62,7 +62,7 @@ export interface CheckRequest {
 type FileContent = Pick<ProposedFile, 'resource' | 'content'>;
 
 /** The destinations of the files whose lines and settings may be shown. */
-export function publicDests({
+function publicDests({
   files,
   untouched = [],
   secret,

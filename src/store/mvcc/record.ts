@@ -17,7 +17,7 @@ const VERSION = 12;
 const LEASE = 18;
 const VALUE_LENGTH = 26;
 /** Offset of the value in a record. */
-export const VALUE_OFFSET = 30;
+const VALUE_OFFSET = 30;
 /** Bytes of a revision or a version number. */
 export const NUMBER_BYTES = 6;
 

@@ -14,7 +14,7 @@ import {
 export const USER = 'web';
 export const PASSWORD = 'p:w ö';
 /** The only keys that the user may write. */
-export const OWN_PREFIX = '/web/';
+const OWN_PREFIX = '/web/';
 
 const SETUP = [
   ['user', 'add', `root:${PASSWORD}`],

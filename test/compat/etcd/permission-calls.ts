@@ -23,7 +23,7 @@ const DEADLINE_MS = 30_000;
 /** Sends one request with a caller's metadata. Returns `ok`, or the gRPC status. */
 type Call = (client: Client, metadata: Metadata) => Promise<string>;
 
-export const CALLS: Readonly<Record<string, Call>> = {
+const CALLS: Readonly<Record<string, Call>> = {
   'range a key': unary(KVService.range, range('/web/a')),
   'range a key, serializable': unary(KVService.range, range('/web/a', { serializable: true })),
   'range a directory': unary(KVService.range, range('/web/', { rangeEnd: bytes('/web0') })),

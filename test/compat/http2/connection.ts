@@ -21,7 +21,7 @@ export const END_STREAM = 1;
 export const END_HEADERS = 4;
 export const PADDED = 8;
 
-export const HEADER_TABLE_SIZE = 1;
+const HEADER_TABLE_SIZE = 1;
 export const ENABLE_PUSH = 2;
 export const INITIAL_WINDOW_SIZE = 4;
 export const MAX_FRAME_SIZE = 5;

@@ -34,7 +34,7 @@ export function integer(value: number, prefixBits: number, first = 0): Buffer {
 }
 
 /** A string that isn't Huffman-coded. */
-export function text(value: string): Buffer {
+function text(value: string): Buffer {
   const bytes = Buffer.from(value, 'latin1');
   return Buffer.concat([integer(bytes.length, 7), bytes]);
 }

@@ -56,7 +56,7 @@ export function processesIn(directory: string): { pid: number; program: string }
 }
 
 /** Kills {@link processesIn} after the test. Those that have gone into the background aren't children of the test. */
-export function killAfterTest(directory: string): void {
+function killAfterTest(directory: string): void {
   onTestFinished(() =>
     eventually(() => {
       const left = processesIn(directory);

@@ -58,13 +58,13 @@ export class HistoryCheck {
   }
 }
 
-export function toModelEvent({ type, kv }: StoreEvent): ModelEvent {
+function toModelEvent({ type, kv }: StoreEvent): ModelEvent {
   // Only the v2 API replaces a key in one revision, and only its clients use keys that begin with '/'.
   const recreated = kv.key.startsWith('/') && kv.createRevision === kv.modRevision;
   return { type, key: kv.key, value: kv.value, lease: kv.lease, recreated };
 }
 
-export function isSameEvent(a: ModelEvent, { type, kv }: StoreEvent): boolean {
+function isSameEvent(a: ModelEvent, { type, kv }: StoreEvent): boolean {
   return a.type === type && a.key === kv.key && (type === 'delete' || a.value.equals(kv.value));
 }
 

@@ -7,7 +7,7 @@ import { ITEMS_KEY, keyOf, SHARED_KEY } from './content.js';
 import type { Dice } from './dice.js';
 
 export const TEMPLATES = '/etc/confetd/templates';
-export const ITEMS = ['s1', 's2', 's3'];
+const ITEMS = ['s1', 's2', 's3'];
 
 /** How the files of one program are reloaded. With the kind `none`, it reads them whenever it needs them. */
 export interface ProgramConfig {

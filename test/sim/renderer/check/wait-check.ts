@@ -26,7 +26,7 @@ const ANSWER_MS = 800 + HOOK_GRACE_MS;
  * - `repeated change`: for the same keys, as a second `put --wait` does that finds them stored.
  * - `all files`: as `confetctl wait`.
  */
-export const WAIT_KINDS = ['revision', 'keys', 'repeated change', 'all files'] as const;
+const WAIT_KINDS = ['revision', 'keys', 'repeated change', 'all files'] as const;
 export type WaitKind = (typeof WAIT_KINDS)[number];
 
 interface Wait {

@@ -22,7 +22,7 @@ export class LogLines implements Log {
 }
 
 /** Responds to requests for the members of a cluster at `http://peer:2380`. */
-export function membersAt(clientUrls: () => readonly string[]): SendHttp {
+function membersAt(clientUrls: () => readonly string[]): SendHttp {
   return async ({ url }: HttpRequest) => {
     if (url.pathname !== '/members') return { status: 404, headers: {}, text: '' };
     const members = clientUrls().map((clientUrl, at) => ({

@@ -73,7 +73,7 @@ export function show(kv: KeyValue): string {
   return `${kv.key}=${kv.value.toString()} ${kv.createRevision}/${kv.modRevision}/${kv.version}`;
 }
 
-export function showEvent(event: StoreEvent): string {
+function showEvent(event: StoreEvent): string {
   return event.type === 'put' ? `put ${show(event.kv)}` : `delete ${event.kv.key} ${event.kv.modRevision}`;
 }
 

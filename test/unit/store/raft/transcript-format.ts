@@ -14,7 +14,7 @@ import type { SimMember } from './sim-member.js';
 export const LARGE = 'large entry';
 
 /** `index@term`, as everywhere in transcripts, and what is proposed in it. */
-export function entryText({ index, term, type, data }: Entry): string {
+function entryText({ index, term, type, data }: Entry): string {
   const position = `${index}@${term}`;
   if (type === EntryType.CONF_CHANGE) {
     const change = ConfChange.decode(data);
@@ -30,7 +30,7 @@ const CHANGES: { readonly [type: number]: string } = {
   [ConfChangeType.REMOVE_NODE]: 'remove',
 };
 
-export function confText({ voters, learners }: ConfState): string {
+function confText({ voters, learners }: ConfState): string {
   if (voters.length + learners.length === 0) return 'no members known';
   const text = `voters ${voters.join(' ')}`;
   return learners.length === 0 ? text : `${text}, learners ${learners.join(' ')}`;

@@ -110,7 +110,7 @@ export function showEvent({ action, node, previous, index }: V2Event): string {
   return `${action} ${showNode(node)}${was} @${index}`;
 }
 
-export function showNode({ path, isDirectory, value, nodes, ...node }: V2Node): string {
+function showNode({ path, isDirectory, value, nodes, ...node }: V2Node): string {
   const name = byteStringToUtf8(path) + (isDirectory && path !== '/' ? '/' : '');
   const content = value === undefined ? '' : `=${value.toString()}`;
   const ttl = node.expiresAtMs === undefined ? '' : ` +${(node.expiresAtMs - NOW_MS) / 1_000}s`;

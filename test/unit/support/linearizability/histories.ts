@@ -16,7 +16,7 @@ interface Plan {
 
 const value = fc.constantFrom('a', 'b', 'c');
 
-export const action: fc.Arbitrary<Action> = fc.oneof(
+const action: fc.Arbitrary<Action> = fc.oneof(
   fc.record({ kind: fc.constant('put' as const), value }),
   fc.record({ kind: fc.constant('get' as const) }),
   fc.record({ kind: fc.constant('delete' as const) }),
@@ -61,7 +61,7 @@ function run(plans: readonly Plan[]): Operation[] {
     });
 }
 
-export function answerOf(held: Value, action: Action): Output {
+function answerOf(held: Value, action: Action): Output {
   switch (action.kind) {
     case 'put':
       return { kind: 'done' };

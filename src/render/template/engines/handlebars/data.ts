@@ -72,6 +72,6 @@ export function toValue(data: Data, tick: () => void, wanted?: ParamType): Value
 }
 
 /** Whether a value has named fields. */
-export function isRecord(value: Value): value is Extract<Value, object> {
+function isRecord(value: Value): value is Extract<Value, object> {
   return value instanceof KvPair || value instanceof SrvRecord || isMap(value);
 }

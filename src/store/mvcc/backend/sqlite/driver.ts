@@ -20,7 +20,7 @@ export interface Statement<Columns = never> {
 type Parameter = Uint8Array | number | string;
 
 /** Whether this version of Node.js, such as "24.15.0", has a node:sqlite that prints no warning. */
-export function hasQuietSqlite(version: string): boolean {
+function hasQuietSqlite(version: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major > 25 || (major === 25 && minor >= 7) || (major === 24 && minor >= 15);
 }

@@ -12,7 +12,7 @@ const MAX_BYTES = 64 << 20;
 /** The roles of the recipe haproxy.toml whose files are never a configuration. */
 const DATA_ROLES: ReadonlySet<string | undefined> = new Set(['map', 'acl', 'certificate']);
 
-export const hasDataRole = ({ role }: FileChange): boolean => DATA_ROLES.has(role);
+const hasDataRole = ({ role }: FileChange): boolean => DATA_ROLES.has(role);
 
 /** How HAProxy is started. */
 export interface HaproxyInvocation {
