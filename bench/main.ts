@@ -8,7 +8,7 @@ import { fleet } from './fleet/fleet.js';
 import { footprint, footprintDistributions, shortRunsAgainstNode } from './footprint/footprint.js';
 import { operations, slips } from './operator/parts.js';
 import { writePage } from './page/page.js';
-import type { PartName } from './page/sections.js';
+import { hasSection, type SectionName } from './page/sections.js';
 import { quick } from './quick.js';
 import { latency } from './reloads/latency/latency.js';
 import { badChanges, longRequests } from './reloads/reloads.js';
@@ -39,6 +39,9 @@ import { watch } from './scenarios/watch.js';
 import type { ServerKind } from './servers.js';
 
 type Scenario = (bench: Bench) => Promise<void>;
+
+/** The last three compare confetd only with itself, for contributors, and have no section in docs/benchmarks.md. */
+type PartName = SectionName | 'long-list' | 'monitoring' | 'waits';
 
 const PARTS: Readonly<Record<PartName, Scenario>> = {
   'bad-changes': badChanges,
@@ -185,6 +188,7 @@ async function main(args: readonly string[]): Promise<void> {
     const confetd = measured.map(describeDistribution).join(' and ');
     const results = { machine, versions: { confetd, ...peers }, ...bench.results() };
     process.stdout.write(`${await save(part, results)}\n`);
+    if (!hasSection(part)) continue;
     // Figures from a smoke test, of only some measurements, of the npm package, or without etcd's aren't published.
     if (!isQuick && only === undefined && options.kinds.length === 2 && selected.name === 'executable')
       process.stdout.write(`${await writePage(part, results)}\n`);

@@ -8,9 +8,9 @@ const NEEDED_BYTES = 4 * 2 ** 30;
 const FILE = join(root, 'bench/recorded.json');
 
 /** confetd's cost divided by the other program's, by figure. */
-export type Ratios = Readonly<Record<string, number>>;
+type Ratios = Readonly<Record<string, number>>;
 
-export function recordedRatios(): Ratios {
+function recordedRatios(): Ratios {
   return JSON.parse(readFileSync(FILE, 'utf8'));
 }
 

@@ -1,11 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { root } from '../distributions.js';
-import { type Ratios, recordedRatios } from '../quick.js';
 import { format, formatRatio, type Row, type TextTable } from '../report.js';
 import type { Results } from '../results.js';
 import { ratioChart } from './chart.js';
-import { type PartName, SECTIONS } from './sections.js';
+import { SECTIONS, type SectionName } from './sections.js';
 
 const PAGE = join(root, 'docs/benchmarks.md');
 const CHART = join(root, 'docs/images/benchmarks.svg');
@@ -42,11 +41,6 @@ You can [repeat the measurements](CONTRIBUTING.md#benchmarks) on your own machin
 const SETUP = /^(Measured on .*? ms\))(?:, with (.*))?\.$/m;
 const USUAL_SETUP = /^Unless a section says otherwise, we measured (.*)\.$/m;
 
-const QUICK = `## Short runs, with the data in memory
-Contributors compare their changes with these ratios, using \`npm run bench -- quick\`. That command measures the npm package, with short runs, small stores and no waiting for a disk. Rows that end in “npm package” are compared with a Node.js that runs no code, the other rows about rendering with confd, and the rest with etcd.
-
-Several ratios are worse than those above, because Node.js needs some seconds to optimize the code that it runs most, and because a disk hides differences in processor time.`;
-
 /** A row of the part `reloads`: the change, both times, and their ratio. */
 const UNTIL_CLIENTS = /^\| ([^|]+) \| [\d,.]+ ms \| [\d,.]+ ms \| ([\d.]+) \|/;
 
@@ -54,16 +48,16 @@ const UNTIL_CLIENTS = /^\| ([^|]+) \| [\d,.]+ ms \| [\d,.]+ ms \| ([\d.]+) \|/;
 const MAIN_ROW = /^\| \*\*(.+)\*\* (?:\|[^|]*){3}\| ([\d.]+) \|/;
 
 /** Rewrites the section of this part, and the chart of the main ratios. Returns the page's path. */
-export async function writePage(part: PartName, results: Results): Promise<string> {
+export async function writePage(part: SectionName, results: Results): Promise<string> {
   const page = await readFile(PAGE, 'utf8').catch(() => '');
-  const written = withSection(page, part, results, recordedRatios());
+  const written = withSection(page, part, results);
   await writeFile(PAGE, written);
   await writeFile(CHART, ratioChart(CHART_TITLE, mainRatios(written)));
   return PAGE;
 }
 
 /** The page with a new section for this part. The other sections stay as they are. */
-export function withSection(page: string, part: PartName, results: Results, recorded: Ratios = {}): string {
+export function withSection(page: string, part: SectionName, results: Results): string {
   const [, earlierSetup] = USUAL_SETUP.exec(page) ?? [];
   const sections = new Map(
     page
@@ -77,17 +71,12 @@ export function withSection(page: string, part: PartName, results: Results, reco
   const usual = mostCommon(complete.flatMap((section) => SETUP.exec(section)?.[2] ?? []));
   const inOrder = complete.map((section) => section.replace(`, with ${usual}.`, '.'));
   const method = `${METHOD}\nUnless a section says otherwise, we measured ${usual}.`;
-  return `${[INTRODUCTION, CHART_LINK, method, ...inOrder, ...quickSection(recorded)].map((text) => text.trimEnd()).join('\n\n')}\n`;
+  return `${[INTRODUCTION, CHART_LINK, method, ...inOrder].map((text) => text.trimEnd()).join('\n\n')}\n`;
 }
 
 function mostCommon(items: readonly string[]): string | undefined {
   const count = (item: string): number => items.filter((other) => other === item).length;
   return [...items].sort((a, b) => count(b) - count(a))[0];
-}
-
-function quickSection(recorded: Ratios): readonly string[] {
-  const rows = Object.entries(recorded).map(([name, ratio]) => [name, formatRatio(ratio)]);
-  return rows.length === 0 ? [] : [QUICK, markdown({ header: ['', 'ratio'], rows })];
 }
 
 /** The ratios for the chart: those of the times until a change reaches the clients, and those of bold rows. */
@@ -98,7 +87,7 @@ export function mainRatios(page: string): readonly (readonly [string, number])[]
   });
 }
 
-function renderSection(part: PartName, results: Results): string {
+function renderSection(part: SectionName, results: Results): string {
   const { machine, versions, medians, tables, values, failures } = results;
   const { title, about } = SECTIONS[part];
   const all = [...(medians.length > 0 ? [figures(medians)] : []), ...tables];

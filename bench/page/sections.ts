@@ -4,7 +4,7 @@ interface Section {
   readonly about: string;
 }
 
-/** The sections of docs/benchmarks.md: one for each part of the benchmark, in the order in which they run. */
+/** The sections of docs/benchmarks.md, by the part of the benchmark that writes them. */
 export const SECTIONS = {
   'bad-changes': {
     title: 'Bad changes',
@@ -60,10 +60,6 @@ In the second table, one load balancer switches four times between two pairs of 
     title: 'One change in a long list',
     about: `\`confetctl apply --prune --drain --follow\` gets lists of 4,000 servers, of which one comes and goes. We add up the processor time of that command, the daemon and HAProxy, and compare it with the same script. The second row includes confetd's drain, which the script doesn't have.`,
   },
-  'long-list': {
-    title: 'Applying 100,000 keys',
-    about: `\`confetctl apply --prune\` gets a JSON file of 100,000 keys that the store already has. Both rows show processor time. The first compares the store's work with that for one \`get --prefix\` of the same keys. The second compares a file that has spaces, as Python writes it, with a compact one.`,
-  },
   rollouts: {
     title: 'Rollouts in Docker and Consul',
     about: `We run the examples for [Docker](../examples/docker/README.md) and [Consul](../examples/consul/README.md), and count the requests that fail. Clients send 20 requests a second, half of them POSTs.
@@ -98,14 +94,6 @@ The remaining rows show whether other templates delay a change, whether a slow t
 
 For the broken site, one transaction changes 128 sites, and we count nginx's reloads. The last rows are from a cluster of three without nginx, in which one member has 3,000 more files than the others.`,
   },
-  waits: {
-    title: 'Waiting for one file among thousands',
-    about: `A change affects one file. In the first two rows, a client waits until it is applied. In the others, a hook runs after the file is written. Rows that end in “of 100” divide the time with 5,000 unrelated files by the time with 100.`,
-  },
-  monitoring: {
-    title: 'Scrapes and health checks',
-    about: `All files belong to one \`for_each\`, and are up to date. Rows with the unit × divide the time with 2,100 files by the time with 10. The last row counts how often the daemon's threads wake in the 15 seconds after these requests.`,
-  },
   hooks: {
     title: 'Hooks',
     about: `We compare a hook with \`etcdctl watch -- sh -c …\` on etcd, which starts a shell for each change. The first row measures from writing a key until the command has written the value to a file. For the second, 20 clients put 500 values, and the hook has \`batch = true\`.
@@ -116,7 +104,7 @@ In a *burst*, 200 changes are delivered one by one. We count the processor time 
     title: 'A thousand hosts',
     about: `We connect hosts to one etcd, and count requests and bytes rather than time. The rows about *growth* show how much a put adds to etcd's database, with a process of confetd for each host.
 
-For the other rows, 500 hosts share one process. Each has its own connection and runs confetd's real code, but its disk, service and commands are simulated. A host reports 2,000 files and renders two. As in the starters, its resources have no \`keys\`. The rollout has \`parallel = 1\`. These hosts delay each other, so their timeouts are much longer than real ones. With the real timers, a hook's later run that takes over a second costs each host about 7 more requests and events.
+For the other rows, 500 hosts share one process. Each has its own connection and runs confetd's real code, but its disk, service and commands are simulated. A host reports 2,000 files and renders two. As in the starters, its resources have no \`keys\`. The rollout has \`parallel = 1\`. These hosts delay each other, so their timeouts are much longer than real ones.
 
 *Requests* are the gRPC messages that etcd receives, and *events* are the changes that it sends to watchers. *Heartbeats* renew leases and check watches; they are counted, but not sent.
 
@@ -125,7 +113,7 @@ The last column is calculated in proportion to the number of hosts, not measured
   kv: {
     title: 'Puts, ranges and transactions',
     about:
-      "A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step. These small calls can't be as cheap as etcd's: a bare `node:http2` server without a store already costs about as much as etcd.",
+      'A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step.',
   },
   'new-clients': {
     title: 'New clients of a busy member',
@@ -183,4 +171,8 @@ The idle programs have rendered one file, and are measured for 60 s after 130 s 
   },
 } as const satisfies Record<string, Section>;
 
-export type PartName = keyof typeof SECTIONS;
+export type SectionName = keyof typeof SECTIONS;
+
+export function hasSection(part: string): part is SectionName {
+  return Object.hasOwn(SECTIONS, part);
+}

@@ -57,7 +57,6 @@ test.skipIf(!peers('nginx'))(
     await vi.waitFor(() => follow('guarantees.md', 'status'), patiently);
     await follow('guarantees.md', 'wait');
     await follow('guarantees.md', 'bad', 1);
-    await vi.waitFor(() => follow('reference/states.md', 'failed', 1), patiently);
     // The same value fails again, and so does a good change of the same file.
     for (const change of ['/upload-limit huge', '/web/a 10.0.0.4:8001'])
       expect(await reader.run(`confetctl put --wait ${change}`)).toMatchObject({ code: 1 });

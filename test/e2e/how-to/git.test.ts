@@ -195,13 +195,69 @@ test.skipIf(!peers('nginx'))(
   },
 );
 
+/** Each site is a key whose value is YAML, and each certificate is a key too. */
+const tlsSites = (httpPort: number, httpsPort: number) => ({
+  'edge/keys.yaml': `sites:
+  shop: |
+    domains: [shop.example.com, www.shop.example.com]
+    upstreams: [10.0.0.1:8001, 10.0.0.2:8001]
+    tls: true
+  blog: |
+    domains: [blog.example.com]
+    upstreams: [10.0.0.3:8001]
+    tls: no
+`,
+  'edge/conf.d/sites.toml': `[[template]]
+src = "site.hbs"
+dest = "site-{{name}}.conf"
+for_each = "/sites/*"
+keys = ["/sites/{{name}}"]
+service = { name = "nginx", config = "nginx.conf" }
+
+[[template]]
+src = "pem.hbs"
+dest = "{{name}}.pem"
+for_each = "/certs/*"
+keys = ["/certs/{{name}}"]
+mode = "0600"
+service = { name = "nginx", config = "nginx.conf" }
+`,
+  'edge/templates/site.hbs': `{{#with (valid (parseYAML (getv @item)) "domains=[host] upstreams=[ip:port]")}}
+upstream site_{{@name}} { {{#each upstreams}}server {{this}}; {{/each}} }
+server {
+  server_name {{join domains " "}};
+  {{#if (parseBool tls)}}
+  listen 127.0.0.1:${httpsPort} ssl; ssl_certificate {{@name}}.pem; ssl_certificate_key {{@name}}.pem;
+  {{else}}
+  listen 127.0.0.1:${httpPort};
+  {{/if}}
+  location / { proxy_pass http://site_{{@name}}; }
+}
+{{/with}}
+`,
+  'edge/templates/pem.hbs': `{{{getv @item}}}
+`,
+  'edge/nginx.conf': `pid nginx.pid; error_log error.log; events {}
+http {
+  access_log off; client_body_temp_path tmp; proxy_temp_path tmp;
+  fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
+  include site-*.conf;
+}
+`,
+});
+
 test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, and one by one', async () => {
-  const reader = await Reader.open('git', [8080, 8443]);
+  const reader = await Reader.open('git');
   const run = async (commands: string) => {
     const { code, stdout, stderr } = await reader.run(commands);
     return `${stdout}${stderr}exit ${code}`;
   };
-  await reader.follow('certificates');
+  writeFiles(reader.directory, tlsSites(await claimPort(), await claimPort()));
+  const pullRequest = `cd edge
+  openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout test.key -out test.crt 2>/dev/null
+  { echo '/certs/shop: |'; sed 's/^/  /' test.crt test.key; } > test-certs.yaml
+  confetd validate --confdir . --mock keys.yaml --mock test-certs.yaml`;
+  expect(await run(pullRequest)).toMatch(/3 files from 2 templates: no problems\nexit 0$/);
   const site = (upstreams: string) => `{domains: [a], upstreams: [${upstreams}], tls: false}`;
   writeFiles(reader.directory, { 'bad.yaml': `/sites/blog: "${site('10.0.0.1:99999')}"` });
   const layers = '--mock edge/keys.yaml --mock bad.yaml';
@@ -211,7 +267,7 @@ test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, an
     );
 
   await reader.startDaemon(['--confdir', '.'], join(reader.directory, 'edge'));
-  const merge = `confetctl apply test-certs.yaml --wait; confetctl apply keys.yaml ${reader.inline('--prefix /sites/')} --wait`;
+  const merge = `confetctl apply test-certs.yaml --wait; confetctl apply keys.yaml --prefix /sites/ --wait`;
   expect(await run(`cd edge; ${merge}`)).toMatch(/exit 0$/);
   // Only nginx finds that an upstream has no server.
   expect(await run(`confetctl put --wait /sites/shop '${site('')}'`)).toMatch(/exit 1$/);

@@ -56,14 +56,13 @@ test('the chart has the main ratios of all sections', () => {
   ]);
 });
 
-test('the time until a change reaches the clients comes first, and the short runs last', () => {
+test('the time until a change reaches the clients comes first', () => {
   const reloads = '\n## From a put to the clients\n| nginx | 50.0 ms | 1,000 ms | 0.050 | 0 and 3 |\n';
-  const page = withSection(reloads, 'kv', measured(1_000, 4_000, { isMain: true }), { puts: 0.5 });
+  const page = withSection(reloads, 'kv', measured(1_000, 4_000, { isMain: true }));
   expect(mainRatios(page)).toEqual([
     ['nginx', 0.05],
     ['puts', 4],
   ]);
-  expect(page.endsWith('| puts | 0.50 |\n')).toBe(true);
 });
 
 test('says what could not be measured, and where and how the rest was', () => {
