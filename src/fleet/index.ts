@@ -76,7 +76,6 @@ export {
   sensitiveSubtrees,
 } from './hosts/resources.js';
 export { type ReadKeys, SharedRecords } from './hosts/shared-records.js';
-export type { ProblemFields, ReasonFields, ReportedStatus } from './hosts/status.js';
 export {
   bySeverity,
   describeTotals,

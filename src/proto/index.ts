@@ -14,6 +14,7 @@ export {
   type SearchedChanges,
   searchChanges,
 } from './etcd-history.js';
+export type { EveryField } from './every-field.js';
 export {
   framed,
   framedParts,

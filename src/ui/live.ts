@@ -2,10 +2,12 @@ import { batch, effect } from '@preact/signals';
 import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '../lib/index.js';
 import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
-import { stateName } from '../proto/index.js';
+import type { RenderStatusResponse } from '../proto/generated/render.js';
+import { type ClusterView, stateName } from '../proto/index.js';
 import type { Access } from './api/access.js';
-import { call, type GatewayJson, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
-import { fetchRenderStatus, type LocalStatus, toProblem } from './api/render.js';
+import { decode } from './api/decode.js';
+import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
+import { fetchRenderStatus } from './api/render.js';
 import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
 import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.js';
@@ -307,31 +309,22 @@ function seesFleet({ readable }: Access): boolean {
 }
 
 /** A member's status includes its own entries. For a proxy, a member's report has all but those about the cluster. */
-function unlistedProblems(
-  view: GatewayJson<ClusterViewResponse> | undefined,
-  status: LocalStatus | undefined,
-) {
-  const all = (view?.problems ?? []).map(toProblem);
+function unlistedProblems(view: ClusterViewResponse | undefined, status: RenderStatusResponse | undefined) {
+  const all = view?.problems ?? [];
   if (status === undefined) return all;
   return status.problems.some(({ scope }) => scope) ? [] : all.filter(({ scope }) => scope === 'cluster');
 }
 
 /** Undefined for etcd, and if the member refuses. */
-function fetchView(): Promise<GatewayJson<ClusterViewResponse> | undefined> {
-  return call<ClusterViewResponse>('/cluster/view').catch(() => undefined);
+function fetchView(): Promise<ClusterViewResponse | undefined> {
+  return call<ClusterViewResponse>('/cluster/view').then(
+    (json) => decode('ClusterViewResponse', json),
+    () => undefined,
+  );
 }
 
 /** An unchanged view isn't published, because that would redraw all hosts. */
-function publishView(response: GatewayJson<ClusterViewResponse> | undefined): void {
-  const view = response && {
-    name: response.name ?? '',
-    members: (response.members ?? []).map(({ ID = '0', name = '', isLearner, is_connected }) => ({
-      ID: BigInt(ID),
-      name,
-      isLearner: isLearner === true,
-      isConnected: is_connected === true,
-    })),
-  };
+function publishView(view: ClusterView | undefined): void {
   const text = (one: typeof view) => one?.members.map((member) => Object.values(member)).join();
   if (text(view) !== text(clusterView.peek())) clusterView.value = view;
 }

@@ -1,9 +1,9 @@
 import { computed, signal } from '@preact/signals';
-import { describeDownMembers, type ProblemFields, withPresence } from '../fleet/index.js';
+import { describeDownMembers, withPresence } from '../fleet/index.js';
+import type { Problem, RenderStatusResponse } from '../proto/generated/render.js';
 import { type ClusterView, describeLostMajority, downMembers } from '../proto/index.js';
 import { serverTime } from './api/gateway.js';
 import type { HistoryChange } from './api/history.js';
-import type { LocalStatus } from './api/render.js';
 import type { Session } from './api/session.js';
 import { type Fleet, NO_FLEET } from './fleet-records.js';
 import { headline } from './model/headline.js';
@@ -43,9 +43,9 @@ export const session = signal<Session | undefined>(undefined);
 export const clusterView = signal<ClusterView | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
 /** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
-export const localStatus = signal<LocalStatus | undefined>(undefined);
+export const localStatus = signal<RenderStatusResponse | undefined>(undefined);
 /** The entries of the member's list that the serving host's status lacks, as it does on a proxy or without a renderer. */
-export const memberProblems = signal<readonly ProblemFields[]>([]);
+export const memberProblems = signal<Problem[]>([]);
 /** Set while nobody is signed in, and nobody can, because the cluster has no leader. */
 export const isSignInDown = signal(false);
 /** The name of the host that serves the page. Without a renderer's status, only the name of its member is known. */

@@ -3,14 +3,14 @@
 import { groupBy, groupsOf } from '../../lib/index.js';
 import { truncatedList, withoutVolatile } from '../../lib/text/index.js';
 import { isForOwnHost, isHalt, type Step, warningLabel } from '../../proto/index.js';
-import { type ChangeSummary, type HostDetails, NO_DETAILS } from './details.js';
+import { type HostDetails, NO_DETAILS, type ReportedFile } from './details.js';
 import { patternFor } from './host-pattern.js';
 import type { ReportedReason } from './reason.js';
 
 const SEVERITIES = ['failed', 'blocked', 'paused', 'warning', 'pending'] as const;
 
-/** One problem or warning of one file, hook or host. */
-export interface Occurrence {
+/** One problem or warning of one file, hook or host. That of a reported file also has the file's other fields. */
+export interface Occurrence extends Partial<Omit<ReportedFile, 'name' | 'state' | 'reason'>> {
   /** '' if the daemon was asked directly, so that commands reach it without `--hosts`. */
   readonly host: string;
   /** The path of a file, or the name of a hook; '' for the host itself, as with an error in conf.d or a lost source. */
@@ -19,8 +19,6 @@ export interface Occurrence {
   readonly name?: string | undefined;
   readonly state: (typeof SEVERITIES)[number];
   readonly reason: Omit<ReportedReason, 'steps'> & { readonly steps?: readonly Step[] | undefined };
-  /** The change of a key with which the problem began. */
-  readonly cause?: ChangeSummary | undefined;
 }
 
 /** Occurrences that have the same explanation. The first one speaks for all. */
@@ -47,7 +45,7 @@ export function occurrencesOf(host: string, details: HostDetails = NO_DETAILS): 
     ...errors.map((message) => ofHost('failed', message)),
     ...staleLists.map((reason): Occurrence => ({ host, dest: '', state: 'failed', reason })),
     ...files.map((file) => ({ ...file, host })),
-    ...hooks.map(({ name, state, reason }) => ({ host, dest: name, state, reason })),
+    ...hooks.map(({ name, ...hook }) => ({ ...hook, host, dest: name })),
     ...warnings.map((warning): Occurrence => ({ ...warning, host, state: 'warning' })),
     ...(skippedKey === undefined
       ? []

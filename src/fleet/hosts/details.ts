@@ -1,12 +1,27 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { MAX_LISTED_PENDING, STATES, type State, stateName } from '../../proto/index.js';
+import type {
+  Author,
+  ChangedKey,
+  HookStatus,
+  RenderStatusResponse,
+  ResourceStatus,
+  Status,
+} from '../../proto/generated/render.js';
+import {
+  type EveryField,
+  isProblem,
+  MAX_LISTED_PENDING,
+  type ResourceCounters,
+  STATES,
+  type State,
+  stateName,
+} from '../../proto/index.js';
 import { caveatOf } from '../../success/index.js';
 import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
 import { type ReportedProblem, ReportedProblemSchema, reportedProblem } from './problem.js';
 import { type ReportedReason, ReportedReasonSchema, reportedReason } from './reason.js';
-import type { FileStatus, ReportedStatus } from './status.js';
 import { CountSchema } from './summary.js';
 
 const ChangeSummarySchema = v.object({
@@ -21,7 +36,7 @@ const ChangeSummarySchema = v.object({
       account: v.optional(v.string()),
       member: v.string(),
       isInternal: v.boolean(),
-    }),
+    } satisfies EveryField<Author>),
   ),
   /** Unix time in milliseconds by the clock of the member that proposed the change; 0 if it isn't known. */
   at: TimeSchema,
@@ -46,13 +61,20 @@ const ReportedFileSchema = v.object({
 /** A file that isn't up to date. */
 export type ReportedFile = Readonly<v.InferOutput<typeof ReportedFileSchema>>;
 
+const ReportedHookSchema = v.object({
+  name: v.string(),
+  state: OutdatedStateSchema,
+  reason: ReportedReasonSchema,
+});
+type ReportedHook = Readonly<v.InferOutput<typeof ReportedHookSchema>>;
+
 export const HostDetailsSchema = v.object({
   /** The first files that aren't up to date, the most severe state first. */
   files: listOf(ReportedFileSchema),
   /** The numbers of all such files. */
   counts: v.object({ failed: CountSchema, blocked: CountSchema, paused: CountSchema, pending: CountSchema }),
   /** The first hooks that aren't up to date, likewise, and the number of all. */
-  hooks: listOf(v.object({ name: v.string(), state: OutdatedStateSchema, reason: ReportedReasonSchema })),
+  hooks: listOf(ReportedHookSchema),
   hookCount: CountSchema,
   /** The first errors of conf.d, the templates and the source of the keys. */
   errors: StringsSchema,
@@ -64,6 +86,8 @@ export const HostDetailsSchema = v.object({
   problems: v.optional(listOf(ReportedProblemSchema)),
   /** The most recently written keys that are skipped. A directory ends with a slash. */
   skipped: StringsSchema,
+  /** The most severe state that didn't fit into `files`, `hooks` or `warnings`; absent if all their problems are listed. */
+  unlistedProblem: v.optional(v.picklist(['failed', 'blocked', 'paused'])),
 });
 /** The record `details/NAME`: why a host isn't up to date, and its warnings. */
 export type HostDetails = Readonly<v.InferOutput<typeof HostDetailsSchema>>;
@@ -90,15 +114,24 @@ const MAX_SUBTREES_LENGTH = 300;
 const MAX_SKIPPED_LENGTH = 5_000;
 
 /** The details have no timestamps or countdowns of their own, so they only change when the status does. */
-export function buildDetails(status: ReportedStatus): HostDetails {
+export function buildDetails(status: RenderStatusResponse): HostDetails {
   const files = outdated(status.resources);
   const hooks = outdated(status.hooks);
   const count = (state: State): number => files.filter((file) => file.state === state).length;
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
-  const warnings = status.resources.flatMap(({ dest, status }) =>
-    (status?.warnings ?? []).map((warning) => ({ dest, reason: reportedReason(warning) })),
-  );
   const weight = (warning: ReportedReason): number => (warning.isError ? 2 : Number(isUnconfirmed(warning)));
+  const warnings = status.resources
+    .flatMap(({ dest, status }) =>
+      (status?.warnings ?? []).map((warning) => ({ dest, reason: reportedReason(warning) })),
+    )
+    .sort((a, b) => weight(b.reason) - weight(a.reason));
+  // Each list is sorted by severity, so its first entry beyond the bound is the most severe one that is left out.
+  const unlisted = [
+    files[MAX_FILES]?.state,
+    hooks[MAX_HOOKS]?.state,
+    warnings[MAX_WARNINGS]?.reason.isError && 'failed',
+  ];
+  const unlistedProblem = STATES.filter(isProblem).find((state) => unlisted.includes(state));
   const staleLists = status.staleLists.slice(0, MAX_ERRORS).map(({ reason }) => reportedReason(reason));
   const problems = daemonProblems(status);
   return {
@@ -109,15 +142,14 @@ export function buildDetails(status: ReportedStatus): HostDetails {
       paused: count('paused'),
       pending: count('pending'),
     },
-    hooks: hooks
-      .slice(0, MAX_HOOKS)
-      .map(({ name, state, status }) => ({ name, state, reason: reasonOf(status) })),
+    hooks: hooks.slice(0, MAX_HOOKS).map(reportedHook),
     hookCount: hooks.length,
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
     ...(staleLists.length > 0 && { staleLists }),
-    warnings: warnings.sort((a, b) => weight(b.reason) - weight(a.reason)).slice(0, MAX_WARNINGS),
+    warnings: warnings.slice(0, MAX_WARNINGS),
     ...(problems.length > 0 && { problems }),
     skipped: limitJsonLength(MAX_SKIPPED_LENGTH, status.skippedKeys),
+    ...(unlistedProblem && { unlistedProblem }),
   };
 }
 
@@ -130,7 +162,7 @@ function daemonProblems({
   resources,
   hooks,
   staleLists,
-}: ReportedStatus): readonly ReportedProblem[] {
+}: RenderStatusResponse): readonly ReportedProblem[] {
   const described = new Set([
     ...resources.map(({ dest }) => dest),
     ...hooks.map(({ name }) => name),
@@ -164,24 +196,24 @@ export function isSkipped(skipped: readonly string[], key: string): boolean {
 }
 
 /** Whether a file was rendered from a revision that the store doesn't have, or may not have. */
-export function isAheadOfStore({ status }: Pick<FileStatus, 'status'>): boolean {
+export function isAheadOfStore({ status }: Pick<ResourceStatus, 'status'>): boolean {
   const code = status?.reason?.code;
   return code === 'SourceBehind' || code === 'SourceChanged';
 }
 
 /** A problem counts as pending while a newer change is tried, so that no report blames that change for it. */
-export function reportedState(status: FileStatus['status']): State {
+export function reportedState(status: Status | undefined): State {
   return status?.triesNewerChange ? 'pending' : stateName(status);
 }
 
-function reasonOf(status: FileStatus['status']): ReportedReason {
+function reasonOf(status: Status | undefined): ReportedReason {
   return status?.triesNewerChange
     ? { code: 'Applying', message: `is trying a newer change after ${status.reason?.code}` }
     : reportedReason(status?.reason);
 }
 
 /** Sorted by severity, so that many paused files don't displace one that has failed. */
-function outdated<Item extends Pick<FileStatus, 'status'>>(items: readonly Item[]) {
+function outdated<Item extends Pick<ResourceStatus, 'status'>>(items: readonly Item[]) {
   return items
     .flatMap((item) => {
       const state = reportedState(item.status);
@@ -190,7 +222,40 @@ function outdated<Item extends Pick<FileStatus, 'status'>>(items: readonly Item[
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
 }
 
-function reportedFile(file: FileStatus & Pick<ReportedFile, 'state'>, changedRevision: number): ReportedFile {
+/** A report has the `status` in other fields, and leaves the rest to the host's own status. */
+type UnreportedOfFile =
+  | keyof Omit<ResourceCounters, 'name' | 'dest'>
+  | 'status'
+  | 'src'
+  | 'wantedRevision'
+  | 'check'
+  | 'reload'
+  | 'swappedAt'
+  | 'succeededAt'
+  | 'service'
+  | 'lines'
+  | 'sensitive'
+  | 'running'
+  | 'reloadDue'
+  | 'certificateExpiresAt'
+  | 'loaded';
+type UnreportedOfHook =
+  | 'status'
+  | 'subtrees'
+  | 'patterns'
+  | 'wantedRevision'
+  | 'backlog'
+  | 'runs'
+  | 'failures'
+  | 'gaps'
+  | 'skipped'
+  | 'lastRun'
+  | 'lastOutput';
+
+function reportedFile(
+  file: ResourceStatus & Pick<ReportedFile, 'state'>,
+  changedRevision: number,
+): ReportedFile {
   const { dest, name, state, status, subtrees, cause } = file;
   const change = state === 'pending' ? undefined : cause?.keys[0];
   return {
@@ -200,15 +265,21 @@ function reportedFile(file: FileStatus & Pick<ReportedFile, 'state'>, changedRev
     // A file that only lacks its reload has the store's newest revision, which each report would raise again.
     revision: isAheadOfStore(file) ? 0 : Math.min(status?.appliedRevision ?? 0, changedRevision),
     reason: reasonOf(status),
-    ...(change && {
-      cause: {
-        key: truncateMiddle(change.key),
-        revision: change.revision,
-        deleted: change.deleted,
-        author: change.changedBy,
-        at: change.changedAt,
-      },
-    }),
+    cause: change && changeSummary(change),
     subtrees: widenSubtrees(MAX_SUBTREES_LENGTH, subtrees),
-  };
+  } satisfies EveryField<ResourceStatus, UnreportedOfFile>;
+}
+
+function reportedHook({ name, state, status }: HookStatus & Pick<ReportedHook, 'state'>): ReportedHook {
+  return { name, state, reason: reasonOf(status) } satisfies EveryField<HookStatus, UnreportedOfHook>;
+}
+
+function changeSummary({ key, revision, deleted, changedBy, changedAt }: ChangedKey): ChangeSummary {
+  return {
+    key: truncateMiddle(key),
+    revision,
+    deleted,
+    author: changedBy,
+    at: changedAt,
+  } satisfies EveryField<ChangedKey, 'changedBy' | 'changedAt'>;
 }

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
+import type { Problem } from '../../proto/generated/render.js';
+import type { EveryField } from '../../proto/index.js';
 import { ReportedReasonSchema, reportedReason } from './reason.js';
-import type { ProblemFields } from './status.js';
 import { CountSchema } from './summary.js';
 
 /** See `Problem` in render.proto. */
@@ -12,6 +13,6 @@ export const ReportedProblemSchema = v.object({
 /** An entry of a daemon's list of problems, as a host writes it into the store. */
 export type ReportedProblem = Readonly<v.InferOutput<typeof ReportedProblemSchema>>;
 
-export function reportedProblem({ subject, reason, more }: ProblemFields): ReportedProblem {
-  return { subject, reason: reportedReason(reason), more };
+export function reportedProblem({ subject, reason, more }: Problem): ReportedProblem {
+  return { subject, reason: reportedReason(reason), more } satisfies EveryField<Problem, 'scope'>;
 }

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { STEP_COMMANDS } from '../../proto/index.js';
+import type { NextStep, Reason } from '../../proto/generated/render.js';
+import { type EveryField, STEP_COMMANDS } from '../../proto/index.js';
 import { RevisionSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle } from './bounds.js';
-import type { ReasonFields } from './status.js';
 
 /** See `NextStep` in render.proto. Whoever reads a record has reached the store already, and needs no flags for it. */
 const StepSchema = v.object({
@@ -12,7 +12,23 @@ const StepSchema = v.object({
   revision: v.optional(RevisionSchema),
   hosts: v.optional(v.string()),
   isDetail: v.optional(v.boolean()),
-});
+} satisfies EveryField<NextStep, 'storeFlags'>);
+
+/** Readers of a report don't need these fields. Most of them, such as the output of a command, are quoted in the message. */
+type Unreported =
+  | 'quotes'
+  | 'exit'
+  | 'output'
+  | 'service'
+  | 'cause'
+  | 'until'
+  | 'all'
+  | 'keys'
+  | 'count'
+  | 'minimum'
+  | 'errno'
+  | 'usesLastValid'
+  | 'since';
 
 /** See `Reason` in render.proto. Fields that don't apply are absent. */
 export const ReportedReasonSchema = v.object({
@@ -30,43 +46,31 @@ export const ReportedReasonSchema = v.object({
   by: v.optional(v.string()),
   rollout: v.optional(v.string()),
   host: v.optional(v.string()),
-});
+} satisfies EveryField<Reason, Unreported>);
 /** A reason or a warning, as a host writes it into the store. */
 export type ReportedReason = Readonly<v.InferOutput<typeof ReportedReasonSchema>>;
 
 /** In characters of JSON. */
 const MAX_STEPS_LENGTH = 1_200;
 
-export function reportedReason(reason: ReasonFields | undefined): ReportedReason {
+export function reportedReason(reason: Reason | undefined): ReportedReason {
   if (reason === undefined) return { code: '', message: '' };
-  const {
-    code,
-    message,
-    summary,
-    caveat,
-    severity,
-    isError,
-    rolledBack,
-    item,
-    isExpected,
-    by,
-    rollout,
-    host,
-  } = reason;
-  const steps = reason.steps.map(({ text, command, operands, revision, hosts, isDetail }) => ({
-    text,
-    ...withoutEmpty({ command, operands, revision, hosts, isDetail }),
-  }));
-  const fields = { summary, caveat, severity, isError, rolledBack, item, isExpected, by, rollout, host };
+  const steps = reason.steps.map((step) => ({ ...nonEmptyFields(StepSchema, step), text: step.text }));
   return {
-    code,
-    message: truncateMiddle(message),
-    ...withoutEmpty({ ...fields, steps: limitJsonLength(MAX_STEPS_LENGTH, steps) }),
+    ...nonEmptyFields(ReportedReasonSchema, { ...reason, steps: limitJsonLength(MAX_STEPS_LENGTH, steps) }),
+    code: reason.code,
+    message: truncateMiddle(reason.message),
   };
 }
 
-function withoutEmpty(fields: object): object {
+/** Picks the fields that a schema has, except for 0, false, and empty strings and lists. */
+function nonEmptyFields<Name extends string>(
+  { entries }: { readonly entries: Readonly<Record<Name, unknown>> },
+  message: Readonly<Partial<Record<NoInfer<Name>, unknown>>>,
+): object {
   return Object.fromEntries(
-    Object.entries(fields).filter(([, value]) => (Array.isArray(value) ? value.length > 0 : value)),
+    (Object.keys(entries) as Name[])
+      .map((name) => [name, message[name]] as const)
+      .filter(([, value]) => (Array.isArray(value) ? value.length > 0 : value)),
   );
 }

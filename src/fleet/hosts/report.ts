@@ -1,7 +1,7 @@
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { type BriefStatus, STATES } from '../../proto/index.js';
 import { buildDetails, type HostDetails } from './details.js';
 import { buildResources, type HostResources } from './resources.js';
-import type { ReportedStatus } from './status.js';
 import type { HostSummary } from './summary.js';
 
 /** What a host's three records say about its files and hooks. */
@@ -15,7 +15,7 @@ export interface HostReport {
 }
 
 /** The state and the revision come from the same status, so that the state is true of the revision. */
-export function buildReport(status: ReportedStatus, fileCount = status.resources.length): HostReport {
+export function buildReport(status: RenderStatusResponse, fileCount = status.resources.length): HostReport {
   const { resources: files, hooks, skippedKeys, filesKnown, sourceError, changedRevision } = status;
   const details = buildDetails(status);
   const states = [
@@ -47,7 +47,7 @@ export function buildReport(status: ReportedStatus, fileCount = status.resources
 /** Gives the same report as the whole status, because a report only counts the files that the brief status leaves out. */
 export function buildReportFromBrief(status: BriefStatus): HostReport {
   const { notableFiles, unlistedPending = 0, fileCount } = status;
-  const { summary, details, resources } = buildReport({ ...status, resources: notableFiles }, fileCount);
+  const { summary, details, resources } = buildReport({ ...status, resources: [...notableFiles] }, fileCount);
   return {
     summary: { ...summary, problems: summary.problems + unlistedPending },
     details: { ...details, counts: { ...details.counts, pending: details.counts.pending + unlistedPending } },

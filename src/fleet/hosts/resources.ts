@@ -1,9 +1,10 @@
 import * as v from 'valibot';
 import { groupsOf } from '../../lib/index.js';
+import type { DeclaredResource, RenderStatusResponse } from '../../proto/generated/render.js';
+import type { EveryField } from '../../proto/index.js';
 import { inSubtrees } from '../../render/backends/index.js';
 import { limitJsonLength, listOf, StringsSchema, widenSubtrees } from './bounds.js';
 import type { Host } from './list.js';
-import type { ReportedStatus } from './status.js';
 
 export const HostResourcesSchema = v.object({
   /** Sorted by path. That of a `for_each` has its placeholders, so that new items don't change the record. */
@@ -15,7 +16,7 @@ export const HostResourcesSchema = v.object({
       /** The name of the resource, and a short digest of its template. */
       name: v.optional(v.string()),
       template: v.optional(v.string()),
-    }),
+    } satisfies EveryField<DeclaredResource>),
   ),
   hooks: listOf(v.object({ name: v.string(), subtrees: StringsSchema })),
   /** Some files or hooks aren't listed, so the host may read any key. */
@@ -42,15 +43,9 @@ const MAX_FILES_LENGTH = 35_000;
 const MAX_HOOKS_LENGTH = 5_000;
 const MAX_SENSITIVE_LENGTH = 5_000;
 
-export function buildResources({ declared, hooks, sensitiveSubtrees }: ReportedStatus): HostResources {
+export function buildResources({ declared, hooks, sensitiveSubtrees }: RenderStatusResponse): HostResources {
   const allFiles = declared
-    .map(({ dest, subtrees, forEach, name, template }) => ({
-      dest,
-      subtrees,
-      name,
-      template,
-      ...(forEach && { forEach }),
-    }))
+    .map(({ forEach, ...others }) => ({ ...others, ...(forEach && { forEach }) }))
     .sort((a, b) => (a.dest < b.dest ? -1 : 1));
   const files = limitJsonLength(MAX_FILES_LENGTH, allFiles);
   const listedHooks = limitJsonLength(

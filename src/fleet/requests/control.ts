@@ -2,7 +2,6 @@ import { ConfetdError, codeOf, formatDuration, messageOf } from '../../lib/index
 import { filesNamed, truncatedList } from '../../lib/text/index.js';
 import type { RenderAcceptResponse, RenderStatusResponse } from '../../proto/generated/render.js';
 import { truncateMiddle } from '../hosts/bounds.js';
-import type { ReportedStatus } from '../hosts/status.js';
 import type { FleetAnswer, FleetRequest } from './records.js';
 import type { Handler } from './responder.js';
 import type { RequestedRenderer } from './wait.js';
@@ -17,9 +16,6 @@ export interface Controls {
   retry(dest: string | undefined): Promise<readonly string[]>;
   accept(dest: string | undefined): Promise<RenderAcceptResponse>;
 }
-
-/** The part of a host's status that says which files and hooks it has. */
-type ControlledStatus = ReportedStatus & Pick<RenderStatusResponse, 'hidden' | 'hiddenHooks'>;
 
 const HOOK_NAME = /^[^/].*#\d+$/;
 const MAX_NAMED = 5;
@@ -51,7 +47,7 @@ export function controlHandler(
 /** Carries out a control on the host that has `status`, and says what has happened there. Never rejects. */
 export async function applyControl(
   control: Control,
-  status: ControlledStatus,
+  status: RenderStatusResponse,
   host: Controls,
 ): Promise<FleetAnswer<'control'>> {
   if (control.target !== undefined && !status.filesKnown && destsOf(control, status).length === 0)
@@ -76,11 +72,11 @@ export async function applyControl(
   return { state: 'absent', text: absence ?? `has no file or hook ${control.target?.argument}${hint}` };
 }
 
-function namesHook({ target }: Control, { hooks }: ControlledStatus): boolean {
+function namesHook({ target }: Control, { hooks }: RenderStatusResponse): boolean {
   return hooks.some(({ name }) => name === target?.argument);
 }
 
-function destsOf(control: Control, status: ControlledStatus): readonly (string | undefined)[] {
+function destsOf(control: Control, status: RenderStatusResponse): readonly (string | undefined)[] {
   if (control.target === undefined) return [undefined];
   const { argument, path } = control.target;
   if (namesHook(control, status)) return [argument];

@@ -36,6 +36,7 @@ export { oneLine, plural } from './phrases.js';
 export { invalidUtf8Position, positionAt, type TextPosition } from './position.js';
 export { printable, printableData, printableJson, printableLine } from './printable.js';
 export { shellOperand, shellQuote } from './shell-quote.js';
+export { snakeName } from './snake-name.js';
 export { TRIGGER_TEXT } from './trigger-text.js';
 export { truncated, truncatedList } from './truncate.js';
 export { withoutUserinfo } from './userinfo.js';

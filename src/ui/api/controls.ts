@@ -16,6 +16,7 @@ import { prefixEnd } from '../../lib/index.js';
 import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderAcceptResponse, RenderRetryResponse } from '../../proto/generated/render.js';
 import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.js';
+import { decode } from './decode.js';
 import { call } from './gateway.js';
 import { readRanges, txn } from './kv.js';
 import { fetchRenderStatus } from './render.js';
@@ -47,10 +48,8 @@ export async function controlServingHost(controls: readonly HostControl[]): Prom
       pause: (dest = '', forMs) => call('/render/pause', { dest, for_ms: forMs }),
       resume: (dest = '') => call('/render/resume', { dest }),
       retry: async (dest = '') => (await call<RenderRetryResponse>('/render/retry', { dest })).dests ?? [],
-      async accept(dest = '') {
-        const { dests = [], effect = '' } = await call<RenderAcceptResponse>('/render/accept', { dest });
-        return { dests: [...dests], effect };
-      },
+      accept: async (dest = '') =>
+        decode('RenderAcceptResponse', await call<RenderAcceptResponse>('/render/accept', { dest })),
     });
     answers.push(...control.hosts.map((host) => ({ host, answer })));
   }

@@ -1,6 +1,7 @@
 import type { ByteString, KeyRange } from '../../lib/index.js';
 import type { NamedAuthor } from '../../lib/text/index.js';
 import type { ChangeOrigin, ChangesResponse, KeyChange } from '../../proto/generated/history.js';
+import type { EveryField } from '../../proto/index.js';
 import { fromBase64 } from './bytes.js';
 import { call, type GatewayJson, toNumber } from './gateway.js';
 import { rangeRequest } from './kv.js';
@@ -77,10 +78,16 @@ function toChange({
     previous: previous_value === undefined ? undefined : fromBase64(previous_value),
     at: origin?.time_ms === undefined ? undefined : toNumber(origin.time_ms),
     author: origin && toAuthor(origin),
-  };
+  } satisfies EveryField<KeyChange, 'previousValue' | 'origin'>;
 }
 
 function toAuthor(origin: GatewayJson<ChangeOrigin>): NamedAuthor {
   const { user = '', certificate = '', account, member_name, by_member: isInternal = false } = origin;
-  return { user, certificate, account, isInternal, member: member_name ?? 'a removed member' };
+  return {
+    user,
+    certificate,
+    account,
+    isInternal,
+    member: member_name ?? 'a removed member',
+  } satisfies EveryField<ChangeOrigin, 'timeMs' | 'memberName' | 'byMember'>;
 }

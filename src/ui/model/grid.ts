@@ -1,6 +1,8 @@
+import { groupBy, groupsOf } from '../../lib/index.js';
 import { BADGES_BY_SEVERITY, type Badge, mostSevere } from './badges.js';
 import { fileBadge, type HostView, hostBadge } from './host.js';
-import { declaredPath, withPattern } from './paths.js';
+import { declaredPath } from './paths.js';
+import { MAX_COLUMNS, type Place, placeFiles, placeKey } from './places.js';
 
 /** A column of the grid: one file, or a directory of files. */
 export interface Column {
@@ -27,132 +29,50 @@ export interface Row {
   readonly cells: readonly (Cell | undefined)[];
 }
 
-/** Wider tables don't fit on a screen. */
-const MAX_COLUMNS = 8;
+interface HostRow extends Row {
+  readonly hosts: readonly [HostView];
+}
+
 /** With more hosts than this, identical rows are merged. */
 const MAX_ROWS = 12;
 
-/** The first header row of files that are in another directory on each host. */
-const VARYING_DIRECTORY = "In each host's directory";
-
-/** If more of the names in the hosts' directories are distinct, the few equal ones are a coincidence. */
-const MAX_DISTINCT_SHARE = 2 / 3;
-
-/** Where a file is in the two header rows. */
-type Place = Pick<Column, 'group' | 'name'>;
-
-/** Returns a column for each file or, if there are too many files, for each directory. */
+/** Returns the finest columns that fit: one for each file, or one for each directory, or those and one for the rest. */
 export function gridColumns(views: readonly HostView[]): readonly Column[] {
   const problemFiles = new Set(
     views.flatMap(({ files, badges }) => [...badges.keys()].map((dest) => declaredPath(files, dest))),
   );
-  const places = placeFiles([...new Set(views.map(({ files }) => files))], problemFiles);
-  const fileColumns = groupColumns(places, ({ name }) => name);
-  if (fileColumns.length <= MAX_COLUMNS) return fileColumns;
-  const columns = groupColumns(places, ({ name }) => name.slice(0, name.indexOf('/') + 1) || name);
-  if (columns.length <= MAX_COLUMNS) return columns;
-  // Columns with a problem are the last to be merged into "other".
-  const weight = ({ files: members }: Column) =>
-    (members.some((file) => problemFiles.has(file)) ? 1e9 : 0) + members.length;
-  const keptColumns = new Set([...columns].sort((a, b) => weight(b) - weight(a)).slice(0, MAX_COLUMNS - 1));
-  const others = columns.filter((column) => !keptColumns.has(column));
-  return [
-    ...columns.filter((column) => keptColumns.has(column)),
-    {
-      group: '',
-      name: 'other',
-      files: others.flatMap(({ files }) => files),
-      count: others.reduce((sum, { count }) => sum + count, 0),
-    },
-  ];
-}
-
-/**
- * Places each file by its path. But hosts often have the same files in different directories, as when several run on
- * one machine. Then, and if all files are in one deep directory, a file is placed by its path within that directory.
- */
-function placeFiles(
-  lists: readonly (readonly string[])[],
-  unlisted: ReadonlySet<string>,
-): ReadonlyMap<string, Place> {
-  const files = [...new Set([...lists.flat(), ...unlisted])].sort();
-  const roots = [...new Set(lists.filter((list) => list.length > 0).map(commonDirectory))];
-  const names = new Map(
-    files.map((file) => {
-      const root = roots.findLast((directory) => file.startsWith(`${directory}/`));
-      return [file, root === undefined ? file : file.slice(root.length + 1)];
-    }),
+  const places = placeFiles(views, problemFiles);
+  const byFile = groupsOf(places, placeKey).map(toColumn);
+  if (byFile.length <= MAX_COLUMNS) return byFile;
+  const byDirectory = groupsOf(places, (place) => placeKey({ ...place, name: firstPart(place.name) })).map(
+    toColumn,
   );
-  const [root = ''] = roots;
-  const isRelative =
-    roots.length > 1
-      ? new Set(names.values()).size <= MAX_DISTINCT_SHARE * files.length
-      : root.split('/').length > 3;
-  const group = roots.length > 1 ? VARYING_DIRECTORY : root;
-  return new Map(
-    [...names].map(([file, name]) => [file, isRelative && name !== file ? { group, name } : splitPath(file)]),
+  return byDirectory.length <= MAX_COLUMNS ? byDirectory : withOtherColumn(byDirectory, problemFiles);
+}
+
+/** The first directory of a name, such as `sites/`; the name itself if it has none. */
+function firstPart(name: string): string {
+  return name.slice(0, name.indexOf('/') + 1) || name;
+}
+
+/** A column has the name of its file, or else of the directory that its files are in. */
+function toColumn(places: readonly [Place, ...Place[]]): Column {
+  const [{ group, name }] = places;
+  const count = new Set(places.map((place) => place.name)).size;
+  return { group, name: count === 1 ? name : firstPart(name), files: places.map(({ file }) => file), count };
+}
+
+/** Keeps the columns with a problem, and then those with the most files. The last column takes all others. */
+function withOtherColumn(columns: readonly Column[], problemFiles: ReadonlySet<string>): readonly Column[] {
+  const hasProblem = ({ files }: Column) => files.some((file) => problemFiles.has(file));
+  const ranked = columns.toSorted(
+    (a, b) => Number(hasProblem(b)) - Number(hasProblem(a)) || b.files.length - a.files.length,
   );
-}
-
-/** Each row of the list of changes asks for the copies, and `views` changes only with a report. */
-const copiesCache = new WeakMap<readonly HostView[], ReadonlyMap<string, readonly string[]>>();
-
-/** Returns all paths that the hosts have for these files: those that share a column with them in the grid. */
-export function copiesOf(dests: readonly string[], views: readonly HostView[]): ReadonlySet<string> {
-  let copies = copiesCache.get(views);
-  if (copies === undefined) {
-    const places = placeFiles([...new Set(views.map(({ files }) => files))], new Set());
-    const columns = groupColumns(places, ({ name }) => name);
-    copies = new Map(columns.flatMap(({ files }) => files.map((file) => [file, files] as const)));
-    copiesCache.set(views, copies);
-  }
-  const lists = [...new Set(views.map(({ files }) => files))];
-  return new Set(
-    dests.flatMap((dest) => {
-      const listed = copies.get(dest);
-      if (listed !== undefined) return listed;
-      const patterns = [...new Set(lists.map((files) => declaredPath(files, dest)))];
-      const items = patterns.flatMap((pattern) =>
-        (copies.get(pattern) ?? []).map((other) => withPattern(dest, pattern, other)),
-      );
-      return [dest, ...items];
-    }),
-  );
-}
-
-/** The deepest directory that contains all files, or its parent if it has too many files for a column each. */
-function commonDirectory(files: readonly string[]): string {
-  const parent = (path: string) => path.slice(0, Math.max(0, path.lastIndexOf('/')));
-  let directory = parent(files[0] ?? '');
-  for (const file of files)
-    while (directory !== '' && !file.startsWith(`${directory}/`)) directory = parent(directory);
-  return files.filter((file) => parent(file) === directory).length > MAX_COLUMNS
-    ? parent(directory)
-    : directory;
-}
-
-/** Merges the files for which `nameOf` is the same. A column with only one file keeps that file's name. */
-function groupColumns(places: ReadonlyMap<string, Place>, nameOf: (place: Place) => string): Column[] {
-  const columns = new Map<string, { readonly first: Place; files: string[]; names: Set<string> }>();
-  for (const [file, place] of places) {
-    const key = `${place.group}/${nameOf(place)}`;
-    const column = columns.get(key) ?? { first: place, files: [], names: new Set() };
-    column.files.push(file);
-    column.names.add(place.name);
-    columns.set(key, column);
-  }
-  return [...columns.values()].map(({ first, files, names: { size } }) => ({
-    group: first.group,
-    name: size === 1 ? first.name : nameOf(first),
-    files,
-    count: size,
-  }));
-}
-
-/** Splits a path for the two header rows: `/etc/nginx/sites/a.conf` becomes `/etc/nginx` and `sites/a.conf`. */
-function splitPath(path: string): { readonly group: string; readonly name: string } {
-  const [, group = '', name = path] = /^(\/[^/]+(?:\/[^/]+(?=\/))?)\/(.+)$/.exec(path) ?? [];
-  return { group, name };
+  const kept = new Set(ranked.slice(0, MAX_COLUMNS - 1));
+  const others = columns.filter((column) => !kept.has(column));
+  const files = others.flatMap((column) => column.files);
+  const count = others.reduce((sum, column) => sum + column.count, 0);
+  return [...columns.filter((column) => kept.has(column)), { group: '', name: 'other', files, count }];
 }
 
 /** Builds the rows. With `showsAll`, identical rows aren't merged. */
@@ -163,41 +83,33 @@ export function gridRows(
 ): readonly Row[] {
   // Hosts that have the same files, all of them up to date, share their cells.
   const sharedCells = new Map<readonly string[], Row['cells']>();
-  const rows = views.map((view) => {
+  const rows = views.map((view): HostRow => {
     const { files, badges, isRunning, isComplete } = view;
     const isHealthy = isRunning && isComplete && badges.size === 0;
     const cells = (isHealthy ? sharedCells.get(files) : undefined) ?? hostCells(view, columns);
     if (isHealthy) sharedCells.set(files, cells);
     return { hosts: [view], badge: hostBadge(view), cells };
   });
-  if (showsAll || views.length <= MAX_ROWS) return rows;
-  const sharing = new Map<string, number>();
-  for (const { host } of views)
-    if (host.summary?.details)
-      sharing.set(host.summary.details, (sharing.get(host.summary.details) ?? 0) + 1);
-  const rowsBySignature = new Map<string, Row>();
-  for (const row of rows) {
-    // Hosts whose problems are known keep their own rows, unless they share their details with many others.
-    const hasNoProblems = row.cells.every((cell) => cell === undefined || !isProblemBadge(cell.badge));
-    const [view] = row.hosts;
-    const isCommon = (sharing.get(view?.host.summary?.details ?? '') ?? 0) > MAX_ROWS;
-    const signature =
-      hasNoProblems || isCommon
-        ? JSON.stringify([
-            row.badge,
-            row.cells.map((cell) => cell?.badge),
-            hasNoProblems || view?.host.summary?.details,
-          ])
-        : (view?.host.name ?? '');
-    const other = rowsBySignature.get(signature);
-    rowsBySignature.set(
-      signature,
-      other === undefined ? row : { ...other, hosts: [...other.hosts, ...row.hosts] },
-    );
-  }
-  return [...rowsBySignature.values()].sort(
-    (a, b) => a.hosts.length - b.hosts.length || severityRank(a) - severityRank(b),
-  );
+  return showsAll || rows.length <= MAX_ROWS ? rows : mergeRows(rows);
+}
+
+/**
+ * Merges the rows that look the same. A host with a problem keeps its own row, unless more than {@link MAX_ROWS} hosts
+ * report the same details. The rows with the fewest hosts come first, and among those the most severe.
+ */
+function mergeRows(rows: readonly HostRow[]): readonly Row[] {
+  const detailsHash = ({ hosts: [{ host }] }: HostRow) => host.summary?.details || undefined;
+  const rowsByHash = groupBy(rows.filter(detailsHash), detailsHash);
+  const keyOf = (row: HostRow) => {
+    const badges = [row.badge, ...row.cells.map((cell) => cell?.badge)];
+    if (!row.cells.some((cell) => cell && isProblemBadge(cell.badge))) return JSON.stringify(badges);
+    const hash = detailsHash(row);
+    const isWidespread = (rowsByHash.get(hash)?.length ?? 0) > MAX_ROWS;
+    return isWidespread ? JSON.stringify([badges, hash]) : row;
+  };
+  return groupsOf(rows, keyOf)
+    .map((same) => ({ ...same[0], hosts: same.flatMap(({ hosts }) => hosts) }))
+    .sort((a, b) => a.hosts.length - b.hosts.length || severityRank(a) - severityRank(b));
 }
 
 function severityRank({ badge, cells }: Row): number {
@@ -226,7 +138,7 @@ function hostCells(view: HostView, columns: readonly Column[]): Row['cells'] {
   });
 }
 
-/** Counts the files of all hosts that aren't stopped by their badge. */
+/** Counts the files with each badge, on all hosts that aren't stopped. */
 export function countBadges(views: readonly HostView[]): Readonly<Partial<Record<Badge, number>>> {
   const counts = { up_to_date: 0, pending: 0, failed: 0, blocked: 0, paused: 0, unknown: 0 };
   for (const { host, details, isRunning } of views) {

@@ -51,11 +51,7 @@ export function warningCount(notices: readonly Cause[]): number {
 /** A host lists only its first problems, and the page reads only the details of the first hosts. */
 function hasUnlistedProblems({ host, details }: HostView): boolean {
   if (details === undefined) return !['up_to_date', 'pending'].includes(hostState(host));
-  const { counts, files, hooks, hookCount } = details;
-  return (
-    counts.failed + counts.blocked + counts.paused > files.length ||
-    (hookCount > hooks.length && hooks.at(-1)?.state !== 'pending')
-  );
+  return details.unlistedProblem !== undefined;
 }
 
 function describeHealthy(

@@ -7,9 +7,9 @@ import {
   hostState,
   isSkipped,
 } from '../../fleet/index.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { stateName } from '../../proto/index.js';
 import { cleanKey, inKeyRanges } from '../../render/backends/index.js';
-import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
 import {
   hostOccurrences,
@@ -75,7 +75,7 @@ function pathsOf(resources: HostResources): readonly string[] {
  */
 export function presentHosts(
   reported: readonly HostView[],
-  status: LocalStatus | undefined,
+  status: RenderStatusResponse | undefined,
   ownName: string,
   hasMajority: boolean,
 ): readonly HostView[] {
@@ -84,7 +84,8 @@ export function presentHosts(
   const own = views.find(({ host }) => host.name === ownName);
   if (own === undefined)
     return views.length === 0 || !hasMajority ? [localHostView(status), ...views] : views;
-  if (status.isPartial && hasMajority) return views;
+  const isPartial = status.hidden + status.hiddenHooks > 0;
+  if (isPartial && hasMajority) return views;
   return views.map((view) => (view === own ? localHostView(status, own) : view));
 }
 
@@ -98,7 +99,7 @@ function unknownHostView(view: HostView): HostView {
 }
 
 /** Derives the serving host's records from its status, which lists all files. A single member has no `stored` ones. */
-function localHostView(status: LocalStatus, stored?: HostView): HostView {
+function localHostView(status: RenderStatusResponse, stored?: HostView): HostView {
   const { summary, details, resources } = buildReport(status);
   const name = stored?.host.name ?? status.host;
   const unnamed = { version: '', digest: '', details: '', resources: '', stopped: false };

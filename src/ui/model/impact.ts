@@ -4,9 +4,9 @@ import { decodeUtf8 } from '../api/bytes.js';
 import type { HistoryChange } from '../api/history.js';
 import type { KeyWrite } from '../api/kv.js';
 import type { PreviewedFile } from '../api/render.js';
-import { copiesOf } from './grid.js';
 import type { HostView } from './host.js';
 import { findFile } from './paths.js';
+import { copiesOf } from './places.js';
 
 type File = Pick<PreviewedFile, 'dest' | 'subtrees' | 'effect'>;
 type Write = Pick<KeyWrite, 'key' | 'value'>;

@@ -6,9 +6,9 @@ import {
   type Occurrence,
   occurrencesOf,
   type ReportedProblem,
-  type ReportedStatus,
   reportedProblem,
 } from '../../fleet/index.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { stateName } from '../../proto/index.js';
 
 export interface ShownOccurrence extends Occurrence {
@@ -19,7 +19,8 @@ export interface ShownOccurrence extends Occurrence {
   readonly isOfCluster?: boolean;
 }
 
-type ListingStatus = Pick<ReportedStatus, 'problems'> & Partial<Pick<ReportedStatus, 'resources' | 'hooks'>>;
+type ListingStatus = Pick<RenderStatusResponse, 'problems'> &
+  Partial<Pick<RenderStatusResponse, 'resources' | 'hooks'>>;
 
 /** The entries of the list in a daemon's status. */
 export function listedOccurrences(

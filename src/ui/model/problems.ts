@@ -1,14 +1,8 @@
 // Selects and names the problems of the hosts. Their explanations and next steps come from the daemons.
 
-import {
-  buildReport,
-  type Cause,
-  groupByCause,
-  type Occurrence,
-  occurrencesOf,
-  type ReportedStatus,
-} from '../../fleet/index.js';
+import { buildReport, type Cause, groupByCause, type Occurrence, occurrencesOf } from '../../fleet/index.js';
 import { plural } from '../../lib/text/index.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { warningLabel } from '../../proto/index.js';
 import type { HostView } from './host.js';
 import { isCritical, type ShownOccurrence } from './occurrences.js';
@@ -53,7 +47,11 @@ export function hasCritical(cause: Cause): boolean {
  * Why one file isn't up to date, with the steps for that file alone. A report lists only the first such files, so the
  * host's `status` is used if the page has it.
  */
-export function problemOfFile(view: HostView, dest: string, status?: ReportedStatus): Cause | undefined {
+export function problemOfFile(
+  view: HostView,
+  dest: string,
+  status?: RenderStatusResponse,
+): Cause | undefined {
   const { details } = status
     ? buildReport({ ...status, resources: status.resources.filter((file) => file.dest === dest) })
     : view;

@@ -1,10 +1,10 @@
 import type { ByteString } from '../../lib/index.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { inKeyRanges } from '../../render/backends/index.js';
 import { decodeUtf8 } from '../api/bytes.js';
-import type { LocalStatus } from '../api/render.js';
-import { copiesOf } from './grid.js';
 import { type HostView, readsKey } from './host.js';
 import { findFile } from './paths.js';
+import { copiesOf } from './places.js';
 import { baseName } from './text.js';
 
 /** How far a change has propagated to the hosts. */
@@ -20,7 +20,7 @@ export interface Propagation {
 /** The serving host's files whose templates may read one of the keys. */
 export function candidateFiles(
   keys: readonly ByteString[],
-  status: Pick<LocalStatus, 'resources'> | undefined,
+  status: Pick<RenderStatusResponse, 'resources'> | undefined,
 ): readonly string[] {
   const names = keys.flatMap((key) => decodeUtf8(key) ?? []);
   return (status?.resources ?? [])

@@ -1,7 +1,7 @@
 import type { GoJsonObject } from '../../../lib/text/index.js';
 import type { HookStatus } from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
-import { snakeCase } from '../../output/json-line.js';
+import { snakeCaseExcept } from '../../output/json-line.js';
 import { statusJson } from './json.js';
 
 /** Such as `notify#1: failed: hook failed on /a of revision 3: exit 1`. */
@@ -9,11 +9,11 @@ export function hookSummary({ name, status }: HookStatus): string {
   return [name, stateName(status), ...(status?.reason ? [status.reason.message] : [])].join(': ');
 }
 
-export function hookJson(hook: HookStatus): GoJsonObject {
+export function hookJson({ name, status, ...others }: HookStatus): GoJsonObject {
   return {
-    name: hook.name,
-    ...statusJson(hook.status),
-    ...snakeCase(hook, 'wantedRevision', 'backlog', 'runs', 'failures', 'gaps', 'skipped'),
+    name,
+    ...statusJson(status),
+    ...snakeCaseExcept(others, 'subtrees', 'patterns', 'lastRun', 'lastOutput'),
   };
 }
 

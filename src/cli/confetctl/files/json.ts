@@ -8,10 +8,10 @@ import {
   type ServiceStatus,
   ServiceStatus_Result,
   ServiceStep_Kind,
-  type Status,
+  Status,
 } from '../../../proto/generated/render.js';
 import { commandLine, type Step, stateName } from '../../../proto/index.js';
-import { omitEmpty, snakeCase } from '../../output/json-line.js';
+import { omitEmpty, snakeCaseExcept } from '../../output/json-line.js';
 
 /** Formats a time in RFC 3339; 0 means never, and becomes null. */
 export function timeJson(unixMs: number): GoJson {
@@ -24,45 +24,31 @@ export function enumJson(names: Readonly<Record<number, string>>, value: number)
 }
 
 /** The fields that every file and hook has. */
-export function statusJson(status: Status | undefined): GoJsonObject {
+export function statusJson(status = Status.fromPartial({})): GoJsonObject {
+  const { reason, warnings, retryAt, ...others } = status;
   return {
     state: stateName(status),
-    reason: reasonJson(status?.reason),
-    warnings: (status?.warnings ?? []).map(reasonJson),
-    applied_revision: status?.appliedRevision ?? 0,
-    retry_at: timeJson(status?.retryAt ?? 0),
+    reason: reasonJson(reason),
+    warnings: warnings.map(reasonJson),
+    ...snakeCaseExcept(others, 'state', 'triesNewerChange'),
+    retry_at: timeJson(retryAt),
   };
 }
 
 /** Fields that don't apply to the reason's code are omitted. */
 export function reasonJson(reason: Reason | undefined): GoJson {
   if (reason === undefined) return null;
-  const { code, message, exit, cause, until } = reason;
+  const { code, message, steps, exit, cause, until, ...others } = reason;
   return {
     code,
     message,
-    ...stepsJson(reason.steps),
+    ...stepsJson(steps),
     ...(exit && {
-      exit: {
-        type: enumJson(Exit_Type, exit.type),
-        ...omitEmpty(snakeCase(exit, 'code', 'signal', 'timeoutMs', 'program')),
-      },
+      exit: { type: enumJson(Exit_Type, exit.type), ...omitEmpty(snakeCaseExcept(exit, 'type', 'message')) },
     }),
     ...omitEmpty(
-      snakeCase(
-        reason,
-        'output',
-        'rolledBack',
-        'usesLastValid',
-        'item',
-        'service',
-        'by',
-        'rollout',
-        'host',
-        'all',
-      ),
+      snakeCaseExcept(others, 'summary', 'caveat', 'severity', 'isError', 'quotes', 'isExpected', 'since'),
     ),
-    ...omitEmpty(snakeCase(reason, 'keys', 'count', 'minimum', 'errno')),
     ...(until > 0 && { until: timeJson(until) }),
     ...(cause && { cause: reasonJson(cause) }),
   };
@@ -78,24 +64,22 @@ export function stepsJson(steps: readonly Step[] = []): GoJsonObject {
 /** Returns null if the command has never run. */
 export function commandJson(status: CommandStatus | undefined): GoJson {
   if (status === undefined || status.at === 0) return null;
-  return {
-    at: timeJson(status.at),
-    ...snakeCase(status, 'revision', 'command', 'ok', 'outcome', 'durationMs'),
-  };
+  return { at: timeJson(status.at), ...snakeCaseExcept(status, 'at', 'exit', 'skipped') };
 }
 
 /** Returns null if no service reads the file, or if the file has never changed. */
 export function serviceJson(status: ServiceStatus | undefined): GoJson {
   if (status === undefined) return null;
+  const { name, at, result, steps, restored, ...others } = status;
   return {
-    name: status.name,
-    at: timeJson(status.at),
-    result: enumJson(ServiceStatus_Result, status.result),
-    ...snakeCase(status, 'revision', 'reason', 'output'),
-    steps: status.steps.map((step) => ({
-      kind: enumJson(ServiceStep_Kind, step.kind),
-      ...snakeCase(step, 'ok', 'text', 'durationMs'),
+    name,
+    at: timeJson(at),
+    result: enumJson(ServiceStatus_Result, result),
+    ...snakeCaseExcept(others),
+    steps: steps.map(({ kind, ...step }) => ({
+      kind: enumJson(ServiceStep_Kind, kind),
+      ...snakeCaseExcept(step),
     })),
-    restored: serviceJson(status.restored),
+    restored: serviceJson(restored),
   };
 }

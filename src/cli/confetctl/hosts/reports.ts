@@ -11,6 +11,7 @@ import { codeOf, lacksPermission, RESERVED_DIRECTORY } from '../../../lib/index.
 import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
 import { KVService } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
+import { snakeCaseExcept } from '../../output/json-line.js';
 import { stepsJson } from '../files/json.js';
 import type { Invocation } from '../invocation/command.js';
 import { hostAt } from './endpoint.js';
@@ -58,20 +59,8 @@ export async function printIgnored({ deps }: Invocation, ignored: readonly Ignor
   for (const line of lines) await deps.stderr(`warning: ${printableLine(line)}\n`);
 }
 
-export function reportedReasonJson({
-  rolledBack,
-  isExpected,
-  isError,
-  steps,
-  ...reason
-}: Occurrence['reason']): GoJson {
-  return {
-    ...reason,
-    rolled_back: rolledBack,
-    is_expected: isExpected,
-    is_error: isError,
-    ...stepsJson(steps),
-  };
+export function reportedReasonJson({ steps, ...others }: Occurrence['reason']): GoJson {
+  return { ...snakeCaseExcept(others), ...stepsJson(steps) };
 }
 
 export const NO_HOSTS =

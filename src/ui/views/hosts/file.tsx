@@ -3,12 +3,13 @@ import { shellOperand } from '../../../lib/text/index.js';
 import { isProblem, stateText } from '../../../proto/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
 import { decodeUtf8, displayOutput } from '../../api/bytes.js';
+import { decode } from '../../api/decode.js';
 import { toNumber } from '../../api/gateway.js';
-import { type FileDetails, fetchFileWithTexts, toReason, toState } from '../../api/render.js';
+import { type FileDetails, fetchFileWithTexts, toState } from '../../api/render.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
-import { copiesOf } from '../../model/grid.js';
 import { fileBadge, type HostView } from '../../model/host.js';
 import { declaredPath } from '../../model/paths.js';
+import { copiesOf } from '../../model/places.js';
 import { problemOfFile } from '../../model/problems.js';
 import { baseName, capitalize } from '../../model/text.js';
 import { linkTo } from '../../route.js';
@@ -150,13 +151,16 @@ function LocalFile({ view, dest }: HostFileProps) {
   const { name } = view.host;
   const refreshCount = useSignal(0);
   // The details are fetched again when the file's state changes, not for every revision.
-  const { subtrees = [], status } = localStatus.value?.resources.find((file) => file.dest === dest) ?? {};
+  const {
+    subtrees = [],
+    status,
+    swaps,
+  } = localStatus.value?.resources.find((file) => file.dest === dest) ?? {};
   const newest =
     changes.value?.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''))?.revision ?? 0;
   const hasApplied = (status?.appliedRevision ?? 0) >= newest;
   const stateKey = JSON.stringify([status?.reason, status?.warnings]);
   // A change of the template or a repair rewrites the file without a change of keys.
-  const swaps = localStatus.value?.swaps.get(dest);
   const inputs = [newest, hasApplied, stateKey, swaps, refreshCount.value];
   const { value: details, error } = useAsync(() => fetchFileWithTexts(dest), inputs);
   const refresh = () => {
@@ -203,7 +207,7 @@ function FileState({ view, dest, details }: FileStateProps) {
     const warnings =
       status === undefined
         ? reported.flatMap((warning) => (warning.dest === dest ? [warning.reason] : []))
-        : (status.warnings ?? []).map(toReason);
+        : (status.warnings ?? []).map((warning) => decode('Reason', warning));
     return (
       <section>
         <h2>

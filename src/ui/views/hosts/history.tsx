@@ -1,8 +1,9 @@
 import { RenderReconcile_Trigger } from '../../../proto/generated/render.js';
 import { describeTrigger, stateText } from '../../../proto/index.js';
 import { displayOutput } from '../../api/bytes.js';
+import { decode } from '../../api/decode.js';
 import { toEnum, toNumber } from '../../api/gateway.js';
-import { type FileHistoryEntry, toChangedKey, toState } from '../../api/render.js';
+import { type FileHistoryEntry, toState } from '../../api/render.js';
 import { capitalize } from '../../model/text.js';
 import { Time } from '../time.js';
 import { ChangeAttribution } from './cause.js';
@@ -33,7 +34,7 @@ export function FileHistory({
 function HistoryEntry({ entry }: { readonly entry: FileHistoryEntry }) {
   const { at, started_by: trigger, revision, written, problem, times } = entry;
   const state = toState(entry);
-  const cause = entry.cause && toChangedKey(entry.cause);
+  const cause = entry.cause && decode('ChangedKey', entry.cause);
   return (
     <li title={displayOutput(problem?.message ?? '')}>
       <span class={state === 'failed' ? state : undefined}>

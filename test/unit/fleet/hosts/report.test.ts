@@ -78,6 +78,32 @@ test('a failure and an unverified file are listed although many others are pause
   expect([details.counts.paused, summary.problems, summary.warnings]).toEqual([100, 101, 101]);
 });
 
+const invalid = { code: 'ListInvalid', isError: true };
+const withStatus = (count: number, status: ReturnType<typeof failed>) => many(count, () => ({ status }));
+
+test.each<[string, string | undefined, DeepPartial<RenderStatusResponse>]>([
+  ['21 failed files', 'failed', { resources: withStatus(21, failed()) }],
+  [
+    '20 failed and a pending file',
+    undefined,
+    { resources: [{ status: pending() }, ...withStatus(20, failed())] },
+  ],
+  ['10 failed and a paused hook', 'paused', { hooks: [{ status: paused() }, ...withStatus(10, failed())] }],
+  [
+    '21 paused files and 11 blocked hooks',
+    'blocked',
+    { resources: withStatus(21, paused()), hooks: withStatus(11, blocked()) },
+  ],
+  ['6 invalid lists', 'failed', { resources: withStatus(6, upToDate({ warnings: [invalid] })) }],
+  [
+    '5 invalid lists and other warnings',
+    undefined,
+    { resources: withStatus(5, upToDate({ warnings: [UNVERIFIED, invalid] })) },
+  ],
+])('with %s, the most severe problem that the details leave out is %s', (_, state, status) => {
+  expect(report(status).details.unlistedProblem).toBe(state);
+});
+
 test('the records have a limited size, and a host whose resources are truncated may read any key', () => {
   const message = `begin ${'x'.repeat(100_000)} end`;
   const { details, resources } = report({

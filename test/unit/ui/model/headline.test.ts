@@ -34,7 +34,7 @@ test.each([
     '2 problems on 3 hosts',
     [host('a', ['/x'], [failed('/x')], broken), host('b', ['/x'], [], broken), host('c', ['/x'], [], broken)],
   ],
-  ['Problems on a', [host('a', ['/x'], [failed('/x')], { details: { counts } })]],
+  ['Problems on a', [host('a', ['/x'], [failed('/x')], { details: { counts, unlistedProblem: 'failed' } })]],
   ['Problems on b', [{ ...host('b', ['/x'], [failed('/x')]), details: undefined }]],
   [
     'The file is up to date on a, but a service is stopped or unverified',

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { Problem, RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.js';
-import { copiesOf, countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
+import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
 import { headline } from '../../../../src/ui/model/headline.js';
 import { fileBadge, hostBadge, presentHosts, toHostView } from '../../../../src/ui/model/host.js';
+import { copiesOf } from '../../../../src/ui/model/places.js';
 import { findingsOf } from '../../../../src/ui/model/problems.js';
 import { failed, host, waitingHost } from './support.js';
 
@@ -63,21 +64,17 @@ test('many hosts with the same problem share a row', () => {
 
 const modified = { code: 'Modified', message: 'edited', severity: 'warning', isError: true };
 const diskFull = { code: 'MemberDiskFull', message: 'no space', severity: 'critical' };
-const status = {
-  ...RenderStatusResponse.fromPartial({
-    host: 'a',
-    filesKnown: true,
-    configErrors: ['broken'],
-    resources: [{ dest: '/x', status: { state: Status_State.BLOCKED, reason: modified } }],
-    problems: [
-      { reason: diskFull, scope: 'member' },
-      { subject: '/x', reason: modified },
-      { reason: { code: 'ConfigInvalid', message: 'broken', severity: 'warning', isError: true } },
-    ].map((problem) => Problem.fromPartial(problem)),
-  }),
-  isPartial: false,
-  swaps: new Map<string, number>(),
-};
+const status = RenderStatusResponse.fromPartial({
+  host: 'a',
+  filesKnown: true,
+  configErrors: ['broken'],
+  resources: [{ dest: '/x', status: { state: Status_State.BLOCKED, reason: modified } }],
+  problems: [
+    { reason: diskFull, scope: 'member' },
+    { subject: '/x', reason: modified },
+    { reason: { code: 'ConfigInvalid', message: 'broken', severity: 'warning', isError: true } },
+  ].map((problem) => Problem.fromPartial(problem)),
+});
 
 test('the status of the serving host replaces its report, and each entry of its list is shown once', () => {
   const views = presentHosts([host('a', ['/x']), host('b', ['/x'])], status, 'a', true);
@@ -93,7 +90,7 @@ test('the status of the serving host replaces its report, and each entry of its 
 
 test('without a majority, no report counts, even for a user who sees only some files in the status', () => {
   const reported = [host('a', ['/x']), host('b', ['/x']), host('c', ['/x'], [failed('/x')])];
-  const views = presentHosts(reported, { ...status, isPartial: true }, 'a', false);
+  const views = presentHosts(reported, { ...status, hidden: 1 }, 'a', false);
   expect(views.map((view) => fileBadge(view, '/x'))).toEqual(['blocked', 'unknown', 'unknown']);
   expect(views.flatMap(({ occurrences }) => occurrences).every((one) => one.host === 'a')).toBe(true);
 });

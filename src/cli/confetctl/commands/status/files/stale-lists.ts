@@ -1,7 +1,8 @@
 // How a daemon's status shows the prefixes that no list sync keeps current.
 
 import type { GoJson } from '../../../../../lib/text/index.js';
-import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
+import type { RenderStatusResponse, StaleList } from '../../../../../proto/generated/render.js';
+import { snakeCaseExcept } from '../../../../output/json-line.js';
 import { wrap } from '../../../../output/layout.js';
 import { reasonJson } from '../../../files/json.js';
 import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
@@ -16,11 +17,10 @@ export function staleListLines(
 }
 
 /** Undefined if no list is stale, so that the output has no such field. */
-export function staleListsJson({ staleLists }: RenderStatusResponse): GoJson | undefined {
+export function staleListsJson(staleLists: readonly StaleList[]): GoJson | undefined {
   if (staleLists.length === 0) return undefined;
-  return staleLists.map(({ prefix, ageSeconds, reason }) => ({
-    prefix,
-    age_seconds: ageSeconds,
+  return staleLists.map(({ reason, ...others }) => ({
+    ...snakeCaseExcept(others),
     reason: reasonJson(reason),
   }));
 }

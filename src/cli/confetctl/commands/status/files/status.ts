@@ -11,7 +11,7 @@ import {
 import { stateName, stateText } from '../../../../../proto/index.js';
 import type { Columns } from '../../../../output/columns.js';
 import { fieldLine } from '../../../../output/fields.js';
-import { snakeCase } from '../../../../output/json-line.js';
+import { snakeCaseExcept } from '../../../../output/json-line.js';
 import { listTable } from '../../../../output/table.js';
 import { goQuote } from '../../../../output/text.js';
 import { formatAge, formatTimestamp } from '../../../../output/time.js';
@@ -60,40 +60,84 @@ export function formatTable(
   ].join('');
 }
 
+/** The fields of a status that only serve other commands, the metrics or the reports. */
+const NOT_IN_JSON = [
+  'sourceAuthError',
+  'filesKnown',
+  'histograms',
+  'sensitiveSubtrees',
+  'reportedAs',
+  'skippedKeys',
+  'changedRevision',
+  'declared',
+  'configDigest',
+  'resourceDirectory',
+  'servesKeys',
+  'host',
+  'halts',
+] as const;
+
 /** Without a daemon's status, the fields are empty. */
 export function responseJson(response = RenderStatusResponse.fromPartial({})): GoJsonObject {
+  const {
+    sourceRevisionAt,
+    sourceSince,
+    staleLists,
+    problems,
+    hidden,
+    hiddenHooks,
+    hooks,
+    resources,
+    ...others
+  } = response;
   return {
-    ...snakeCase(response, 'source', 'sourceRevision'),
-    source_seen: timeJson(response.sourceRevisionAt),
-    source_state: response.sourceState,
-    source_since: timeJson(response.sourceSince),
-    ...snakeCase(response, 'sourceWhere', 'sourceError', 'configErrors', 'configErrorCount', 'warnings'),
-    note: response.note,
-    stale_lists: staleListsJson(response),
-    daemon_problems: response.problems.map(problemJson),
-    hidden_files: response.hidden || undefined,
-    hidden_hooks: response.hiddenHooks || undefined,
-    hooks: response.hooks.map(hookJson),
-    resources: response.resources.map((resource) => ({
-      ...snakeCase(resource, 'name', 'src', 'dest'),
-      ...statusJson(resource.status),
-      ...snakeCase(resource, 'wantedRevision', 'reloadDue'),
-      check: commandJson(resource.check),
-      reload: commandJson(resource.reload),
-      service: serviceJson(resource.service),
-      ...snakeCase(resource, 'renders', 'swaps', 'drifts'),
-      ...snakeCase(resource, 'reloads', 'failedReloads'),
-      swapped: timeJson(resource.swappedAt),
-      failures: resource.failures,
-      succeeded: timeJson(resource.succeededAt),
-      ...snakeCase(resource, 'renderMs'),
-    })),
+    ...snakeCaseExcept(others, ...NOT_IN_JSON),
+    source_seen: timeJson(sourceRevisionAt),
+    source_since: timeJson(sourceSince),
+    stale_lists: staleListsJson(staleLists),
+    daemon_problems: problems.map(problemJson),
+    hidden_files: hidden || undefined,
+    hidden_hooks: hiddenHooks || undefined,
+    hooks: hooks.map(hookJson),
+    resources: resources.map(resourceJson),
   };
 }
 
-function problemJson({ subject, more, reason = Reason.fromPartial({}) }: Problem): GoJsonObject {
+function resourceJson(resource: ResourceStatus): GoJsonObject {
+  const { name, src, dest, status, check, reload, service, swappedAt, succeededAt, ...others } = resource;
+  return {
+    name,
+    src,
+    dest,
+    ...statusJson(status),
+    check: commandJson(check),
+    reload: commandJson(reload),
+    service: serviceJson(service),
+    swapped: timeJson(swappedAt),
+    succeeded: timeJson(succeededAt),
+    ...snakeCaseExcept(
+      others,
+      'subtrees',
+      'lines',
+      'cause',
+      'sensitive',
+      'running',
+      'certificateExpiresAt',
+      'loaded',
+    ),
+  };
+}
+
+function problemJson({ reason = Reason.fromPartial({}), ...others }: Problem): GoJsonObject {
   const { code, severity, isError, message, steps } = reason;
-  return { code, severity, is_error: isError, subject, more, message, ...stepsJson(steps) };
+  return {
+    code,
+    severity,
+    is_error: isError,
+    ...snakeCaseExcept(others, 'scope'),
+    message,
+    ...stepsJson(steps),
+  };
 }
 
 export function formatFields(

@@ -9,8 +9,9 @@ import {
   variantsOf,
 } from '../../../../../fleet/index.js';
 import { type GoJsonObject, plural, printableLine } from '../../../../../lib/text/index.js';
-import { stateText } from '../../../../../proto/index.js';
+import { type EveryField, stateText } from '../../../../../proto/index.js';
 import { fieldLine } from '../../../../output/fields.js';
+import { snakeCaseExcept } from '../../../../output/json-line.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
 import { listTable } from '../../../../output/table.js';
 import { goQuote } from '../../../../output/text.js';
@@ -190,17 +191,20 @@ export function hostsJson(hosts: readonly HostStatus[], store: StoreSpace): GoJs
 
 function detailsJson({ files, hooks, warnings, errors, staleLists, skipped }: HostDetails) {
   return {
-    files: files.map(({ dest, name, state, revision, reason }) => ({
-      dest,
-      name,
-      state,
-      revision,
+    files: files.map(({ reason, ...file }) => ({
+      ...snakeCaseExcept(file, 'cause', 'subtrees'),
       reason: reportedReasonJson(reason),
     })),
-    hooks: hooks.map(({ name, state, reason }) => ({ name, state, reason: reportedReasonJson(reason) })),
-    warnings: warnings.map(({ dest, reason }) => ({ dest, reason: reportedReasonJson(reason) })),
+    hooks: hooks.map(({ reason, ...hook }) => ({
+      ...snakeCaseExcept(hook),
+      reason: reportedReasonJson(reason),
+    })),
+    warnings: warnings.map(({ reason, ...warning }) => ({
+      ...snakeCaseExcept(warning),
+      reason: reportedReasonJson(reason),
+    })),
     errors,
     stale_lists: staleLists?.map(reportedReasonJson),
     skipped,
-  };
+  } satisfies EveryField<HostDetails, 'staleLists' | 'counts' | 'hookCount' | 'problems' | 'unlistedProblem'>;
 }

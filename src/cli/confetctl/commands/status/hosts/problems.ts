@@ -35,7 +35,7 @@ export interface Problems {
   readonly offline: readonly string[];
   /** Hosts that have a problem, but whose details weren't read. */
   readonly unread: readonly string[];
-  /** Other hosts that have more problems than their reports list. */
+  /** Other hosts that have failed or blocked files or hooks that their reports don't list. */
   readonly truncated: readonly string[];
   readonly templates: readonly DifferentTemplate[];
 }
@@ -91,15 +91,8 @@ function isFailure({ state }: { readonly state: string }): boolean {
   return state === 'failed' || state === 'blocked';
 }
 
-function omitsFailures({ host, details }: HostStatus): boolean {
-  if (details === undefined) return false;
-  const { counts, files, hooks, hookCount, warnings } = details;
-  const hasMoreWarnings = (host.summary?.warnings ?? 0) > warnings.length;
-  return (
-    (hasMoreWarnings && warnings.length > 0 && warnings.every(({ reason }) => reason.isError)) ||
-    counts.failed + counts.blocked > files.length ||
-    (hookCount > hooks.length && hooks.every(isFailure))
-  );
+function omitsFailures({ details }: HostStatus): boolean {
+  return details?.unlistedProblem !== undefined && isFailure({ state: details.unlistedProblem });
 }
 
 function flatten({ occurrences, consequences }: Cause): readonly Occurrence[] {

@@ -431,7 +431,7 @@ describe('asked at a host', () => {
   });
 
   test("a file isn't called fine if it may be among the failures that a report leaves out", async () => {
-    const details = { counts: { failed: 30, blocked: 0, paused: 0, pending: 0 } };
+    const details = { unlistedProblem: 'failed' } as const;
     const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', problemFiles: broken('/b'), details }], own());
     expect((await ctl('status', '/a')).exitCode).toBe(1);
     expect((await ctl('why', '/a')).stdout).toContain('not all failures of m2 are reported');

@@ -1,0 +1,63 @@
+// Describes the messages that the web page decodes, for generate.mjs. The full descriptors would make the page too large.
+
+const PACKAGE = 'confetdpb';
+
+/** The page passes these to code that it shares with the daemon. It reads other responses as JSON. */
+const RESPONSES = ['RenderStatusResponse', 'RenderAcceptResponse', 'ClusterViewResponse'];
+
+/** Returns the code of `PAGE_MESSAGES`, `PAGE_ENUMS` and `PageMessages`. `files` are the descriptors of the .proto files. */
+export function pageMessagesCode(files) {
+  const messages = new Map();
+  const enums = new Map();
+
+  function addType(name) {
+    const [outer, inner] = name.split('.');
+    const file = files.find(
+      ({ package: scope, messageType }) => scope === PACKAGE && named(messageType, outer),
+    );
+    const message = named(file.messageType, outer);
+    if (inner !== undefined) {
+      const { value } = named(message.enumType, inner);
+      enums.set(name, Object.fromEntries(value.map(({ name, number = 0 }) => [name, number])));
+    } else if (!messages.has(name)) {
+      const fields = {};
+      messages.set(name, { module: file.name.replace('.proto', ''), fields });
+      for (const field of message.field) fields[field.jsonName] = typeOf(field) + suffixOf(field);
+    }
+    return name;
+  }
+
+  function typeOf({ name, type, typeName, options }) {
+    if (typeName !== undefined) return addType(typeName.slice(`.${PACKAGE}.`.length));
+    if (type === 'TYPE_BYTES') throw new Error(`the web page can't decode bytes: make ${name} a string`);
+    if (type.endsWith('64')) return options?.jstype === 'JS_NUMBER' ? 'number' : 'bigint';
+    return { TYPE_STRING: 'string', TYPE_BOOL: 'boolean' }[type] ?? 'number';
+  }
+
+  for (const name of RESPONSES) addType(name);
+  const block = (entries, line) => `{\n${[...entries].map((entry) => `  ${line(...entry)}\n`).join('')}}`;
+  const modules = new Set([...messages.values()].map(({ module }) => module));
+  const imports = [...modules]
+    .map((module) => `import type * as ${module} from "./${module}.js";\n`)
+    .join('');
+  const declarations = `
+/** The messages that the web page decodes. */
+export interface PageMessages ${block(messages, (name, { module }) => `${name}: ${module}.${name};`)}
+
+/** The type of each of their fields in TypeScript. A list ends with \`[]\`, and an optional field with \`?\`. */
+export const PAGE_MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = ${block(messages, (name, { fields }) => `${name}: ${JSON.stringify(fields)},`)};
+
+/** The number of each name in their enums. */
+export const PAGE_ENUMS: Readonly<Record<string, Readonly<Record<string, number>>>> = ${block(enums, (name, values) => `"${name}": ${JSON.stringify(values)},`)};
+`;
+  return { imports, declarations };
+}
+
+function named(items, name) {
+  return items?.find((item) => item.name === name);
+}
+
+function suffixOf({ label, proto3Optional }) {
+  if (label === 'LABEL_REPEATED') return '[]';
+  return proto3Optional ? '?' : '';
+}
