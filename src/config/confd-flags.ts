@@ -1,6 +1,7 @@
 import { type FlagSet, flag } from '../lib/flags/index.js';
 import { COLOR_CHOICES } from '../lib/text/index.js';
 import {
+  BUILT_IN_DEFAULTS,
   CONFD_DIRECTORY,
   CONFETD_DIRECTORY,
   MAX_OUTPUT_BYTES,
@@ -109,11 +110,14 @@ export const CONFD_FLAGS = {
     // In the fork abtreece/confd, this flag takes no value.
     color: flag.string('when to color diffs', { default: 'auto', oneOf: COLOR_CHOICES, bare: 'always' }),
     'sync-only': flag.boolean('do not run check, verify and reload commands'),
-    'render-timeout': flag.seconds('time limit for rendering a template, unless the resource sets one', 10),
+    'render-timeout': flag.seconds(
+      'time limit for rendering a template, unless the resource sets one',
+      BUILT_IN_DEFAULTS.renderTimeoutMs / 1_000,
+    ),
     'max-output-bytes': flag.integer(
       'size limit for the output of a template, unless the resource sets one',
       {
-        default: 64 * 1024 * 1024,
+        default: BUILT_IN_DEFAULTS.maxOutputBytes,
         min: 1,
         max: MAX_OUTPUT_BYTES,
       },

@@ -1,4 +1,5 @@
 import { type FlagSet, flag } from '../lib/flags/index.js';
+import { BUILT_IN_DEFAULTS } from '../render/confdir/index.js';
 import { under } from './headings.js';
 
 /** Accepted so that existing command lines keep working; not listed in --help. */
@@ -17,9 +18,12 @@ export const CONFD_FORK_FLAGS = {
     'batch-interval': flag.seconds('render the changes of this period together', 0, { hidden }),
     'check-cmd-timeout': flag.seconds(
       'time limit for check and verify commands, unless the resource sets one',
-      30,
+      BUILT_IN_DEFAULTS.checkTimeoutMs / 1_000,
     ),
-    'reload-cmd-timeout': flag.seconds('time limit for reload commands, unless the resource sets one', 60),
+    'reload-cmd-timeout': flag.seconds(
+      'time limit for reload commands, unless the resource sets one',
+      BUILT_IN_DEFAULTS.reloadTimeoutMs / 1_000,
+    ),
   }),
   ...under("confd's spellings of render and validate", {
     'check-config': flag.boolean('alias of confetd validate --check-dest', { isAction: true }),

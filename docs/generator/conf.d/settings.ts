@@ -1,7 +1,7 @@
 // The settings of conf.d as the reference shows them, taken from the JSON Schema.
 import { Recipes } from '../../../src/render/confdir/recipes/recipes.js';
-import type { JsonSchema } from '../../../src/render/confdir/schema/json-schema.js';
-import { confdSchema } from '../../../src/render/confdir/schema/schema.js';
+import { confdSchema } from '../../../src/render/confdir/schema.js';
+import type { JsonSchema } from '../../../src/render/confdir/settings/json-schema.js';
 
 /** One key of one table. The texts are Markdown. */
 export interface Setting {

@@ -2,7 +2,7 @@ import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs
 import { join } from 'node:path';
 import { completeFiles, readdir, realpath, stat } from '../../lib/fs/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
-import { fileProblem, type Problem } from './types.js';
+import { fileProblem, type Problem } from './problem.js';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */
 const MAX_FILES = 10_000;

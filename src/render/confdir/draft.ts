@@ -1,12 +1,14 @@
 // What a file of conf.d that has an error was meant to define. Waits use that to tell which changes the error may concern.
 
 import { resolve } from 'node:path';
-import { expandVariables } from './environment.js';
+import { readExpanded } from './environment.js';
 import { readForEach, watchedSubtrees } from './for-each.js';
 import { readHookKeys, readSubtrees } from './keys.js';
+import type { Problem } from './problem.js';
 import type { FileContext } from './resource.js';
+import { FILE, GROUP, ROOT } from './settings/declarations.js';
 import { type Fields, openDocument } from './toml/fields.js';
-import type { Draft, Hook, Problem, Resource } from './types.js';
+import type { Draft, Hook, Resource } from './types.js';
 
 /** The draft of a table, or of a whole file, that can't be understood. */
 export function unknownDraft(file: string, isHook = false): Draft {
@@ -45,7 +47,7 @@ export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[
   }
 
   function ofTemplate(fields: Fields): Draft {
-    const dest = expandVariables(fields, 'dest', fields.nonEmptyString('dest'), env);
+    const dest = readExpanded(fields, FILE.dest, env);
     const keys = ifValid(() => {
       const selection = readSubtrees(fields, context);
       const forEach = readForEach(fields, selection, undefined, env);
@@ -63,13 +65,13 @@ export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[
       : { file, isHook: true, subtrees, patterns, declaresKeys: fields.has('keys') };
   }
 
-  const { root, table } = document;
+  const { root } = document;
   const tables = ifValid(() => {
-    const own = Array.isArray(table.template) ? root.tables('template') : (root.table('template', '') ?? []);
-    const ofGroups = root.tables('group').flatMap((group) => group.tables('template'));
-    const hooks = root.tables('hook');
+    const own = ROOT.templates.read(root) ?? [];
+    const ofGroups = (ROOT.groups.read(root) ?? []).flatMap((group) => GROUP.templates.read(group) ?? []);
+    const hooks = ROOT.hooks.read(root) ?? [];
     root.rejectUnknown();
-    return { templates: [own, ofGroups].flat(), hooks };
+    return { templates: [...own, ...ofGroups], hooks };
   });
   if (tables === undefined) return [unknown];
   return [...tables.templates.map(ofTemplate), ...tables.hooks.map(ofHook)];

@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import type { Setting } from './settings/setting.js';
 import type { Fields } from './toml/fields.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -34,6 +35,15 @@ export function expandVariables(
   });
   if (text.includes('\0')) error ??= `${key} contains a NUL character: remove it`;
   return error === undefined ? text : fields.error(key, error);
+}
+
+/** Reads a text, and expands its variables as {@link expandVariables} does. */
+export function readExpanded(
+  fields: Fields,
+  setting: Setting<string, string | undefined>,
+  env: Environment,
+): string | undefined {
+  return expandVariables(fields, setting.key, setting.read(fields), env);
 }
 
 /**

@@ -1,8 +1,10 @@
 import { readHook } from './hook.js';
+import type { Problem } from './problem.js';
 import { type FileContext, readGroup, readResource } from './resource.js';
-import { Fields, openDocument } from './toml/fields.js';
-import type { TomlTable } from './toml/parse.js';
-import { type Configuration, NO_DEFINITIONS, type Problem, type Resource } from './types.js';
+import { ROOT, TEMPLATE } from './settings/declarations.js';
+import { hasKey } from './settings/setting.js';
+import { type Fields, openDocument } from './toml/fields.js';
+import { type Configuration, NO_DEFINITIONS } from './types.js';
 
 /** Parses one file of conf.d. If it has an error, only its problems are returned. Never throws. */
 export function parseFile(bytes: Buffer, context: FileContext): Configuration {
@@ -10,12 +12,11 @@ export function parseFile(bytes: Buffer, context: FileContext): Configuration {
   const document = openDocument(bytes, context.file, problems);
   if (document === undefined) return { ...NO_DEFINITIONS, problems };
   const { root, table } = document;
-  const definitions = readDefinitions(root, table, context);
+  const definitions = readDefinitions(root, context);
   root.rejectUnknown((key) => {
     if (key === 'backend') return 'all resources use the same backend: run a second confetd for another one';
     // Keys of [template] are often written at the top of a file by mistake.
-    const isTemplateKey = Fields.isReadBy((fields) => readResource(fields, context), key);
-    return isTemplateKey ? 'it belongs under a line [template]' : undefined;
+    return hasKey(TEMPLATE, key) ? 'it belongs under a line [template]' : undefined;
   });
   if (Object.keys(table).length === 0) {
     const message =
@@ -26,31 +27,18 @@ export function parseFile(bytes: Buffer, context: FileContext): Configuration {
   return { ...definitions, problems };
 }
 
-/** Reads the tables at the top of a file. `table` has the values of `root`. */
-export function readDefinitions(
-  root: Fields,
-  table: TomlTable,
-  context: FileContext,
-): Pick<Configuration, 'resources' | 'hooks'> {
+/** Reads the tables at the top of a file. */
+function readDefinitions(root: Fields, context: FileContext): Pick<Configuration, 'resources' | 'hooks'> {
+  const templates = ROOT.templates.read(root) ?? [];
+  const name = (index: number): string =>
+    templates.length === 1 ? context.name : `${context.name}#${index + 1}`;
   const resources = [
-    ...readTemplates(root, table, context),
-    ...root.tables('group').flatMap((fields, index) => readGroup(fields, index + 1, context)),
+    ...templates.map((fields, index) => readResource(fields, context, name(index))),
+    ...(ROOT.groups.read(root) ?? []).flatMap((fields, index) => readGroup(fields, index + 1, context)),
   ];
-  const hooks = root.tables('hook').map((fields, index) => readHook(fields, index + 1, context));
+  const hooks = (ROOT.hooks.read(root) ?? []).map((fields, index) => readHook(fields, index + 1, context));
   return {
     resources: resources.filter((resource) => resource !== undefined),
     hooks: hooks.filter((hook) => hook !== undefined),
   };
-}
-
-/** Reads a `[template]` table, or any number of `[[template]]` tables. */
-function readTemplates(root: Fields, table: TomlTable, context: FileContext): (Resource | undefined)[] {
-  if (!Array.isArray(table.template)) {
-    const template = root.table('template', '{ src = "…", dest = "…" }');
-    return template === undefined ? [] : [readResource(template, context)];
-  }
-  const templates = root.tables('template');
-  const name = (index: number): string =>
-    templates.length === 1 ? context.name : `${context.name}#${index + 1}`;
-  return templates.map((fields, index) => readResource(fields, context, name(index)));
 }

@@ -1,8 +1,9 @@
 import { posix } from 'node:path';
 import { doubleStarMistake } from '../../lib/index.js';
 import type { Probe } from '../service/index.js';
-import { type Environment, expandVariables } from './environment.js';
+import { type Environment, readExpanded } from './environment.js';
 import { directoryOf, joinKey, WILDCARD } from './keys.js';
+import { FILE } from './settings/declarations.js';
 import type { Fields } from './toml/fields.js';
 import type { ForEach, Item, Resource } from './types.js';
 
@@ -28,8 +29,8 @@ export function readForEach(
   dest: string | undefined,
   env: Environment,
 ): ForEach | undefined {
-  const written = expandVariables(fields, 'for_each', fields.nonEmptyString('for_each'), env);
-  const prune = fields.boolean('prune');
+  const written = readExpanded(fields, FILE.forEach, env);
+  const prune = FILE.prune.given(fields);
   if (written === undefined) {
     if (dest !== undefined && !fields.has('for_each') && dest.search(PLACEHOLDER) >= 0)
       fields.warning('dest', 'dest has a placeholder, but there is no for_each to fill it in');
@@ -57,7 +58,13 @@ export function readForEach(
     );
   }
   const root = joinKey(prefix, directoryOf(glob));
-  return { glob, root, subtrees, prune: prune ?? true, mayBeEmptied: !fields.has('min_entries') };
+  return {
+    glob,
+    root,
+    subtrees,
+    prune: prune ?? FILE.prune.default,
+    mayBeEmptied: !fields.has('min_entries'),
+  };
 }
 
 /** Returns why a key can't be an item of a `for_each`, and what to do about it; undefined if it can. */

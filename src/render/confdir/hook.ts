@@ -1,13 +1,14 @@
 import { resolve } from 'node:path';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { expandVariables } from './environment.js';
+import { expandVariables, readExpanded } from './environment.js';
 import { readHookKeys } from './keys.js';
 import { readWait } from './reloading.js';
-import { type FileContext, readSensitive } from './resource.js';
+import { type FileContext, sensitivityOf } from './resource.js';
+import { HOOK, PLAIN_HOOK } from './settings/declarations.js';
+import { readAll } from './settings/setting.js';
 import type { Fields } from './toml/fields.js';
 import type { Header, Hook, Webhook } from './types.js';
 
-const DEFAULT_TIMEOUT_MS = 60_000;
 /** A name and a value of RFC 9110, in ASCII. */
 const HEADER = /^([\w!#$%&'*+.^`|~-]+):([\t -~]*)$/;
 const FRAMING_HEADERS = ['content-length', 'transfer-encoding', 'connection', 'upgrade', 'expect'];
@@ -30,20 +31,15 @@ export type ChangeVariable = (typeof CHANGE_VARIABLES)[number];
 /** Reads a `[[hook]]`. `number` counts these tables in the file, from 1. Returns undefined if it has nothing to run. */
 export function readHook(fields: Fields, number: number, context: FileContext): Hook | undefined {
   const keys = readHookKeys(fields, context);
-  const command = fields.command('command');
+  const command = HOOK.command.read(fields);
   const webhook = readWebhook(fields, context);
   fields.requireOneOf(['command', 'url'], 'command = "…" or url = "https://…" under [[hook]]');
   if (fields.has('command') && fields.has('url'))
     fields.error('url', 'a hook has either a command or a url: write a second [[hook]] for the other');
+  const plain = readAll(fields, PLAIN_HOOK);
   const settings = {
-    minEntries: fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER),
-    onUnchanged: fields.choice('on_unchanged', ['skip', 'run']) ?? 'skip',
-    onStart: fields.choice('on_start', ['skip', 'run']) ?? 'skip',
-    timeoutMs: fields.duration('timeout') ?? DEFAULT_TIMEOUT_MS,
-    sensitive: readSensitive(fields, context),
-    once: fields.choice('once', ['host', 'cluster']) ?? 'host',
-    batch: fields.boolean('batch') ?? false,
-    afterFiles: fields.boolean('after_files') ?? false,
+    ...plain,
+    sensitive: sensitivityOf(plain.sensitive, context),
     wait: readWait(fields, undefined),
   };
   if (command !== undefined) checkBatch(fields, command, settings);
@@ -111,15 +107,15 @@ export function parseHeader(line: string): Header | string {
 
 /** The URL and the headers may contain secrets, so no problem quotes them. */
 function readWebhook(fields: Fields, { env, cwd }: FileContext): Webhook | undefined {
-  const url = expandVariables(fields, 'url', fields.nonEmptyString('url'), env);
-  const lines = fields.strings('headers', '["Authorization: Bearer TOKEN"]') ?? [];
+  const url = readExpanded(fields, HOOK.url, env);
+  const lines = HOOK.headers.read(fields) ?? [];
   const headers = lines.flatMap((line, index) => {
     const expanded = expandVariables(fields, 'headers', line, env);
     const header = expanded === undefined ? undefined : parseHeader(expanded);
     if (typeof header === 'string') fields.error('headers', `headers[${index}] ${header}`);
     return typeof header === 'object' ? [header] : [];
   });
-  const file = expandVariables(fields, 'headers_file', fields.nonEmptyString('headers_file'), env);
+  const file = readExpanded(fields, HOOK.headersFile, env);
   for (const key of ['headers', 'headers_file'])
     if (fields.has(key) && !fields.has('url'))
       fields.error(key, `${key} requires a url: add one, or remove ${key}`);

@@ -7,9 +7,9 @@
  * line and column. An invalid file doesn't affect the others, its last valid version stays in effect, and no two
  * resources in effect have the same destination (the items of a `for_each` are expanded later, in `desired/`).
  *
- * Start with load.ts, which lists the files. file.ts and resource.ts read their tables through toml/fields.ts, and
- * resolve.ts decides which version of each file is in effect. watch.ts reports changes on disk, and schema/
- * describes the files to editors.
+ * Start with settings/declarations.ts, which has every setting, and load.ts, which lists the files. file.ts and
+ * resource.ts read their tables, and resolve.ts decides which version of each file is in effect. watch.ts reports
+ * changes on disk, and schema.ts describes the files to editors.
  */
 
 export { QUIET_PERIOD_MS } from '../../lib/fs/index.js';
@@ -34,21 +34,24 @@ export {
   reservedDirectories,
 } from './load.js';
 export type { ReservedDirectory } from './ownership.js';
+export { fileProblem, type Problem } from './problem.js';
 export type { FilledRecipe } from './recipes/fill.js';
 export { Recipes, readCustomRecipes, shippedGracefulStops } from './recipes/recipes.js';
 export { fillService, readService } from './recipes/service.js';
 export { type Recipe, type RecipeOrError, SCRIPT_ROLE } from './recipes/types.js';
 export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
-export { BLIND_CHECK, MAX_OUTPUT_BYTES } from './resource.js';
+export { BLIND_CHECK } from './resource.js';
 export { checkUserOf, inRole, withUsedRole } from './roles.js';
-export { confdSchema } from './schema/schema.js';
+export { confdSchema } from './schema.js';
+export { MAX_OUTPUT_BYTES } from './settings/declarations.js';
+export { areDelimiters } from './settings/value-types.js';
 export {
   envsubstPlaceholder,
   isPrinted,
   readsStandardInput,
   resourcesFromArguments,
 } from './template-argument.js';
-export { areDelimiters, type TemplateSpec, templateId } from './template-spec.js';
+export { type TemplateSpec, templateId } from './template-spec.js';
 export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';
 export { Positions } from './toml/positions.js';
@@ -56,13 +59,11 @@ export {
   type ConfdFile,
   type Configuration,
   type Draft,
-  fileProblem,
   type Header,
   type Hook,
   type Item,
   NO_DEFINITIONS,
   type OutputFormat,
-  type Problem,
   type Resource,
   type Rollout,
   type Wait,

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { compileGlob, doubleStarMistake, messageOf } from '../../lib/index.js';
-import { type Environment, expandVariables } from './environment.js';
+import { type Environment, expandVariables, readExpanded } from './environment.js';
+import { FILE } from './settings/declarations.js';
 import type { Fields } from './toml/fields.js';
 import type { Hook } from './types.js';
 
@@ -26,7 +27,7 @@ export interface KeysContext {
 
 /** Reads `prefix`, which all tables that name keys have in common. */
 function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: KeysContext): string {
-  const own = expandVariables(fields, 'prefix', fields.string('prefix'), env) ?? '';
+  const own = readExpanded(fields, FILE.prefix, env) ?? '';
   return prefixMode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
 }
 
@@ -88,7 +89,7 @@ interface Selection {
 }
 
 function readKeys(fields: Fields, { env }: KeysContext): readonly string[] {
-  const keys = fields.strings('keys')?.flatMap((key) => expandVariables(fields, 'keys', key, env) ?? []);
+  const keys = FILE.keys.read(fields)?.flatMap((key) => expandVariables(fields, 'keys', key, env) ?? []);
   // confd's redis and zookeeper backends ignore the asterisk, and so does the file backend of its fork.
   return keys?.map((key) => key.replace(/\/\*$/, '')) ?? ['/'];
 }

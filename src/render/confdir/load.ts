@@ -11,6 +11,7 @@ import { parseFile } from './file.js';
 import { reservedForHelpers } from './helper-files.js';
 import type { KeyMatching, PrefixMode } from './keys.js';
 import type { ReservedDirectory } from './ownership.js';
+import { fileProblem, type Problem } from './problem.js';
 import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from './reloading.js';
 import { resolveConfiguration } from './resolve.js';
@@ -20,10 +21,8 @@ import {
   type ConfdFiles,
   type Configuration,
   type Draft,
-  fileProblem,
   NO_DEFINITIONS,
   type PreviousConfiguration,
-  type Problem,
   type ResourceDefaults,
 } from './types.js';
 

@@ -1,6 +1,8 @@
 import { hasPlaceholder, unsupportedAction } from '../../lib/subprocess/index.js';
 import { readService, type ServiceContext } from './recipes/service.js';
 import type { ServiceDeclaration } from './recipes/types.js';
+import { FILE, RELOAD, ROLLOUT, WAIT } from './settings/declarations.js';
+import { readAll, type Setting } from './settings/setting.js';
 import { type Fields, MAX_DURATION_MS } from './toml/fields.js';
 import type { ReloadSettings, ResourceDefaults, Rollout, Wait } from './types.js';
 
@@ -12,15 +14,12 @@ export interface ReloadConfig extends Omit<ReloadSettings, 'service'> {
 
 /** The defaults that apply if no flag sets others. */
 export const BUILT_IN_DEFAULTS: ResourceDefaults = {
-  renderTimeoutMs: 10_000,
-  maxOutputBytes: 64 * 1024 * 1024,
-  checkTimeoutMs: 30_000,
-  reloadTimeoutMs: 60_000,
+  renderTimeoutMs: FILE.renderTimeoutMs.default,
+  maxOutputBytes: FILE.maxOutputBytes.default,
+  checkTimeoutMs: FILE.checkTimeoutMs.default,
+  reloadTimeoutMs: RELOAD.reloadTimeoutMs.default,
   wait: undefined,
 };
-
-const MAX_PARALLEL = 1_000;
-const DEFAULT_HEALTHY_FOR_MS = 10_000;
 
 export interface ReloadContext extends ServiceContext {
   /** Defaults for settings that a resource doesn't have. */
@@ -29,7 +28,7 @@ export interface ReloadContext extends ServiceContext {
 
 export function readReloadConfig(fields: Fields, context: ReloadContext): ReloadConfig {
   const { defaults } = context;
-  const reloadCmd = fields.command('reload_cmd', 'unset');
+  const reloadCmd = RELOAD.reloadCmd.read(fields);
   // This is no error, because only the fork of confd evaluates such actions. In confd itself, they are for the command.
   const action = typeof reloadCmd === 'string' ? unsupportedAction(reloadCmd) : undefined;
   if (action !== undefined) {
@@ -39,8 +38,8 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
     );
   }
   const declaration = readService(fields, context);
-  const reloadTimeoutMs = readCommandTimeout(fields, 'reload_cmd_timeout', defaults.reloadTimeoutMs);
-  const rollback = fields.boolean('rollback_on_reload_failure') ?? false;
+  const reloadTimeoutMs = readCommandTimeout(fields, RELOAD.reloadTimeoutMs, defaults.reloadTimeoutMs);
+  const rollback = RELOAD.rollbackOnReloadFailure.read(fields);
   const reloads = reloadCmd !== undefined || fields.has('service');
   if (fields.has('service') && fields.has('rollback_on_reload_failure')) {
     fields.error(
@@ -55,18 +54,18 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
       'reload_cmd applies to the whole service, not to one file: write the path itself',
     );
   }
-  const minReloadIntervalMs = fields.duration('min_reload_interval', 'zero');
+  const minReloadIntervalMs = RELOAD.minReloadIntervalMs.read(fields);
   if (minReloadIntervalMs !== undefined && minReloadIntervalMs > 0 && !reloads)
     fields.error('min_reload_interval', 'min_reload_interval requires a reload_cmd or a service');
   return {
-    verifyCmd: fields.command('verify_cmd', 'unset'),
-    verifyTimeoutMs: readCommandTimeout(fields, 'verify_cmd_timeout', defaults.checkTimeoutMs),
+    verifyCmd: RELOAD.verifyCmd.read(fields),
+    verifyTimeoutMs: readCommandTimeout(fields, RELOAD.verifyTimeoutMs, defaults.checkTimeoutMs),
     reloadCmd,
     reloadTimeoutMs,
     minReloadIntervalMs,
     wait: readWait(fields, defaults.wait),
     rollbackOnReloadFailure: rollback,
-    reloadSplayMs: fields.duration('reload_splay', 'zero') ?? 0,
+    reloadSplayMs: RELOAD.reloadSplayMs.read(fields),
     rollout: readRollout(fields, declaration?.recipe.name),
     groupName: undefined,
     declaration,
@@ -74,8 +73,8 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
 }
 
 /** In the fork of confd, 0 means no limit. Here it means the longest one. */
-export function readCommandTimeout(fields: Fields, key: string, defaultMs: number): number {
-  return (fields.duration(key, 'zero') ?? defaultMs) || MAX_DURATION_MS;
+export function readCommandTimeout(fields: Fields, timeout: Setting<number>, defaultMs: number): number {
+  return (timeout.given(fields) ?? defaultMs) || MAX_DURATION_MS;
 }
 
 /** Returns the default wait that --debounce and --batch-interval set; 0 means that a flag isn't given. */
@@ -94,8 +93,8 @@ function waitWithDefaultMax(minMs: number): Wait {
 
 /** Reads `wait`, or `debounce`, which sets the `min` of a wait. */
 export function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined {
-  const debounceMs = fields.duration('debounce', 'zero');
-  const wait = fields.table('wait', '{ min = "1s", max = "5s" }');
+  const debounceMs = RELOAD.debounceMs.read(fields);
+  const wait = RELOAD.wait.read(fields);
   if (fields.has('debounce') && fields.has('wait')) {
     return fields.error(
       'debounce',
@@ -106,23 +105,19 @@ export function readWait(fields: Fields, fallback: Wait | undefined): Wait | und
     if (debounceMs === undefined) return fallback;
     return debounceMs === 0 ? undefined : waitWithDefaultMax(debounceMs);
   }
-  const minMs = wait.duration('min', 'zero');
-  wait.require('min', 'wait = { min = "1s", max = "5s" }');
-  const maxMs = wait.duration('max');
+  const { minMs, maxMs } = readAll(wait, WAIT);
   wait.rejectUnknown();
   if (minMs === undefined) return undefined;
   if (maxMs !== undefined && maxMs < minMs)
     wait.error('max', 'max is shorter than min: raise max or lower min');
-  return { minMs, maxMs: maxMs ?? minMs * 4 };
+  return maxMs === undefined ? waitWithDefaultMax(minMs) : { minMs, maxMs };
 }
 
 /** Reads `rollout`. It requires a service, because only a service has a health check. */
 function readRollout(fields: Fields, service: string | undefined): Rollout | undefined {
-  const rollout = fields.table('rollout', '{ parallel = 1, healthy_for = "10s" }');
+  const rollout = RELOAD.rollout.read(fields);
   if (rollout === undefined) return undefined;
-  const name = rollout.nonEmptyString('name') ?? service ?? '';
-  const parallel = rollout.integer('parallel', 1, MAX_PARALLEL) ?? 1;
-  const healthyForMs = rollout.duration('healthy_for', 'zero') ?? DEFAULT_HEALTHY_FOR_MS;
+  const { name = service ?? '', ...settings } = readAll(rollout, ROLLOUT);
   rollout.rejectUnknown();
   if (!fields.has('service'))
     return fields.error(
@@ -131,5 +126,5 @@ function readRollout(fields: Fields, service: string | undefined): Rollout | und
     );
   if (name.includes('/'))
     return rollout.error('name', `name = ${JSON.stringify(name)} must not contain a slash`);
-  return service === undefined ? undefined : { name, parallel, healthyForMs };
+  return service === undefined ? undefined : { name, ...settings };
 }

@@ -1,14 +1,15 @@
-import { isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { hasPlaceholder, namesSrc, unsupportedAction } from '../../lib/subprocess/index.js';
-import { type Environment, expandVariables } from './environment.js';
+import { type Environment, expandVariables, readExpanded } from './environment.js';
 import { commonSubtree, readForEach, watchedSubtrees } from './for-each.js';
 import { withService } from './instances.js';
 import { joinKey, type KeysContext, quotedDirectoryOf, readSubtrees } from './keys.js';
 import { FRAGMENT_ROLE, MAIN_ROLE, type Recipe } from './recipes/types.js';
 import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.js';
-import { readDelimiters } from './template-spec.js';
-import { Fields } from './toml/fields.js';
-import { OUTPUT_FORMATS, type Resource } from './types.js';
+import { FILE, GROUP, PLAIN_FILE, RELOAD } from './settings/declarations.js';
+import { hasKey, readAll } from './settings/setting.js';
+import type { Fields } from './toml/fields.js';
+import type { Resource } from './types.js';
 
 /** Context in which a file's tables are read. */
 export interface FileContext extends KeysContext, ReloadContext {
@@ -28,18 +29,9 @@ export interface FileContext extends KeysContext, ReloadContext {
  */
 export type Secrets = 'all' | 'none';
 
-/** Just under V8's maximum string length. */
-export const MAX_OUTPUT_BYTES = 512 * 1024 * 1024 - 32;
-
 /** The warning about a `Resource.blindCheckCmd`. */
 export const BLIND_CHECK =
   "check_cmd doesn't name {{.src}}, so it runs without the new file and lets a bad one in: pass it {{.src}}, or make it the verify_cmd, which runs with the new file in place";
-
-/** Maximum number of versions to keep; for more, a version control system is the better tool. */
-const MAX_BACKUPS = 100;
-
-/** (uid_t)-1 means "unchanged" to chown(2). */
-const MAX_ID = 0xffff_fffe;
 
 /** The settings that are read by `readGroup` for one of its templates. */
 interface GroupSettings {
@@ -59,19 +51,17 @@ export function readResource(
   group?: GroupSettings,
 ): Resource | undefined {
   const { env } = context;
-  const src = expandVariables(fields, 'src', fields.nonEmptyString('src'), env);
-  fields.require('src', 'src = "nginx.hbs" under [template]');
+  const src = readExpanded(fields, FILE.src, env);
   const srcPath = src === undefined ? undefined : sourcePath(fields, src, context.templates);
   const { dest, destPath } = group?.destination ?? readDestination(fields, context);
   const { prefix, subtrees } = readSubtrees(fields, context);
   const forEach = readForEach(fields, { prefix, subtrees }, dest, env);
-  const stageDir = expandVariables(fields, 'stage_dir', fields.nonEmptyString('stage_dir'), env);
-  // `yml` is the name for yaml in the maintained fork of confd.
-  const outputFormat = fields.choice('output_format', [...OUTPUT_FORMATS, 'yml']);
+  const stageDir = readExpanded(fields, FILE.stageDir, env);
+  const outputFormat = FILE.outputFormat.read(fields);
   const { declaration, ...reloading } =
     group?.reloading ??
     readReloadConfig(fields, { ...context, dests: destPath === undefined ? [] : [destPath] });
-  const checkCmd = fields.command('check_cmd', 'unset');
+  const checkCmd = FILE.checkCmd.read(fields);
   const action = typeof checkCmd === 'string' ? unsupportedAction(checkCmd) : undefined;
   if (action !== undefined) {
     fields.error(
@@ -87,42 +77,38 @@ export function readResource(
     position: fields.position,
     prefix,
     subtrees: forEach === undefined ? subtrees : watchedSubtrees(forEach),
-    mode: fields.mode('mode'),
-    sensitive: readSensitive(fields, context),
+    mode: FILE.mode.read(fields),
+    sensitive: sensitivityOf(FILE.sensitive.read(fields), context),
     workspace: dest === undefined || isAbsolute(dest) ? context.templates : context.cwd,
     ...readOwnership(fields, env),
-    renderTimeoutMs: fields.duration('render_timeout') ?? context.defaults.renderTimeoutMs,
-    maxOutputBytes:
-      fields.integer('max_output_bytes', 1, MAX_OUTPUT_BYTES) ?? context.defaults.maxOutputBytes,
-    checkTimeoutMs: readCommandTimeout(fields, 'check_cmd_timeout', context.defaults.checkTimeoutMs),
+    renderTimeoutMs: FILE.renderTimeoutMs.given(fields) ?? context.defaults.renderTimeoutMs,
+    maxOutputBytes: FILE.maxOutputBytes.given(fields) ?? context.defaults.maxOutputBytes,
+    checkTimeoutMs: readCommandTimeout(fields, FILE.checkTimeoutMs, context.defaults.checkTimeoutMs),
     ...reloading,
     checkCmd,
     ...(isBlind && { blindCheckCmd: checkCmd }),
     service: undefined,
     ...readMinEntries(fields, forEach?.prune === true),
     keepExpired: readKeepExpired(fields, { prefix, subtrees }, env),
-    createDestDirs: fields.boolean('create_dest_dirs') ?? false,
-    onDrift: fields.choice('on_drift', ['repair', 'report']) ?? 'repair',
-    // Go's text/template calls this option `default`.
-    missingKey: fields.choice('missing_key', ['error', 'zero', 'default']) ?? 'error',
-    delimiters: readDelimiters(fields, src),
-    refuseEmpty: fields.boolean('refuse_empty') ?? false,
-    outputFormat: outputFormat === 'yml' ? 'yaml' : outputFormat,
-    backup: fields.integer('backup', 0, MAX_BACKUPS) ?? 0,
+    ...readAll(fields, PLAIN_FILE),
+    outputFormat,
     stageDir: stageDir === undefined ? undefined : resolve(context.cwd, stageDir),
-    inPlace: fields.boolean('in_place') ?? false,
     forEach,
     item: undefined,
     absent: false,
-  } as const;
+  };
+  if (resource.delimiters !== undefined && extname(src ?? '') === '.hbs')
+    fields.error(
+      'delimiters',
+      'delimiters are only for Go templates: in Handlebars, write \\{{ for literal braces',
+    );
   fields.rejectUnknown((key) =>
-    group !== undefined && Fields.isReadBy((table) => readReloadConfig(table, context), key)
+    group !== undefined && hasKey(RELOAD, key)
       ? 'it belongs under the line [[group]], for all of its files'
       : undefined,
   );
   if (src === undefined || srcPath === undefined || destPath === undefined) return undefined;
-  const missingKey = resource.missingKey === 'error' ? 'error' : 'zero';
-  const plain: Resource = { ...resource, missingKey, src, srcPath, dest: destPath };
+  const plain: Resource = { ...resource, src, srcPath, dest: destPath };
   if (declaration === undefined) return plain;
   const { verifyCmd } = reloading;
   const serviceUse = { declaration, checkCmd, verifyCmd, role, hasOtherFiles: group?.hasOtherFiles === true };
@@ -130,7 +116,7 @@ export function readResource(
 }
 
 function readMinEntries(fields: Fields, prunes: boolean): Pick<Resource, 'minEntries' | 'mayBeEmpty'> {
-  const minEntries = fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER);
+  const minEntries = FILE.minEntries.read(fields);
   // With `prune`, an empty store would remove the files of all items. `ForEach.mayBeEmptied` is the exception.
   return minEntries === 0 ? { minEntries, mayBeEmpty: true } : { minEntries: minEntries ?? (prunes ? 1 : 0) };
 }
@@ -141,9 +127,9 @@ function readKeepExpired(
   { prefix, subtrees }: Pick<Resource, 'prefix' | 'subtrees'>,
   env: Environment,
 ): readonly string[] {
-  const setting = 'keep_expired';
+  const setting = FILE.keepExpired.key;
   const reject = (problem: string) => fields.error(setting, `${setting} ${problem}`) ?? [];
-  return (fields.strings(setting, '["/services/web"]') ?? []).flatMap((written) => {
+  return (FILE.keepExpired.read(fields) ?? []).flatMap((written) => {
     const entry = expandVariables(fields, setting, written, env)?.replace(/\/\*$/, '');
     if (entry === undefined) return [];
     if (/[*?]/.test(entry))
@@ -169,7 +155,7 @@ function overlaps(subtree: string, directory: string): boolean {
 }
 
 function readRole(fields: Fields, recipe: Recipe | undefined, isInGroup: boolean): string | undefined {
-  const role = fields.nonEmptyString('role');
+  const role = FILE.role.read(fields);
   if (role === undefined) return undefined;
   if (recipe === undefined)
     return !isInGroup && fields.has('service')
@@ -183,9 +169,11 @@ function readRole(fields: Fields, recipe: Recipe | undefined, isInGroup: boolean
   );
 }
 
-/** Reads `sensitive`, which templates and hooks have in common. */
-export function readSensitive(fields: Fields, { secrets }: FileContext): boolean | undefined {
-  const configured = fields.boolean('sensitive');
+/** Applies {@link Secrets} to the `sensitive` of a template or a hook. */
+export function sensitivityOf(
+  configured: boolean | undefined,
+  { secrets }: FileContext,
+): boolean | undefined {
   if (secrets === 'none') return false;
   return configured ?? (secrets === 'all' ? true : undefined);
 }
@@ -197,8 +185,7 @@ interface DestSetting {
 }
 
 function readDestination(fields: Fields, { env, cwd }: FileContext): DestSetting {
-  const dest = expandVariables(fields, 'dest', fields.nonEmptyString('dest'), env);
-  fields.require('dest', 'dest = "/etc/app.conf" under [template]');
+  const dest = readExpanded(fields, FILE.dest, env);
   return { dest, destPath: dest === undefined ? undefined : destinationPath(fields, dest, cwd) };
 }
 
@@ -222,9 +209,10 @@ function destinationPath(fields: Fields, dest: string, cwd: string): string | un
 }
 
 function readOwnership(fields: Fields, env: Environment): Pick<Resource, 'owner' | 'group' | 'uid' | 'gid'> {
-  const owner = expandVariables(fields, 'owner', fields.string('owner') || undefined, env);
-  const group = expandVariables(fields, 'group', fields.string('group') || undefined, env);
-  const [uid, gid] = [readId(fields, 'uid'), readId(fields, 'gid')];
+  const owner = readExpanded(fields, FILE.owner, env);
+  const group = readExpanded(fields, FILE.group, env);
+  // -1 leaves the owner or group unchanged.
+  const [uid, gid] = [FILE.uid.read(fields), FILE.gid.read(fields)].map((id) => (id === -1 ? undefined : id));
   if (owner !== undefined && uid !== undefined)
     fields.warning('uid', 'owner and uid both name the owner, and uid is used: keep one');
   if (group !== undefined && gid !== undefined)
@@ -237,12 +225,6 @@ function readOwnership(fields: Fields, env: Environment): Pick<Resource, 'owner'
   };
 }
 
-function readId(fields: Fields, key: 'uid' | 'gid'): number | undefined {
-  const id = fields.integer(key, -1, MAX_ID);
-  // -1, the default in confd, leaves the owner unchanged.
-  return id === -1 ? undefined : id;
-}
-
 /**
  * Reads the resources of a `[[group]]` from its `[[group.template]]` tables. `number` counts the groups in the file,
  * from 1.
@@ -252,8 +234,8 @@ export function readGroup(
   number: number,
   context: FileContext,
 ): readonly (Resource | undefined)[] {
-  const groupName = `${context.name}/${fields.nonEmptyString('name') ?? number}`;
-  const templates = fields.tables('template').map((table) => ({
+  const groupName = `${context.name}/${GROUP.name.read(fields) ?? number}`;
+  const templates = (GROUP.templates.read(fields) ?? []).map((table) => ({
     table,
     destination: readDestination(table, context),
   }));

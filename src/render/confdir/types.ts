@@ -1,38 +1,15 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import type { Probe, ServiceSpec } from '../service/index.js';
+import type { Position, Problem } from './problem.js';
 import type { RoleChecks, ServiceDeclaration } from './recipes/types.js';
-
-/**
- * A position in a file. Line and column start at 1; 0 means unknown. In a resource or hook they are
- * getters that load a parser, so read or copy them only for a message.
- */
-export interface Position {
-  readonly file: string;
-  readonly line: number;
-  readonly column: number;
-}
-
-/**
- * An error or a warning about a file, in one sentence that says what was expected. With --strict, a warning is an
- * error.
- */
-export interface Problem extends Position {
-  readonly severity: 'error' | 'warning';
-  readonly message: string;
-  /** For a problem in CONFDIR/services: the service whose recipe has it. */
-  readonly service?: string;
-}
-
-/** A problem of a file or directory as a whole. */
-export function fileProblem(file: string, message: string, severity: Problem['severity'] = 'error'): Problem {
-  return { severity, file, line: 0, column: 0, message };
-}
+import type { OUTPUT_FORMATS, PLAIN_FILE, PLAIN_HOOK } from './settings/declarations.js';
+import type { Values } from './settings/setting.js';
 
 /**
  * One `[template]` of conf.d, with resolved paths and with its keys joined to the prefix. Durations are in
  * milliseconds. A resource with `forEach` stands for one file per matching item: see `instantiate`.
  */
-export interface Resource extends ReloadSettings {
+export interface Resource extends Values<typeof PLAIN_FILE>, ReloadSettings {
   /**
    * Unique name: the file's path under conf.d without `.toml`, followed by `#2` and so on if the file has several
    * templates.
@@ -48,8 +25,6 @@ export interface Resource extends ReloadSettings {
   readonly helpersDirectory?: string | undefined;
   /** Set for `--template`, which confd lacks: a `TemplateMistake` is an error, unless it is about a false word such as `off`. */
   readonly rejectsMistakes?: boolean;
-  /** Replace `{{` and `}}` in a Go template and the files that it includes. */
-  readonly delimiters?: readonly [left: string, right: string] | undefined;
   /** Absolute path. */
   readonly dest: string;
   /** Empty, or with a leading slash and no trailing one. Removed from the keys that the template sees. */
@@ -117,24 +92,13 @@ export interface Resource extends ReloadSettings {
   readonly mayBeEmpty?: boolean;
   /** The directories, with the prefix, at or below which the file keeps leased keys that expire together. */
   readonly keepExpired: readonly string[];
-  readonly createDestDirs: boolean;
-  /** What to do when someone else has modified the destination. */
-  readonly onDrift: 'repair' | 'report';
-  /** Whether reading a missing key is an error or returns ''. */
-  readonly missingKey: 'error' | 'zero';
-  /** Whether output that consists only of whitespace leaves the destination unchanged. */
-  readonly refuseEmpty: boolean;
   /** If set, output that isn't well-formed in this format leaves the destination unchanged. */
   readonly outputFormat: OutputFormat | undefined;
-  /** Number of previous versions to keep in the state directory. */
-  readonly backup: number;
   /**
    * Directory in which the new file is written before it replaces the destination; undefined means the destination's
    * own directory.
    */
   readonly stageDir: string | undefined;
-  /** Whether the existing file is overwritten instead of replaced. */
-  readonly inPlace: boolean;
   readonly forEach: ForEach | undefined;
   /** The `for_each` item for which this resource was created. */
   readonly item: Item | undefined;
@@ -213,7 +177,6 @@ export type ResourceDefaults = Pick<
   'renderTimeoutMs' | 'maxOutputBytes' | 'checkTimeoutMs' | 'reloadTimeoutMs' | 'wait'
 >;
 
-export const OUTPUT_FORMATS = ['json', 'yaml', 'toml', 'xml'] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 /**
@@ -242,7 +205,7 @@ export interface Item {
 }
 
 /** One `[[hook]]` of conf.d: a command that runs, or a URL that gets a request, when keys change. */
-export interface Hook {
+export interface Hook extends Values<typeof PLAIN_HOOK> {
   readonly name: string;
   readonly position: Position;
   readonly prefix: string;
@@ -250,23 +213,8 @@ export interface Hook {
   readonly subtrees: readonly string[];
   /** If an entry of `keys` is a pattern: all entries as patterns, with the prefix. */
   readonly patterns?: readonly string[] | undefined;
-  /** A deletion that leaves fewer keys blocks the hook. With 0, nothing does, not even keys that seem lost. */
-  readonly minEntries?: number | undefined;
-  /** What happens at a put of the value that a key already has; `skip` by default. */
-  readonly onUnchanged?: 'skip' | 'run' | undefined;
-  /** Whether it gets the keys that exist at its start; `skip` by default. */
-  readonly onStart?: 'skip' | 'run' | undefined;
   readonly target: CommandSpec | Webhook;
-  readonly timeoutMs: number;
-  /** Whether one run gets all changes that are waiting, or only one. */
-  readonly batch: boolean;
-  /** Whether it runs only after the files that read a change have been applied. */
-  readonly afterFiles: boolean;
   readonly wait: Wait | undefined;
-  /** Whether its output is kept out of the log. If undefined, that holds for the runs with a key of a sensitive file. */
-  readonly sensitive: boolean | undefined;
-  /** Whether each host runs it for a change, or only one host of the cluster. */
-  readonly once: 'host' | 'cluster';
 }
 
 /** Where a hook posts its changes. The URL, except for its origin, and the values of the headers may be secrets. */

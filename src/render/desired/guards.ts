@@ -5,6 +5,7 @@
 
 import type { PauseOrigin } from '../../lib/text/index.js';
 import { inSubtree, type SourcePosition } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
 import { hasHistory } from '../guards/index.js';
 import type { GuardReason } from '../model/index.js';
 
@@ -65,14 +66,11 @@ export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Objecti
   return count < minEntries ? { code: 'TooFewKeys', count, minimum: minEntries, keys: subtrees } : undefined;
 }
 
-export interface OutputInput {
-  readonly refuseEmpty: boolean;
-  readonly content: Uint8Array;
-}
-
-export function emptyOutput({ refuseEmpty, content }: OutputInput): Objection<'EmptyOutput'> {
+/** Judges the rendered text by the settings of its resource. */
+export function unfitOutput(resource: Resource, content: Uint8Array): GuardReason | undefined {
   const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
-  return refuseEmpty && content.every(isSpace) ? { code: 'EmptyOutput' } : undefined;
+  if (resource.refuseEmpty && content.every(isSpace)) return { code: 'EmptyOutput' };
+  return undefined;
 }
 
 /** Whether a key or directory is in a subtree, or above it. */

@@ -61,8 +61,15 @@ test('both formats escape what they would interpret', () => {
 });
 
 test('the page of conf.d can neither leave out a setting nor invent one', () => {
-  expect(() => referencePage('@settings template: src\n')).toThrow(/lacks .*template\.dest/);
+  expect(() => referencePage('@settings template: src\n')).toThrow(/lacks .*hook\.command/);
   expect(() => referencePage('@settings hook: src\n')).toThrow("hook.src, which isn't a setting");
+});
+
+test('a setting that the page of conf.d has no line for follows the one that is declared before it', () => {
+  const source = readFileSync('docs/generator/conf.d/page.md.in', 'utf8');
+  const shortened = source.replace(': src dest ', ': src ').replace(' wait.min wait.max ', ' wait.min ');
+  expect(source.length - shortened.length).toBe(' dest wait.max'.length);
+  expect(referencePage(shortened)).toBe(referencePage(source));
 });
 
 test('the man page of conf.d has every setting, and no Markdown', () => {

@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SETTINGS } from '../../../docs/generator/conf.d/settings.js';
 import { formatProblem, load } from '../../../src/render/confdir/load.js';
-import type { Configuration, Problem, Resource } from '../../../src/render/confdir/types.js';
+import type { Problem } from '../../../src/render/confdir/problem.js';
+import type { Configuration, Resource } from '../../../src/render/confdir/types.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { parseValid } from '../../support/definitions.js';
 import { EXPECTED_DURATION, EXPECTED_STRINGS, EXPECTED_TABLES } from '../../support/messages.js';
 import { type Fence, fencesOf } from './resource-page.js';
 
@@ -64,7 +66,12 @@ describe('examples', () => {
     async (_, fence) => {
       const { configuration, directory } = await loadToml(completeToml(fence));
       expect(next(fence)).toMatchObject({ language: 'text', info: '' });
-      expect(formatProblems(configuration.problems, directory)).toBe(next(fence).text);
+      // The examples shorten the list of known keys, so that a new setting doesn't change them.
+      const shortened = formatProblems(configuration.problems, directory).replace(
+        /(known keys are \w+, \w+, ).*/,
+        '$1…',
+      );
+      expect(shortened).toBe(next(fence).text);
       expect(configuration.problems.length).toBeGreaterThan(0);
     },
   );
@@ -203,53 +210,6 @@ describe('keys', () => {
   );
 });
 
-/** Reads each documented key's value from a loaded resource. */
-const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
-  keys: ({ prefix, subtrees }) => (subtrees.join() === prefix ? undefined : subtrees),
-  prefix: ({ prefix }) => prefix,
-  mode: ({ mode }) => mode,
-  owner: ({ owner }) => owner,
-  group: ({ group }) => group,
-  uid: ({ uid }) => uid,
-  gid: ({ gid }) => gid,
-  create_dest_dirs: ({ createDestDirs }) => createDestDirs,
-  missing_key: ({ missingKey }) => missingKey,
-  delimiters: ({ delimiters }) => delimiters,
-  min_entries: ({ minEntries, mayBeEmpty }) => (mayBeEmpty === true ? 0 : minEntries || undefined),
-  keep_expired: ({ keepExpired }) => (keepExpired.length === 0 ? undefined : keepExpired),
-  refuse_empty: ({ refuseEmpty }) => refuseEmpty,
-  output_format: ({ outputFormat }) => outputFormat,
-  render_timeout: ({ renderTimeoutMs }) => ({ ms: renderTimeoutMs }),
-  max_output_bytes: ({ maxOutputBytes }) => maxOutputBytes,
-  service: ({ service }) => service,
-  probe: ({ probe }) => probe,
-  check_cmd: ({ checkCmd }) => checkCmd,
-  check_cmd_timeout: ({ checkTimeoutMs }) => ({ ms: checkTimeoutMs }),
-  verify_cmd: ({ verifyCmd }) => verifyCmd,
-  verify_cmd_timeout: ({ verifyTimeoutMs }) => ({ ms: verifyTimeoutMs }),
-  reload_cmd: ({ reloadCmd }) => reloadCmd,
-  reload_cmd_timeout: ({ reloadTimeoutMs }) => ({ ms: reloadTimeoutMs }),
-  rollback_on_reload_failure: ({ rollbackOnReloadFailure }) => rollbackOnReloadFailure,
-  backup: ({ backup }) => backup,
-  stage_dir: ({ stageDir }) => stageDir,
-  in_place: ({ inPlace }) => inPlace,
-  wait: ({ wait }) => wait,
-  debounce: ({ wait }) => wait,
-  min_reload_interval: ({ minReloadIntervalMs }) => minReloadIntervalMs,
-  reload_splay: ({ reloadSplayMs }) => ({ ms: reloadSplayMs }),
-  rollout: ({ rollout }) => rollout,
-  on_drift: ({ onDrift }) => onDrift,
-  for_each: ({ forEach }) => forEach,
-};
-
-/** Formats a default as the page does. */
-function formatDefault(value: unknown): string {
-  if (value === undefined) return '';
-  if (typeof value === 'object' && value !== null && 'ms' in value)
-    return `\`"${Number(value.ms) / 1000}s"\``;
-  return `\`${JSON.stringify(value)}\``;
-}
-
 async function onlyResource(toml: string): Promise<Resource> {
   const [resource] = (await loadToml(toml)).configuration.resources;
   if (resource === undefined) throw new Error('it makes no resource');
@@ -257,16 +217,20 @@ async function onlyResource(toml: string): Promise<Resource> {
 }
 
 describe('defaults', () => {
-  const plain = entries.filter(
-    ({ key, table, defaultValue }) =>
-      (table === 'template' || table === 'group') && key in FIELDS && defaultValue !== 'required',
-  );
+  /** Other settings without which a key is an error or has no effect. */
+  const NEEDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+    prune: { for_each: '"/sites/*"', dest: '"/srv/out/{{name}}"' },
+  };
+  const optional = entries.filter(({ defaultValue }) => defaultValue.startsWith('`'));
 
-  test.each(plain.map((entry) => [entry.table, entry.key, entry] as const))(
-    '%s: %s has the documented default',
-    async (table, key, { defaultValue }) => {
-      const resource = await onlyResource(fileWith(table));
-      expect(defaultValue).toBe(formatDefault(FIELDS[key]?.(resource)));
+  test.each(optional.map((entry) => [entry.table, entry.key, entry] as const))(
+    '%s: to write the documented default of %s changes nothing',
+    (table, key, { defaultValue }) => {
+      const definitions = (keys: Readonly<Record<string, string>>) => {
+        const { resources, hooks } = parseValid(fileWith(table, { ...NEEDS[key], ...keys }));
+        return [...resources, ...hooks].map((definition) => ({ ...definition, position: undefined }));
+      };
+      expect(definitions({ [key]: defaultValue.slice(1, -1) })).toEqual(definitions({}));
     },
   );
 
@@ -283,19 +247,6 @@ describe('defaults', () => {
   });
 
   test('defaults that depend on other settings', async () => {
-    const rest = entries.filter((entry) => !plain.includes(entry) && entry.defaultValue.startsWith('`'));
-    expect(rest.map(({ table, key, defaultValue }) => [`${table}.${key}`, defaultValue])).toEqual([
-      ['template.prune', '`true`'],
-      ['hook.prefix', '`""`'],
-      ['hook.on_unchanged', '`"skip"`'],
-      ['hook.on_start', '`"skip"`'],
-      ['hook.timeout', '`"60s"`'],
-      ['hook.once', '`"host"`'],
-      ['hook.batch', '`false`'],
-      ['hook.after_files', '`false`'],
-      ['rollout.parallel', '`1`'],
-      ['rollout.healthy_for', '`"10s"`'],
-    ]);
     const { rollout } = await onlyResource(fileWith('rollout'));
     expect(rollout).toEqual({ name: 'nginx', parallel: 1, healthyForMs: 10_000 });
     const prefixed = { env: {}, prefix: '/global' };

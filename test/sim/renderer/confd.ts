@@ -1,8 +1,7 @@
-import { parseFile } from '../../../src/render/confdir/file.js';
 import { mergeInstances } from '../../../src/render/confdir/instances.js';
 import { Recipes } from '../../../src/render/confdir/recipes/recipes.js';
-import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
 import type { Configuration } from '../../../src/render/confdir/types.js';
+import { parseValid } from '../../support/definitions.js';
 import { ITEMS_KEY, keyOf, SHARED_KEY } from './content.js';
 import type { Dice } from './dice.js';
 
@@ -166,20 +165,7 @@ function linesOf({ name, role, dest, hasCheck, settings }: FileConfig): readonly
 
 /** Reads a file of conf.d with confetd's own parser and recipes, so that the renderer gets only what a user could write. */
 export function parseToml(name: string, text: string, recipes = new Recipes()) {
-  const parsed = parseFile(Buffer.from(text), {
-    name,
-    file: `/etc/confetd/conf.d/${name}.toml`,
-    templates: TEMPLATES,
-    recipes,
-    defaults: BUILT_IN_DEFAULTS,
-    cwd: '/',
-    env: {},
-    prefix: undefined,
-    prefixMode: 'replace',
-    selection: 'paths',
-  });
-  if (parsed.problems.length > 0) throw new Error(`${parsed.problems[0]?.message}, in:\n${text}`);
-  return parsed;
+  return parseValid(text, { name, file: `/etc/confetd/conf.d/${name}.toml`, templates: TEMPLATES, recipes });
 }
 
 export function toConfiguration(confd: Confd): Configuration {

@@ -2,10 +2,10 @@ import type { CommandSpec } from '../../../lib/subprocess/index.js';
 import { PROBE_ADDRESSES, type Probe } from '../../service/index.js';
 import { type Environment, expandVariables } from '../environment.js';
 import { fillItem } from '../for-each.js';
+import { PROBE, RELOAD } from '../settings/declarations.js';
 import type { Fields } from '../toml/fields.js';
 import type { Recipe } from './types.js';
 
-const DEFAULT_PROBE_TIMEOUT_MS = 5_000;
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;
 /** A URL that names a machine instead of a site. It isn't parsed, because it may have placeholders. */
 const URL_OF_ADDRESS = /^https?:\/\/(?:[^/]*@)?(?:[\d.]+|\[.*\]|localhost)(?:[:/?#]|$)/i;
@@ -41,15 +41,15 @@ export function environmentReader(env: Environment, { hasForEach = false } = {})
 
 /** Reads `probe` from a table. */
 export function readProbe(table: Fields, reader: ProbeValueReader): Probe | undefined {
-  const fields = table.table('probe', '{ http = "http://127.0.0.1/health" }');
+  const fields = RELOAD.probe.read(table);
   if (fields === undefined) return undefined;
   const probe: Probe = {
-    http: reader.string(fields, 'http'),
-    host: reader.string(fields, 'host'),
-    status: fields.integer('status', 200, 599),
-    tcp: reader.string(fields, 'tcp'),
-    command: reader.serviceCommand(fields, 'command'),
-    timeoutMs: fields.duration('timeout') ?? DEFAULT_PROBE_TIMEOUT_MS,
+    http: reader.string(fields, PROBE.http.key),
+    host: reader.string(fields, PROBE.host.key),
+    status: PROBE.status.read(fields),
+    tcp: reader.string(fields, PROBE.tcp.key),
+    command: reader.serviceCommand(fields, PROBE.command.key),
+    timeoutMs: PROBE.timeoutMs.read(fields),
   };
   fields.rejectUnknown();
   if (!['http', 'tcp', 'command'].some((key) => fields.has(key)))

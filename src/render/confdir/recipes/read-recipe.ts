@@ -14,8 +14,8 @@ import {
   type ProofQuery,
   UNIT_USER,
 } from '../../service/index.js';
+import type { Problem } from '../problem.js';
 import { type Fields, openDocument } from '../toml/fields.js';
-import type { Problem } from '../types.js';
 import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';
 import { settingsIn } from './placeholders.js';
 import { readProbe, requireSiteName } from './probe.js';

@@ -5,7 +5,8 @@ import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../
 import { closestMatch } from '../../../lib/text/index.js';
 import type { GracefulStop } from '../../service/index.js';
 import { findTomlFiles, readConfigFile } from '../directory.js';
-import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
+import { fileProblem, type Problem } from '../problem.js';
+import { type ConfdFile, NO_DEFINITIONS } from '../types.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
 import type { Recipe, RecipeOrError, Setting } from './types.js';
 

@@ -1,6 +1,7 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin } from '../../../lib/index.js';
 import { type Environment, expandVariables } from '../environment.js';
+import { RELOAD, SERVICE } from '../settings/declarations.js';
 import type { Fields } from '../toml/fields.js';
 import { type FilledRecipe, fillRecipe, instanceId } from './fill.js';
 import { fillText, type SettingValues } from './placeholders.js';
@@ -30,10 +31,10 @@ export function readService(fields: Fields, context: ServiceContext): ServiceDec
       );
     return undefined;
   }
-  const table = fields.isTable('service') ? fields.table('service', '{ name = "nginx" }') : undefined;
-  table?.require('name', 'service = { name = "nginx", … }');
+  const service = RELOAD.service.read(fields);
+  const table = typeof service === 'object' ? service : undefined;
+  const name = typeof service === 'object' ? SERVICE.name.read(service) : service;
   const [nameTable, key] = table === undefined ? [fields, 'service'] : [table, 'name'];
-  const name = nameTable.nonEmptyString(key);
   if (name === undefined) return undefined;
   const recipe = context.recipes.find(name);
   if ('error' in recipe) return nameTable.error(key, recipe.error);
@@ -48,7 +49,7 @@ export function readService(fields: Fields, context: ServiceContext): ServiceDec
         `${name} needs a ${setting}: write service = { name = "${name}", ${setting} = "…" }`,
       );
   }
-  const allowsRestart = table?.boolean('allow_restart');
+  const allowsRestart = table && SERVICE.allowsRestart.given(table);
   table?.rejectUnknown();
   for (const [setting, version] of olderVersionsInUse(recipe, given, context)) given.set(setting, version);
   const defaultConfig = findDefaultConfig(recipe, given, cwd);

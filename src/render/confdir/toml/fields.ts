@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
 import { closestMatch, invalidUtf8Position, type TextPosition } from '../../../lib/text/index.js';
-import type { Position, Problem } from '../types.js';
+import type { Position, Problem } from '../problem.js';
 import { withoutConfdSyntax } from './confd-syntax.js';
 import { parseToml, type TomlTable } from './parse.js';
 import { type KeyPath, Positions } from './positions.js';
@@ -43,7 +43,7 @@ export function openDocument(bytes: Buffer, file: string, problems: Problem[]): 
 
 /**
  * Typed access to the keys of one table. An invalid value is reported as a {@link Problem} that says what was expected,
- * and is returned as undefined, as is a missing key. schema/recording-fields.ts has the JSON Schema of each type.
+ * and is returned as undefined, as is a missing key. settings/value-types.ts has the JSON Schema of each type.
  */
 export class Fields {
   readonly #table: TomlTable;
@@ -62,15 +62,6 @@ export class Fields {
     this.#positions = positions;
     this.#problems = problems;
     this.#written = new Map(Object.keys(table).map((key) => [key.toLowerCase(), key]));
-  }
-
-  /**
-   * Whether `read` reads `key`. It is run on an empty table, which records the keys requested.
-   */
-  static isReadBy(read: (fields: Fields) => unknown, key: string): boolean {
-    const empty = new Fields({}, [], '', new Positions(''), []);
-    read(empty);
-    return empty.#known.has(key);
   }
 
   /**
@@ -235,6 +226,10 @@ export class Fields {
 
   isTable(key: string): boolean {
     return isTable(this.#table[this.#writtenKey(key)]);
+  }
+
+  isList(key: string): boolean {
+    return Array.isArray(this.#table[key]);
   }
 
   isBoolean(key: string): boolean {

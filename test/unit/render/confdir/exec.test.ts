@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { readExec } from '../../../../src/render/confdir/exec.js';
+import type { Problem } from '../../../../src/render/confdir/problem.js';
 import { Fields } from '../../../../src/render/confdir/toml/fields.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
 import { Positions } from '../../../../src/render/confdir/toml/positions.js';
-import type { Problem } from '../../../../src/render/confdir/types.js';
 import { BAD_SIGNAL } from '../../../support/messages.js';
 
 function read(text: string, command?: readonly string[]) {

@@ -1,26 +1,14 @@
 import { parse as smolParse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
 import { parseFile } from '../../../../src/render/confdir/file.js';
-import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
-import { BUILT_IN_DEFAULTS } from '../../../../src/render/confdir/reloading.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
+import { fileContext } from '../../../support/definitions.js';
 import { repeats } from '../../../support/nightly.js';
 
 const INPUTS = repeats(10_000);
 
-const context = {
-  defaults: BUILT_IN_DEFAULTS,
-  file: 'f.toml',
-  name: 'f',
-  templates: '/t',
-  cwd: '/',
-  prefix: undefined,
-  prefixMode: 'replace',
-  selection: 'paths',
-  env: {},
-  recipes: new Recipes(),
-} as const;
+const context = fileContext({ file: 'f.toml', name: 'f', templates: '/t' });
 const seeds = [
   '[template]\nsrc = "a"\ndest = "/etc/nginx/nginx.conf"\nservice = { name = "nginx", options = "-p x" }\nprobe = { http = "http://a/", tcp = "[::1]:80", timeout = 5 }\n',
   '[template]\nsrc = "a.hbs"\ndest = "/tmp/a"\nkeys = ["/a", \'/b\',\n # c\n]\nmode = "0644"\nwait = { min = "1s", max = 5 }\n',

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { instantiate } from '../../../../src/render/confdir/for-each.js';
 import { load } from '../../../../src/render/confdir/load.js';
+import { parsedResource } from '../../../support/definitions.js';
 import { loadResource, problems, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
@@ -48,6 +49,7 @@ describe('a resource', () => {
       ),
     );
     expect(resource).toEqual({
+      ...parsedResource(),
       name: 'a',
       position: { file: join(root, 'conf.d/a.toml'), line: 1, column: 1 },
       src: 'a.hbs',

@@ -1,13 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { storeOrigin } from '../../../../src/lib/index.js';
 import {
-  emptyOutput,
   modified,
   paused,
   type SourceInput,
   sourceBehind,
   tooFewKeys,
+  unfitOutput,
 } from '../../../../src/render/desired/guards.js';
+import { parsedResource } from '../../../support/definitions.js';
 
 describe('paused', () => {
   test.each([
@@ -67,14 +68,16 @@ describe('tooFewKeys', () => {
   });
 });
 
-describe('emptyOutput', () => {
+describe('unfitOutput', () => {
   test.each([
     ['', true, 'EmptyOutput'],
     [' \t\r\n', true, 'EmptyOutput'],
     [' x', true, undefined],
     ['', false, undefined],
   ])('%j with refuse_empty = %s', (text, refuseEmpty, expected) => {
-    expect(emptyOutput({ refuseEmpty, content: Buffer.from(text) })?.code).toBe(expected);
+    expect(unfitOutput(parsedResource(`refuse_empty = ${refuseEmpty}`), Buffer.from(text))?.code).toBe(
+      expected,
+    );
   });
 });
 

@@ -19,15 +19,16 @@ import type { HookFiles } from '../../../../src/render/hooks/file-gate.js';
 import { HookSet } from '../../../../src/render/hooks/hook-set.js';
 import type { HookReport, HookRun } from '../../../../src/render/hooks/report.js';
 import { VirtualClock } from '../../../sim/clock.js';
+import { parsedHook } from '../../../support/definitions.js';
 import { queueDeps } from '../../fleet/queue/support.js';
 import type { Connection, fleetStore } from '../../fleet/support.js';
 import { put } from '../../store/member/single-member.js';
 
+const BASE_HOOK = parsedHook('batch = true\nsensitive = false');
+
 export function hook(name: string, subtrees: readonly string[], more: Partial<Hook> = {}): Hook {
   const position = { file: 'h.toml', line: 1, column: 1 };
-  const defaults = { prefix: '', sensitive: false, timeoutMs: 60_000, once: 'host' } as const;
-  const delivery = { batch: true, afterFiles: false, wait: undefined };
-  return { name, position, subtrees, target: name, ...defaults, ...delivery, ...more };
+  return { ...BASE_HOOK, name, position, subtrees, target: name, ...more };
 }
 
 type Store = Awaited<ReturnType<typeof fleetStore>>;

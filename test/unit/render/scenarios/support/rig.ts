@@ -20,6 +20,7 @@ import type { Lookup, LookupResults, Resolver } from '../../../../../src/render/
 import type { RenderDeps } from '../../../../../src/render/wiring.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { parsedResource } from '../../../../support/definitions.js';
 import { MemoryFiles } from './memory-files.js';
 import { SimulatedService } from './simulated-service.js';
 import { summarizeStatus, summarizeWait } from './summaries.js';
@@ -119,50 +120,22 @@ export function sourceOf(keys: Readonly<Record<string, string>>, revision = 1): 
   return source;
 }
 
+const BASE_RESOURCE = parsedResource(`
+max_output_bytes = ${1024 * 1024}
+check_cmd_timeout = "1s"
+verify_cmd_timeout = "1s"
+reload_cmd_timeout = "1s"
+min_reload_interval = "0s"
+`);
+
 export function resource(name: string, more: Partial<Resource> = {}): Resource {
   return {
+    ...BASE_RESOURCE,
     name,
     position: { file: `/c/conf.d/${name}.toml`, line: 1, column: 1 },
     src: `${name}.hbs`,
     srcPath: `/c/templates/${name}.hbs`,
     dest: `/out/${name}`,
-    prefix: '',
-    subtrees: [''],
-    mode: undefined,
-    owner: undefined,
-    group: undefined,
-    uid: undefined,
-    gid: undefined,
-    renderTimeoutMs: 10_000,
-    maxOutputBytes: 1024 * 1024,
-    checkCmd: undefined,
-    verifyCmd: undefined,
-    reloadCmd: undefined,
-    checkTimeoutMs: 1000,
-    verifyTimeoutMs: 1000,
-    reloadTimeoutMs: 1000,
-    minReloadIntervalMs: 0,
-    wait: undefined,
-    minEntries: 0,
-    keepExpired: [],
-    createDestDirs: false,
-    onDrift: 'repair',
-    missingKey: 'error',
-    refuseEmpty: false,
-    outputFormat: undefined,
-    backup: 0,
-    stageDir: undefined,
-    inPlace: false,
-    sensitive: undefined,
-    workspace: '/templates',
-    service: undefined,
-    rollbackOnReloadFailure: false,
-    reloadSplayMs: 0,
-    rollout: undefined,
-    groupName: undefined,
-    forEach: undefined,
-    item: undefined,
-    absent: false,
     ...more,
   };
 }

@@ -2,16 +2,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
-import { parseFile } from '../../../../../src/render/confdir/file.js';
-import { Recipes, recipesFromCopies } from '../../../../../src/render/confdir/recipes/recipes.js';
-import { BUILT_IN_DEFAULTS } from '../../../../../src/render/confdir/reloading.js';
-import { DESCRIPTIONS } from '../../../../../src/render/confdir/schema/descriptions.js';
-import type { JsonSchema } from '../../../../../src/render/confdir/schema/json-schema.js';
-import { confdSchema } from '../../../../../src/render/confdir/schema/schema.js';
-import { parseToml } from '../../../../../src/render/confdir/toml/parse.js';
-import { fencesOf } from '../../../../e2e/docs/resource-page.js';
-import { template } from '../temporary-confdir.js';
-import { isValid } from './validator.js';
+import { parseFile } from '../../../../src/render/confdir/file.js';
+import { Recipes, recipesFromCopies } from '../../../../src/render/confdir/recipes/recipes.js';
+import { confdSchema } from '../../../../src/render/confdir/schema.js';
+import type { JsonSchema } from '../../../../src/render/confdir/settings/json-schema.js';
+import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
+import { fencesOf } from '../../../e2e/docs/resource-page.js';
+import { fileContext } from '../../../support/definitions.js';
+import { isValid } from './schema-validator.js';
+import { template } from './temporary-confdir.js';
 
 const recipes = new Recipes();
 const schema = confdSchema(recipes);
@@ -19,18 +18,8 @@ const schema = confdSchema(recipes);
 const schemaAccepts = (toml: string, against = schema): boolean => isValid(parseToml(toml).table, against);
 
 function readerAccepts(toml: string): boolean {
-  const { problems } = parseFile(Buffer.from(toml), {
-    file: 'a.toml',
-    name: 'a',
-    templates: '/srv/templates',
-    cwd: '/srv',
-    prefix: undefined,
-    prefixMode: 'replace',
-    selection: 'paths',
-    env: new Proxy({}, { get: () => 'set' }),
-    defaults: BUILT_IN_DEFAULTS,
-    recipes,
-  });
+  const env = new Proxy({}, { get: () => 'set' });
+  const { problems } = parseFile(Buffer.from(toml), fileContext({ env, recipes }));
   return problems.every(({ severity }) => severity !== 'error');
 }
 
@@ -47,13 +36,11 @@ function keysOf(table: JsonSchema, path: readonly (string | 0)[] = []): [(string
   ];
 }
 
-test('every key has a type and a description, and every description is used', () => {
+test('every key has a type and a description', () => {
   const keys = keysOf({ properties: { ...schema.properties, ...schema.definitions } });
   const complete = keys.filter(([, { $ref }]) => $ref !== '#/definitions/service');
   const lacking = complete.filter(([, { type, description }]) => type === undefined || !description);
   expect(lacking.map(([path]) => path.join('.'))).toEqual([]);
-  const used = complete.map(([, { description }]) => description);
-  expect(Object.values(DESCRIPTIONS).filter((description) => !used.includes(description))).toEqual([]);
 });
 
 test('every example and sample that confetd accepts is valid', () => {

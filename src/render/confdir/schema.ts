@@ -1,39 +1,19 @@
-// The JSON Schema of a file in conf.d, for editors. It is derived by running the code that reads such a file, so it has
-// the same keys and types. Rules that involve several keys are left to that code.
+// The JSON Schema of a file in conf.d, for editors. Rules that involve several keys are left to the code that reads them.
 
-import { readDefinitions } from '../file.js';
-import type { Recipes } from '../recipes/recipes.js';
-import { COMMON_SETTINGS, type Recipe } from '../recipes/types.js';
-import { BUILT_IN_DEFAULTS } from '../reloading.js';
-import type { FileContext } from '../resource.js';
-import { defaultOf } from './defaults.js';
-import { describeKey } from './descriptions.js';
-import type { JsonSchema } from './json-schema.js';
-import { RecordingFields } from './recording-fields.js';
+import type { Recipes } from './recipes/recipes.js';
+import { COMMON_SETTINGS, type Recipe } from './recipes/types.js';
+import { RELOAD, ROOT, SERVICE } from './settings/declarations.js';
+import type { JsonSchema } from './settings/json-schema.js';
+import { settingSchema, tableSchema } from './settings/setting.js';
 
 /** The name of any systemd unit. */
 const UNIT = { type: 'string', pattern: '\\.service$' } as const;
 
 export function confdSchema(recipes: Recipes): JsonSchema {
-  const context: FileContext = {
-    file: '',
-    name: '',
-    templates: '',
-    cwd: '',
-    prefix: undefined,
-    prefixMode: 'replace',
-    selection: 'paths',
-    env: {},
-    defaults: BUILT_IN_DEFAULTS,
-    recipes,
-  };
-  const root = new RecordingFields();
-  // Once for [template], and once for [[template]].
-  for (const template of [{}, []]) readDefinitions(root, { template }, context);
   return {
     $schema: 'http://json-schema.org/draft-07/schema#',
     title: 'A file in conf.d of confetd',
-    ...root.schema(),
+    ...tableSchema(ROOT),
     definitions: { service: serviceSchema(recipes) },
   };
 }
@@ -58,16 +38,12 @@ function serviceSchema(recipes: Recipes): JsonSchema {
     ...find('any.service').map((recipe) => settingsOf(recipe, { ...UNIT, not: namesOf(named) })),
   ];
   return {
-    description: describeKey('template', 'service'),
+    description: RELOAD.service.description,
     type: ['string', 'object'],
     anyOf: [namesOf(complete), UNIT, { type: 'object' }],
     properties: {
-      name: { description: describeKey('service', 'name'), type: 'string', anyOf: [namesOf(named), UNIT] },
-      allow_restart: {
-        description: describeKey('service', 'allow_restart'),
-        default: defaultOf('service', 'allow_restart'),
-        type: 'boolean',
-      },
+      name: { description: SERVICE.name.description, type: 'string', anyOf: [namesOf(named), UNIT] },
+      allow_restart: settingSchema(SERVICE.allowsRestart),
       ...Object.fromEntries(
         allSettings.map((setting) => [setting, { description: describe(setting), type: 'string' }]),
       ),

@@ -7,7 +7,7 @@ export interface JsonSchema {
   readonly definitions?: Readonly<Record<string, JsonSchema>>;
   readonly title?: string;
   readonly description?: string | undefined;
-  readonly default?: string | number | boolean | undefined;
+  readonly default?: unknown;
   readonly type?: JsonType | readonly JsonType[];
   readonly enum?: readonly string[];
   readonly minLength?: number;
