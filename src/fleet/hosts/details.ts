@@ -222,10 +222,11 @@ function outdated<Item extends Pick<ResourceStatus, 'status'>>(items: readonly I
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
 }
 
-/** A report has the `status` in other fields, and leaves the rest to the host's own status. */
+/** These fields of a `Status` shape the state, the revision and the warnings of a report. `retryAt` would change too often. */
+type NotCopied = 'status' | 'appliedRevision' | 'triesNewerChange' | 'warnings' | 'retryAt';
+/** Only the host's own status has these fields. */
 type UnreportedOfFile =
   | keyof Omit<ResourceCounters, 'name' | 'dest'>
-  | 'status'
   | 'src'
   | 'wantedRevision'
   | 'check'
@@ -240,7 +241,6 @@ type UnreportedOfFile =
   | 'certificateExpiresAt'
   | 'loaded';
 type UnreportedOfHook =
-  | 'status'
   | 'subtrees'
   | 'patterns'
   | 'wantedRevision'
@@ -267,11 +267,14 @@ function reportedFile(
     reason: reasonOf(status),
     cause: change && changeSummary(change),
     subtrees: widenSubtrees(MAX_SUBTREES_LENGTH, subtrees),
-  } satisfies EveryField<ResourceStatus, UnreportedOfFile>;
+  } satisfies EveryField<ResourceStatus & Status, UnreportedOfFile | NotCopied>;
 }
 
 function reportedHook({ name, state, status }: HookStatus & Pick<ReportedHook, 'state'>): ReportedHook {
-  return { name, state, reason: reasonOf(status) } satisfies EveryField<HookStatus, UnreportedOfHook>;
+  return { name, state, reason: reasonOf(status) } satisfies EveryField<
+    HookStatus & Status,
+    UnreportedOfHook | NotCopied
+  >;
 }
 
 function changeSummary({ key, revision, deleted, changedBy, changedAt }: ChangedKey): ChangeSummary {

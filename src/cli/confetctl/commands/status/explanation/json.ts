@@ -8,10 +8,39 @@ import {
   type RenderWhyResponse,
 } from '../../../../../proto/generated/render.js';
 import { stateName } from '../../../../../proto/index.js';
-import { snakeCase } from '../../../../output/json-line.js';
+import { snakeCase, snakeCaseExcept } from '../../../../output/json-line.js';
 import { hookJson } from '../../../files/hooks.js';
 import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from '../../../files/json.js';
 import { describeAuthor } from '../files/status-text.js';
+
+/** The fields of a file's status that `fileJson` converts itself, or takes from the response, and those that it omits. */
+const CONVERTED = [
+  'dest',
+  'name',
+  'status',
+  'sensitive',
+  'subtrees',
+  'cause',
+  'check',
+  'reload',
+  'service',
+  'lines',
+] as const;
+const OMITTED = [
+  'src',
+  'renders',
+  'renderMs',
+  'swaps',
+  'swappedAt',
+  'drifts',
+  'reloads',
+  'failedReloads',
+  'failures',
+  'succeededAt',
+  'running',
+  'certificateExpiresAt',
+  'loaded',
+] as const;
 
 export function fileJson(response: RenderWhyResponse): GoJsonObject {
   const { status, cause, caused, newest } = response;
@@ -23,7 +52,7 @@ export function fileJson(response: RenderWhyResponse): GoJsonObject {
     template_files: response.templateFiles,
     item: response.item === '' ? null : response.item,
     ...statusJson(status?.status),
-    ...(status && snakeCase(status, 'wantedRevision', 'reloadDue')),
+    ...(status && snakeCaseExcept(status, ...CONVERTED, ...OMITTED)),
     ...snakeCase(response, 'sensitive', 'known', 'subtrees'),
     keys: listJson(response.keys, (item) => snakeCase(item, 'key', 'exists', 'revision')),
     globs: listJson(response.globs, (item) => snakeCase(item, 'glob', 'matches', 'revision')),
