@@ -145,7 +145,7 @@ export class Reporter implements ReconcileListener {
     if (differences.length > 0 || reason?.code === 'Modified')
       history.replacesForeign = observed?.file !== undefined && isForeign(file, observed.file.content);
     if (reason?.code === 'Modified')
-      history.recordExcerpt(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
+      history.recordKeptEdit(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
     if (reason !== undefined) return;
     const level = policy.logsLikeConfd ? 'info' : 'debug';
     for (const difference of differences) log[level]({ dest }, difference);

@@ -56,7 +56,8 @@ export async function why(
     caused: caused && encodeHistoryEntry(caused, resource.dest),
     reconciles: entries.map((entry) => encodeHistoryEntry(entry, resource.dest)),
     verify: verify && encodeCommand(verify),
-    diff: lastDiff(file),
+    // Beside the reason `Modified`, the diff of an earlier change would pass for the edit.
+    diff: status.status?.reason?.code === 'Modified' && !history.isExcerptOfEdit ? '' : lastDiff(file),
     diffIsPrivate: history.isPrivate,
     sensitive: status.sensitive || history.excerpt?.isSensitive === true,
     content: undefined,

@@ -57,6 +57,7 @@ export class FileHistory {
   #failedCause: RenderCause | undefined;
   #lines: LineCounts | undefined;
   #excerpt: Excerpt | undefined;
+  #isExcerptOfEdit = false;
 
   /** Newest first. */
   get entries(): readonly HistoryEntry[] {
@@ -93,6 +94,11 @@ export class FileHistory {
   /** What the last change was, written or not; undefined if there was none, or it is too large. */
   get excerpt(): Excerpt | undefined {
     return this.#excerpt;
+  }
+
+  /** Whether the excerpt comes from {@link recordKeptEdit}. A scan finds an edit without comparing the contents. */
+  get isExcerptOfEdit(): boolean {
+    return this.#isExcerptOfEdit;
   }
 
   /**
@@ -143,11 +149,14 @@ export class FileHistory {
   ): void {
     const counts = countLines(before, after);
     this.#lines = counts && { ...counts, revision };
-    this.recordExcerpt(before, after, isSensitive);
+    this.#excerpt = excerptOf(before, after, isSensitive, this.replacesForeign);
+    this.#isExcerptOfEdit = false;
   }
 
-  recordExcerpt(before: Buffer | undefined, after: Buffer | undefined, isSensitive: boolean): void {
-    this.#excerpt = excerptOf(before, after, isSensitive, this.replacesForeign);
+  /** Records the change that would undo an edit by hand, which confetd leaves in place. */
+  recordKeptEdit(edited: Buffer | undefined, desired: Buffer | undefined, isSensitive: boolean): void {
+    this.#excerpt = excerptOf(edited, desired, isSensitive, this.replacesForeign);
+    this.#isExcerptOfEdit = true;
   }
 }
 

@@ -155,13 +155,14 @@ function LocalFile({ view, dest }: HostFileProps) {
     subtrees = [],
     status,
     swaps,
+    drifts,
   } = localStatus.value?.resources.find((file) => file.dest === dest) ?? {};
   const newest =
     changes.value?.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''))?.revision ?? 0;
   const hasApplied = (status?.appliedRevision ?? 0) >= newest;
   const stateKey = JSON.stringify([status?.reason, status?.warnings]);
   // A change of the template or a repair rewrites the file without a change of keys.
-  const inputs = [newest, hasApplied, stateKey, swaps, refreshCount.value];
+  const inputs = [newest, hasApplied, stateKey, swaps, drifts, refreshCount.value];
   const { value: details, error } = useAsync(() => fetchFileWithTexts(dest), inputs);
   const refresh = () => {
     refreshCount.value++;
@@ -265,7 +266,9 @@ function LastChange({ details }: { readonly details: FileDetails }) {
             ? SENSITIVE_DIFF_NOTICE
             : isDiffPrivate
               ? PRIVATE_DIFF_NOTICE
-              : "The file hasn't changed since confetd was started, or the diff is too long."}
+              : status?.status?.reason?.code === 'Modified'
+                ? 'There is no diff of this edit.'
+                : "The file hasn't changed since confetd was started, or the diff is too long."}
         </p>
       )}
     </section>

@@ -20,7 +20,7 @@ import {
 } from '../../model/problems.js';
 import { capitalize, formatList } from '../../model/text.js';
 import { linkTo } from '../../route.js';
-import { hosts, isServingHost } from '../../state.js';
+import { hosts, isServingHost, localStatus } from '../../state.js';
 import { BadgeIcon } from '../badge.js';
 import { Toggle } from '../controls.js';
 import { Diff } from '../diff.js';
@@ -186,7 +186,9 @@ function Consequence({ cause }: { readonly cause: ShownCause }) {
 
 /** Shows the manual edit of one of the serving host's files, if the user may see it. */
 function ManualEditDiff({ dest, message }: { readonly dest: string; readonly message: string }) {
-  const { value: details } = useAsync(() => fetchFileDetails(dest), [message]);
+  // The daemon has the diff once it has counted the edit.
+  const drifts = localStatus.value?.resources.find((file) => file.dest === dest)?.drifts;
+  const { value: details } = useAsync(() => fetchFileDetails(dest), [message, drifts]);
   if (details?.status?.status?.reason?.code !== 'Modified' || !details.diff) return null;
   return (
     <MaskedDiff subtrees={details.subtrees}>

@@ -199,6 +199,17 @@ describe('what caused the last render', () => {
     expect(await ask(rig)).toMatchObject({ diff: expect.stringContaining('-2\n+3\n') });
   });
 
+  test('does not pass for an edit by hand that only a scan has found', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 300_000 }).template('x', '$/a');
+    await rig.start(resource('x'));
+    await rig.put({ '/a': '2' });
+    rig.files.put('/out/x', 'by hand');
+    await rig.renderer.checkDrift();
+    expect(await ask(rig)).toMatchObject({ status: { status: { reason: { code: 'Modified' } } }, diff: '' });
+    await rig.advance(300_000);
+    expect((await ask(rig)).diff).toContain('-by hand\n');
+  });
+
   test('of a file that may contain secrets of the host is marked', async () => {
     const rig = new Rig({ source: sourceOf({}) });
     withTemplate(rig, ({ env }) => String(env.PASSWORD));
