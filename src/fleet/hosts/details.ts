@@ -222,7 +222,10 @@ function outdated<Item extends Pick<ResourceStatus, 'status'>>(items: readonly I
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
 }
 
-/** These fields of a `Status` shape the state, the revision and the warnings of a report. `retryAt` would change too often. */
+/**
+ * Fields that a report doesn't copy by name. It derives its state, revision and warnings from most of them, and leaves out
+ * `retryAt`, because each retry would then rewrite the report.
+ */
 type NotCopied = 'status' | 'appliedRevision' | 'triesNewerChange' | 'warnings' | 'retryAt';
 /** Only the host's own status has these fields. */
 type UnreportedOfFile =

@@ -337,7 +337,7 @@ export const HOOK = {
   }),
   ...PLAIN_HOOK,
 
-  // These are read like those of a file, and differ only in their descriptions.
+  // A hook shares the following settings with a file. Only their descriptions differ.
   keys: {
     ...FILE.keys,
     description:
