@@ -113,9 +113,11 @@ describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () =>
       writeFiles(directory, { 'site.pem': 'broken' });
       expect([await hangUp(), await served()]).toEqual([1, 'second']);
       await daemon.process.printed('cannot load certificate');
+      // confetd retries the failed check by itself. A SIGHUP would add a reload if it came after that retry.
       await renew('third');
-      expect(await hangUp()).toBe(0);
-      await eventually(async () => expect(await served()).toBe('third'));
+      await eventually(async () =>
+        expect([await ctl('wait', '--local'), await served()]).toEqual([0, 'third']),
+      );
 
       await renew('fourth');
       expect(await ctl('pause', join(directory, 'page.conf'))).toBe(0);

@@ -148,6 +148,24 @@ describe('a SIGHUP to confetd', () => {
     expect(loads).toEqual(['SIGUSR1 1 1', 'SIGUSR1 2 1']);
   });
 
+  test.each([
+    ['the next retry', (rig: Rig) => rig.advance(60_000)],
+    ['another SIGHUP, before that retry', hangUp],
+  ])('is followed up after a failed check by %s', async (_name, followUp) => {
+    const { rig, loads } = await supervised({ reloadSignal: 'SIGUSR1' }, { verifyCmd: 'verify' });
+    rig.onRun = () => 1;
+    await hangUp(rig);
+    // These retries fail too, so that the backoff grows beyond the second that `hangUp` lets pass.
+    for (let retry = 0; retry < 4; retry++) await rig.advance(60_000);
+    expect(loads).toEqual([]);
+
+    rig.onRun = () => 0;
+    await followUp(rig);
+    expect(loads).toEqual(['SIGUSR1 1 1']);
+    await rig.advance(60_000);
+    expect(loads).toEqual(['SIGUSR1 1 1']);
+  });
+
   test("doesn't try a rejected content again", async () => {
     const { rig, loads } = await supervised({ reloadSignal: 'SIGUSR1', probe });
     await rig.put({ '/x': 'ill' });
