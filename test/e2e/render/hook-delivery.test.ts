@@ -76,9 +76,12 @@ test('after kill -9, a hook on the embedded store gets what it had failed on, or
   expect(await logUntil('put /h/3')).toEqual(['put /h/1', 'put /h/2', 'delete /h/2', 'put /h/3']);
 
   await saved(state, revision);
+  rmSync(path('failed'));
   create('broken');
   await put(daemon.endpoint, '/h/4');
   await ctl(daemon.endpoint, 'compact', '--physical', String(await put(daemon.endpoint, '/other')));
+  // A hook that is just starting would outlive its daemon, find `broken` removed, and succeed.
+  await waitForFile(path('failed'), Boolean);
   await daemon.kill();
   rmSync(path('broken'));
   await daemon.restart();
