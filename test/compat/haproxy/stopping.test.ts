@@ -5,6 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { linuxProcesses } from '../../../src/render/service/os/linux/processes.js';
 import { HAPROXY, resourceFiles } from '../../e2e/services/proxies.js';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
@@ -71,12 +72,15 @@ describe.each(await haproxyPrograms())('HAProxy $version', ({ path }) => {
       };
     }
 
-    /** A master ignores the signal at the end of its start or reload, and otherwise logs it. */
-    const signalStop = () =>
-      eventually(() => {
-        haproxy.signal('SIGUSR1');
-        if (mode !== 'no master') expect(haproxy.output).toContain('Exiting Master process');
-      });
+    /** A master ignores signals at the end of its start or reload. The last handler that it installs is that of SIGUSR2. */
+    const waitForMaster = () =>
+      eventually(async () => expect(await linuxProcesses.catches(haproxy.pid, 'SIGUSR2')).toBe(true));
+
+    async function signalStop(): Promise<void> {
+      if (mode !== 'no master') await waitForMaster();
+      haproxy.signal('SIGUSR1');
+      if (mode !== 'no master') await haproxy.printed('Exiting Master process');
+    }
 
     async function beginStop(): Promise<void> {
       await signalStop();
@@ -102,6 +106,7 @@ describe.each(await haproxyPrograms())('HAProxy $version', ({ path }) => {
       page,
       startDaemon,
       hold,
+      waitForMaster,
       signalStop,
       beginStop,
       expectStopToEnd,
@@ -155,14 +160,12 @@ describe.each(await haproxyPrograms())('HAProxy $version', ({ path }) => {
   });
 
   test('is not stopping after a failed reload of another port, and a crash stays one', async () => {
-    const { port, file, haproxy, page, startDaemon } = await start('no master socket');
+    const { port, file, haproxy, page, startDaemon, waitForMaster } = await start('no master socket');
     const otherPort = await claimPort();
     writeFileSync(file, `${readFileSync(file, 'utf8').replace(`:${port}`, `:${otherPort}`)}\nnonsense\n`);
-    // HAProxy ignores the signal at the end of its start.
-    await eventually(() => {
-      if (!haproxy.output.includes('Reloading')) haproxy.signal('SIGUSR2');
-      expect(haproxy.output).toContain('nonsense');
-    });
+    await waitForMaster();
+    haproxy.signal('SIGUSR2');
+    await haproxy.printed('nonsense');
     const daemon = await startDaemon();
     expect(await put(daemon, '/main/port', String(otherPort))).toMatchObject({ code: 0 });
     expect(await page(otherPort)).toBe('old');
