@@ -8,7 +8,7 @@ import { pollUntil } from '../os/poll.js';
 import { programNames, runsProgram } from '../process/search.js';
 import { supervisedProcesses } from '../process/supervised.js';
 import { terminateProcesses } from '../process/terminate.js';
-import { ifAlive, processTree } from '../process/tree.js';
+import { ifAlive, processTree, workersOf } from '../process/tree.js';
 import type { ServiceSpec } from '../types.js';
 import type { Supervisor } from './supervisor.js';
 
@@ -88,8 +88,24 @@ export async function stopGracefully(
     const hasEnded = async () => (mains.length === 0 ? hasExited : (await remaining()).length === 0);
     for (let repeats = 0; !hurry.aborted; repeats++) {
       if (mains.length === 0) child.signal(signal);
-      for (const main of await remaining()) os.processes.signal(main, signal);
+      for (const main of await remaining())
+        if (repeats === 0 || (await mayRepeat(main, signal, os).catch(() => false)))
+          os.processes.signal(main, signal);
       if (await pollUntil(hasEnded, backoffMs(repeats, REPEAT_BACKOFF), os.clock, hurry)) return;
     }
   });
+}
+
+/**
+ * Whether the newest worker handles the signal, which its master passes on. A worker of HAProxy removes its handlers some
+ * milliseconds before it exits (seen in 2.6 and 3.2). Unless the newest one exits cleanly, the master terminates the old
+ * workers, and so cuts their connections off.
+ */
+async function mayRepeat(
+  main: ProcessInfo,
+  signal: NodeJS.Signals,
+  { processes }: OperatingSystem,
+): Promise<boolean> {
+  const [newest] = await workersOf(main, processes);
+  return newest === undefined || processes.handles(newest.pid, signal);
 }
