@@ -10,6 +10,10 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 // A hash with the default cost can take longer on a busy machine than clients wait for a log-in.
 process.env.CONFETD_BCRYPT_COST = '4';
 
+// Many tests wait for sockets, disks or other processes, so one further worker keeps the cores busy. More of them would
+// slow down the services, for which confetd has real deadlines.
+process.env.TEST_WORKERS ??= String(availableParallelism() + 1);
+
 // A test's path says when it runs: see "Tests" in docs/CONTRIBUTING.md.
 const SLOW_UNIT = 'test/unit/**/*.slow.test.ts';
 const ALONE = 'test/{e2e,compat}/**/*.alone.*test.ts';
@@ -44,9 +48,7 @@ export default defineConfig({
     // As many processes as workers for all files, which halves the time of the unit tests. A module that files share must
     // register no hooks when it is imported: that happens once per process.
     isolate: false,
-    // Many tests wait for sockets, disks or other processes, so one further worker keeps the cores busy. More of them would
-    // slow down the services, for which confetd has real deadlines.
-    maxWorkers: Number(process.env.TEST_WORKERS ?? availableParallelism() + 1),
+    maxWorkers: Number(process.env.TEST_WORKERS),
     reporters: process.env.CI === undefined ? ['default'] : ['default', 'json'],
     outputFile: { json: 'out/vitest.json' },
     // For `npm run coverage`. The page runs only in a browser.
