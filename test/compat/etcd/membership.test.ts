@@ -20,8 +20,8 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       // No voter can be added before all have been connected for five seconds.
       await eventually(
         async () => {
-          const { code } = await ctl('member', 'add', 'probe', '--peer-urls=http://127.0.0.1:9');
-          if (code !== 0) throw new Error('unhealthy');
+          const added = await ctl('member', 'add', 'probe', '--peer-urls=http://127.0.0.1:9');
+          if (added.code !== 0) throw new Error(`no member was added: ${JSON.stringify(added)}`);
         },
         { timeoutMs: 20_000 },
       );
