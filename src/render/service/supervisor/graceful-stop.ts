@@ -88,24 +88,26 @@ export async function stopGracefully(
     const hasEnded = async () => (mains.length === 0 ? hasExited : (await remaining()).length === 0);
     for (let repeats = 0; !hurry.aborted; repeats++) {
       if (mains.length === 0) child.signal(signal);
-      for (const main of await remaining())
-        if (repeats === 0 || (await mayRepeat(main, signal, os).catch(() => false)))
-          os.processes.signal(main, signal);
+      for (const main of await remaining()) {
+        if (repeats === 0) os.processes.signal(main, signal);
+        // A repetition that fails, as when the process has just exited, is no reason to terminate the command.
+        else await repeatSignal(main, signal, os).catch(() => {});
+      }
       if (await pollUntil(hasEnded, backoffMs(repeats, REPEAT_BACKOFF), os.clock, hurry)) return;
     }
   });
 }
 
 /**
- * Whether the newest worker handles the signal, which its master passes on. A worker of HAProxy removes its handlers some
- * milliseconds before it exits (seen in 2.6 and 3.2). Unless the newest one exits cleanly, the master terminates the old
- * workers, and so cuts their connections off.
+ * Signals a master again, unless its newest worker, to which it passes the signal on, has no handler. A worker of HAProxy
+ * removes its handlers some milliseconds before it exits (seen in 2.6 and 3.2). Unless the newest one exits cleanly, the
+ * master terminates the old workers, and so cuts their connections off.
  */
-async function mayRepeat(
+async function repeatSignal(
   main: ProcessInfo,
   signal: NodeJS.Signals,
   { processes }: OperatingSystem,
-): Promise<boolean> {
+): Promise<void> {
   const [newest] = await workersOf(main, processes);
-  return newest === undefined || processes.handles(newest.pid, signal);
+  if (newest === undefined || (await processes.handles(newest.pid, signal))) processes.signal(main, signal);
 }

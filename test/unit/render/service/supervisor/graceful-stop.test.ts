@@ -4,15 +4,28 @@ import type { Child, ChildExit } from '../../../../../src/lib/subprocess/index.j
 import { stopGracefully } from '../../../../../src/render/service/supervisor/graceful-stop.js';
 import { EXEC_DEFAULTS } from '../../../../../src/render/service/supervisor/settings.js';
 import { Supervisor } from '../../../../../src/render/service/supervisor/supervisor.js';
-import { SimulatedHost } from '../simulated-host.js';
+import { SimulatedHost, systemError } from '../simulated-host.js';
 
-/** Stops a master with an old and a new worker, which exits after 10 s. Resolves with the times at which it was signalled. */
-async function signalTimes(withoutHandler?: 'old' | 'new'): Promise<readonly number[]> {
+interface Scenario {
+  /** The worker that has no handler at the first repetition, and exits before the second. */
+  readonly withoutHandler?: 'old' | 'new';
+  /** When sending the signal fails. */
+  readonly failsAtMs?: number;
+}
+
+/** Stops a master that has two workers and takes 10 s to exit. Resolves with the times at which it was signalled. */
+async function signalTimes({ withoutHandler, failsAtMs }: Scenario = {}): Promise<readonly number[]> {
   const host = new SimulatedHost();
   const { clock } = host;
   const startMs = clock.monotonicMs();
   const times: number[] = [];
-  const master = host.start('web', { onSignal: () => times.push(clock.monotonicMs() - startMs) });
+  const master = host.start('web', {
+    onSignal() {
+      const elapsedMs = clock.monotonicMs() - startMs;
+      if (elapsedMs === failsAtMs) throw systemError('EMFILE');
+      times.push(elapsedMs);
+    },
+  });
   for (const name of ['old', 'new']) {
     const worker = host.start('web', { parent: master.pid });
     if (name !== withoutHandler) continue;
@@ -43,7 +56,11 @@ describe('the graceful stop signal', () => {
   });
 
   test('is not repeated while the newest worker has no handler for it', async () => {
-    expect(await signalTimes('new')).toEqual([0, 3_000, 7_000]);
-    expect(await signalTimes('old')).toEqual([0, 1_000, 3_000, 7_000]);
+    expect(await signalTimes({ withoutHandler: 'new' })).toEqual([0, 3_000, 7_000]);
+    expect(await signalTimes({ withoutHandler: 'old' })).toEqual([0, 1_000, 3_000, 7_000]);
+  });
+
+  test('is still repeated after a repetition has failed', async () => {
+    expect(await signalTimes({ failsAtMs: 1_000 })).toEqual([0, 3_000, 7_000]);
   });
 });
