@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-require('./check-node.cjs');
+require('./check-installation.cjs');
 // Without a handler SIGUSR1 opens Node's inspector, which lets any local user run code in this process. To debug, start
 // it with NODE_OPTIONS=--inspect.
 process.on('SIGUSR1', () => {});

@@ -20,11 +20,49 @@ async function npm(args: readonly string[], cwd: string): Promise<Result> {
   return result;
 }
 
+function cleanCheckout(): string {
+  const checkout = join(scratch(), 'confetd');
+  cpSync(ROOT, checkout, { recursive: true, filter: (path) => !GENERATED.includes(basename(path)) });
+  return checkout;
+}
+
+/** Starts the daemon of the package in `installed`, and follows a put to its file. */
+async function expectPutToRender(node: string, installed: string): Promise<void> {
+  const directory = scratch();
+  writeFiles(directory, {
+    'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\nkeys = ["/web"]\n',
+    'templates/web.hbs': 'address {{getv "/web/address" "none"}}\n',
+  });
+  const [client, peer] = [await claimPort(), await claimPort()].map((port) => `http://127.0.0.1:${port}`);
+  const daemon = new Child(
+    node,
+    [
+      ...[join(installed, 'bin/confetd.cjs'), '--confdir', '.', '--data-dir', 'data'],
+      ...['--listen-client-urls', `${client}`, '--advertise-client-urls', `${client}`],
+      ...['--listen-peer-urls', `${peer}`, '--initial-advertise-peer-urls', `${peer}`],
+      ...['--initial-cluster', `default=${peer}`],
+    ],
+    { cwd: directory },
+  );
+  await eventually(
+    async () => {
+      if (!(await fetch(`${client}/health`)).ok) throw new Error('not healthy');
+    },
+    { timeoutMs: 30_000, what: () => daemon.output },
+  );
+  const confetctl = join(installed, 'bin/confetctl.cjs');
+  const put = [confetctl, '--endpoints', `${client}`, 'put', '--wait', '/web/address', '127.0.0.1:8001'];
+  const { code, stdout, stderr } = await run(node, put);
+  expect([code, stderr]).toEqual([0, '']);
+  expect(stdout).toContain('web.conf');
+  expect(readFileSync(join(directory, 'web.conf'), 'utf8')).toBe('address 127.0.0.1:8001\n');
+  expect((await daemon.end('SIGTERM')).code).toBe(0);
+}
+
 describe('the npm package built from a clean checkout', () => {
   let installed: string;
   beforeAll(async () => {
-    const checkout = join(scratch(), 'confetd');
-    cpSync(ROOT, checkout, { recursive: true, filter: (path) => !GENERATED.includes(basename(path)) });
+    const checkout = cleanCheckout();
     symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
     const { stdout } = await npm(['pack', '--silent'], checkout);
     const prefix = scratch();
@@ -123,35 +161,20 @@ describe('the npm package built from a clean checkout', () => {
     expect([code, stdout]).toEqual([0, expect.stringContaining('# pass 3')]);
   });
 
-  test.each(NODES)('starts, stores a key and renders a file on %s', async (node) => {
-    const directory = scratch();
-    writeFiles(directory, {
-      'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\nkeys = ["/web"]\n',
-      'templates/web.hbs': 'address {{getv "/web/address" "none"}}\n',
-    });
-    const [client, peer] = [await claimPort(), await claimPort()].map((port) => `http://127.0.0.1:${port}`);
-    const daemon = new Child(
-      node,
-      [
-        ...[join(installed, 'bin/confetd.cjs'), '--confdir', '.', '--data-dir', 'data'],
-        ...['--listen-client-urls', `${client}`, '--advertise-client-urls', `${client}`],
-        ...['--listen-peer-urls', `${peer}`, '--initial-advertise-peer-urls', `${peer}`],
-        ...['--initial-cluster', `default=${peer}`],
-      ],
-      { cwd: directory },
-    );
-    await eventually(
-      async () => {
-        if (!(await fetch(`${client}/health`)).ok) throw new Error('not healthy');
-      },
-      { timeoutMs: 30_000, what: () => daemon.output },
-    );
-    const confetctl = join(installed, 'bin/confetctl.cjs');
-    const put = [confetctl, '--endpoints', `${client}`, 'put', '--wait', '/web/address', '127.0.0.1:8001'];
-    const { code, stdout, stderr } = await run(node, put);
-    expect([code, stderr]).toEqual([0, '']);
-    expect(stdout).toContain('web.conf');
-    expect(readFileSync(join(directory, 'web.conf'), 'utf8')).toBe('address 127.0.0.1:8001\n');
-    expect((await daemon.end('SIGTERM')).code).toBe(0);
-  });
+  test.each(NODES)('starts, stores a key and renders a file on %s', (node) =>
+    expectPutToRender(node, installed),
+  );
 });
+
+test('a project that depends on the git repository gets the programs and the library', async () => {
+  const repository = cleanCheckout();
+  const identity = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
+  for (const args of [['init'], ['add', '.'], ['commit', '--message', 'All files']])
+    expect(await run('git', [...identity, ...args], { cwd: repository })).toMatchObject({ code: 0 });
+  const cwd = scratch();
+  writeFiles(cwd, { 'package.json': '{}' });
+  await npm(['install', `git+file://${repository}`], cwd);
+  await expectPutToRender(NPM_NODE, join(cwd, 'node_modules/confetd'));
+  const script = `require('confetd').render({ text: '{{a}}', keys: { a: 1 } }).then(console.log)`;
+  expect(await run(NPM_NODE, ['--eval', script], { cwd })).toMatchObject({ code: 0, stdout: '1\n' });
+}, 600_000);

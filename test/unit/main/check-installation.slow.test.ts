@@ -1,6 +1,10 @@
 import { execFile } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { scratch } from '../../support/daemon.js';
 
 /** Runs before the program and gives this Node.js another version. */
 const fake = (version: string) =>
@@ -21,4 +25,14 @@ test.each(['confetd', 'confetctl'])('%s says which Node.js it needs', async (pro
   });
   await expect(start(program, '20.18.9', '--help')).rejects.toMatchObject({ code: 1 });
   expect((await start(program, '20.19.0', '--help')).stdout).toContain('Usage:');
+});
+
+test.each(['confetd', 'confetctl'])("%s says in one line that its checkout isn't built", async (program) => {
+  const checkout = scratch();
+  for (const name of ['bin', 'package.json'])
+    cpSync(new URL(`../../../${name}`, import.meta.url), join(checkout, name), { recursive: true });
+  expect(await run(process.execPath, [join(checkout, `bin/${program}.cjs`)])).toMatchObject({
+    code: 1,
+    stderr: `confetd isn't built yet: run "npm ci && npm run build" in ${checkout}\n`,
+  });
 });
