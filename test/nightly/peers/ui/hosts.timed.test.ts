@@ -130,7 +130,9 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
       );
       return gzipSync(await response.text()).length;
     });
-    expect((await Promise.all(files)).reduce((sum, size) => sum + size)).toBeLessThan(60_000);
+    // A new TCP connection delivers 10, 20 and 40 packets of 1,460 bytes in its first three round trips. A larger page
+    // would need a fourth.
+    expect((await Promise.all(files)).reduce((sum, size) => sum + size)).toBeLessThan(70 * 1460);
   });
 
   test('is shown at / to browsers only', async () => {
