@@ -1,11 +1,12 @@
 // Compares the output that a page of the documentation shows with what its commands really print.
+
 import { expect } from 'vitest';
+import { maskDurations } from './durations.js';
 
 /** Replaces what differs from run to run: times, durations, revisions, IDs, and the widths of columns. */
 function normalize(text: string): string {
-  return text
+  return maskDurations(text)
     .replace(/(\d{4}-\d\d-\d\d[T ]|\b)\d\d:\d\d:\d\d(\.\d+)?Z?/g, 'TIME')
-    .replace(/\b\d+(\.\d+)? ?(µs|ms|s)\b/g, 'DURATION')
     .replace(/\b(rev|revision) \d+/g, '$1 N')
     .replace(/\b[0-9a-f]{12,16}\b/g, 'ID')
     .split('\n')

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confetctl, program, type Run } from '../../support/confetctl.js';
+import { maskDurations } from '../../support/durations.js';
 import { EtcdCluster } from '../../support/etcd-cluster.js';
 import { peer, peers } from '../../support/peers.js';
 import { Harness } from '../../unit/server/harness.js';
@@ -179,7 +180,7 @@ function maskMember(run: Run, id: string, urls: readonly string[]): Run {
 }
 
 function withoutTimes({ exitCode, stdout, stderr }: Run) {
-  const text = `${stdout}${stderr}`.replace(/[\d.]+[mµ]?s/g, 'TIME').replace(/[ -]+/g, ' ');
+  const text = maskDurations(`${stdout}${stderr}`).replace(/[ -]+/g, ' ');
   return {
     exitCode,
     lines: text

@@ -1,4 +1,5 @@
 import type { Run } from '../../support/confetctl.js';
+import { maskDurations } from '../../support/durations.js';
 
 /** Masks what differs between two runs: revisions, Raft indexes, times, lease IDs, and etcdctl's log lines. */
 export function normalize({ exitCode, stdout, stderr }: Run): Run {
@@ -11,7 +12,7 @@ export function normalize({ exitCode, stdout, stderr }: Run): Run {
 
 function normalizeText(text: string): string {
   return (
-    text
+    maskDurations(text)
       // The size of the database may change between the two calls.
       .replace(/ *\d+(?:\.\d+)? [kM]B */g, ' SIZE ')
       .replace(/ *\d+% */g, ' N% ')
@@ -23,10 +24,8 @@ function normalizeText(text: string): string {
         /^("(?:Prev)?(?:\w*Revision|Version|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Hash)" : )\d+$/gm,
         '$1N',
       )
-      .replace(/\d+(\.\d+)?(\u00c2\u00b5s|µs|ms|s)\b/g, 'TIME')
       .replace(/ {2,}TOOK {2,}/g, ' TOOK ')
       .replace(/-{8,16}/g, '--------')
-      .replace(/remaining\(\d+s\)/g, 'remaining(N)')
       .replace(/"(TTL|ttl)"( ?: ?)\d+/g, '"$1"$2N')
       .replace(/^(lease )[0-9a-f]{16}( granted)/gm, '$1ID$2')
       .replace(/"ID"( ?: ?)\d{15,20}/g, '"ID"$1N')

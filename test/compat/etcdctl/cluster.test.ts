@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { maskDurations } from '../../support/durations.js';
 import { etcdVersion, peer } from '../../support/peers.js';
 import { CLUSTER_ID, etcdctl, KINDS, MEMBER_ID, output, type Server, startServer } from '../etcd/servers.js';
 
@@ -71,10 +72,8 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     test('endpoint health', async () => {
       const { code, stdout, stderr } = await etcdctl(server, ['endpoint', 'health']);
       expect(code).toBe(0);
-      expect(`${stdout}${stderr}`).toMatch(
-        new RegExp(
-          `^${server.endpoint} is healthy: successfully committed proposal: took = [\\d.]+[mµ]?s\n$`,
-        ),
+      expect(maskDurations(`${stdout}${stderr}`)).toBe(
+        `${server.endpoint} is healthy: successfully committed proposal: took = TIME\n`,
       );
     });
 

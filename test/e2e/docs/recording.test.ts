@@ -1,9 +1,11 @@
 /** Generates the terminal recording at the top of README.md: `npm run demo`. */
+
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { claimPort, scratch, writeFiles } from '../../support/daemon.js';
+import { maskDurations } from '../../support/durations.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal, pidOf, remainingLines } from '../../support/terminal.js';
@@ -74,8 +76,7 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
 
     const recorded = terminalSvg(LABEL, TITLES, steps);
     const committed = existsSync(IMAGE) ? readFileSync(IMAGE, 'utf8') : '';
-    const withoutTimes = (svg: string): string =>
-      svg.replace(/[\d.]+ m?s\b/g, 'TIME').replace(/textLength="[\d.]+"/g, '');
+    const withoutTimes = (svg: string): string => maskDurations(svg).replace(/textLength="[\d.]+"/g, '');
     if (withoutTimes(recorded) === withoutTimes(committed)) return;
     if (process.env.TEST_WRITE_PICTURES === '1') writeFileSync(IMAGE, recorded);
     else expect(withoutTimes(recorded), 'run `npm run demo`').toBe(withoutTimes(committed));
