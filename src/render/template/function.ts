@@ -130,6 +130,11 @@ export interface TemplateFunction {
   readonly callPlain?: PlainCall;
 }
 
+/** Whether a function is the user's own. What is known about a built-in function of that name doesn't apply then. */
+export function isHelper(fn: TemplateFunction | undefined): boolean {
+  return fn?.callPlain !== undefined;
+}
+
 /** Calls JavaScript code with plain data as `this` and as its arguments. */
 export type PlainCall = (context: FunctionContext, self: unknown, args: unknown[]) => Value;
 

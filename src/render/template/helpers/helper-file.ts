@@ -2,7 +2,7 @@ import { basename, dirname, extname } from 'node:path';
 import { types } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { ConfetdError, type ErrorPosition } from '../../../lib/index.js';
-import { functions } from '../functions/registry.js';
+import { RESERVED_NAMES } from '../functions/reserved-names.js';
 import { type CallStack, Helper, type HelperCode } from './helper.js';
 import { describeThrown, type HelperSource, lineOfError } from './source.js';
 import { runWithTimeout } from './watchdog.js';
@@ -60,7 +60,7 @@ export function failedFile({ path, text }: HelperSource, message: string, line =
   const defined = Array.from(text.matchAll(/(?<![\w-])([\w-]+)(?:['"]|\s*[(:=])/g), ([, name = '']) => name);
   return {
     error: helperError({ file: path, line, column: 1 }, message),
-    names: new Set([nameOfFile(path), ...defined].filter((name) => !isBuiltIn(name))),
+    names: new Set([nameOfFile(path), ...defined].filter((name) => !isReserved(name))),
   };
 }
 
@@ -89,7 +89,7 @@ function evaluate({ path, text }: HelperSource): [string, unknown][] {
 }
 
 function problemOf(name: string, code: HelperCode): string | undefined {
-  if (isBuiltIn(name)) return `the helper ${name} has the name of a built-in function or keyword: rename it`;
+  if (isReserved(name)) return `the helper ${name} has the name of a built-in function or keyword: rename it`;
   if (!/^[A-Za-z_][\w-]*$/.test(name))
     return `${JSON.stringify(name)} can't be the name of a helper: use letters, digits and "_"`;
   if (types.isAsyncFunction(code))
@@ -104,8 +104,8 @@ function adviceFor({ text }: HelperSource): string {
   return /^(import|export) /m.test(text) ? ` (helpers are CommonJS: ${HOW_TO_EXPORT})` : '';
 }
 
-function isBuiltIn(name: string): boolean {
-  return functions.has(name) || KEYWORDS.has(name);
+function isReserved(name: string): boolean {
+  return RESERVED_NAMES.has(name) || KEYWORDS.has(name);
 }
 
 function nameOfFile(path: string): string {

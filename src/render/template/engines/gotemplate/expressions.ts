@@ -41,7 +41,7 @@ export class PipelineCompiler {
   /** Compiles a pipeline. Variables that it declares stay in scope. */
   pipeline(node: PipeNode): Evaluate {
     const commands = node.commands.map((command, index) =>
-      checkingOrder(this.#command(command, index > 0), command, node.commands[index - 1]),
+      checkingOrder(this.#command(command, index > 0), command, node.commands[index - 1], this.#functions),
     );
     const [first, ...rest] = commands;
     const assign = this.#compileAssignment(node);

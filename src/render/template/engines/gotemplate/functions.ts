@@ -1,4 +1,10 @@
-import { FunctionError, type ParamType, type ResultType, type TemplateFunction } from '../../function.js';
+import {
+  FunctionError,
+  isHelper,
+  type ParamType,
+  type ResultType,
+  type TemplateFunction,
+} from '../../function.js';
 import { functions } from '../../functions/registry.js';
 import { phrase } from '../../phrase.js';
 import { isList, normalizeInt, typedList, type Value } from '../../values.js';
@@ -46,9 +52,11 @@ const GO_LIST_TYPE_OVERRIDES: ReadonlyMap<string, string> = new Map(
 /** Adapts a function of the registry. If Handlebars allows arguments to be omitted, Go allows any number of them. */
 function toGoFunction(fn: TemplateFunction): GoFunction {
   const { name, arity, resultType, parsedTypes } = fn;
-  const typeAt = (index: number): GoType =>
-    GO_SIGNATURES.get(name)?.[index] ?? GO_PARAM_TYPES[fn.param(index)];
-  const goListType = GO_LIST_TYPE_OVERRIDES.get(name) ?? GO_LIST_TYPES[resultType];
+  const signature = isHelper(fn) ? undefined : GO_SIGNATURES.get(name);
+  const typeAt = (index: number): GoType => signature?.[index] ?? GO_PARAM_TYPES[fn.param(index)];
+  const goListType = isHelper(fn)
+    ? undefined
+    : (GO_LIST_TYPE_OVERRIDES.get(name) ?? GO_LIST_TYPES[resultType]);
   return {
     name,
     fixed: Array.from({ length: arity.min }, (_, index) => typeAt(index)),
@@ -114,9 +122,10 @@ export const goFunctions: ReadonlyMap<string, GoFunction> = new Map(
   ].map((entry) => [entry.name, entry]),
 );
 
-/** Finds a function among those of `CompileOptions.functions`. */
+/** Finds a function among those of `CompileOptions.functions`. A helper takes precedence. */
 export function findFunction(name: string, available = functions): GoFunction | undefined {
   // Even a built-in name is looked up there: see `CompileOptions.functions`.
   const fn = available.get(name);
-  return goFunctions.get(name) ?? (fn && toGoFunction(fn));
+  const builtIn = isHelper(fn) ? undefined : goFunctions.get(name);
+  return builtIn ?? (fn && toGoFunction(fn));
 }

@@ -1,6 +1,7 @@
 // What Go accepts and confd renders, but nobody means. See `FunctionContext.reportMistake`.
 
 import { didYouMean, truncated } from '../../../../lib/text/index.js';
+import { isHelper, type TemplateFunction } from '../../function.js';
 import { type WrittenArgument, wrongOrder } from '../../functions/argument-order.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import { isFalseWord } from '../../switches.js';
@@ -37,9 +38,10 @@ export function checkingOrder(
   command: CompiledCommand,
   node: CommandNode,
   previous: CommandNode | undefined,
+  functions: ReadonlyMap<string, TemplateFunction> | undefined,
 ): CompiledCommand {
   const [callee, ...operands] = node.operands;
-  if (callee.type !== 'identifier') return command;
+  if (callee.type !== 'identifier' || isHelper(functions?.get(callee.name))) return command;
   const args = operands.map(writtenArgument);
   if (previous !== undefined) {
     const [piped] = previous.operands;

@@ -1,6 +1,7 @@
-import type { PlainCall, TemplateFunction } from '../../function.js';
+import { isHelper, type PlainCall, type TemplateFunction } from '../../function.js';
 import { wrongOrder } from '../../functions/argument-order.js';
 import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
+import { RESERVED_NAMES } from '../../functions/reserved-names.js';
 import { suggestFunction } from '../../functions/suggestions.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import {
@@ -182,7 +183,7 @@ export class Expressions {
     const name = asPath(node.path);
     const fn = frame.params.has(name.original) ? undefined : this.functionOf(name);
     const [context = UNKNOWN] = frame.contexts;
-    if (fn === undefined || TRAITS[context.type]?.fields?.includes(fn.name))
+    if (fn === undefined || givesWayToData(fn) || TRAITS[context.type]?.fields?.includes(fn.name))
       return this.#paths.compile(name, frame, need);
     if (needsArguments(fn)) {
       if (context.key !== '') return this.#paths.compile(name, frame, need);
@@ -243,9 +244,14 @@ export function hasArguments({ params, hash }: CallNode): boolean {
   return params.length > 0 || Boolean(hash);
 }
 
+/** Whether a function's name means data wherever it has neither arguments nor parentheses. */
+function givesWayToData(fn: TemplateFunction): boolean {
+  return !isHelper(fn) && !RESERVED_NAMES.has(fn.name);
+}
+
 /**
  * Whether a call without arguments is impossible or, as for `list`, pointless. Inside a block, such a name can only
- * mean a field, so a new function never takes a name such as `title` away from a template.
+ * mean a field.
  */
 function needsArguments({ arity, callPlain }: TemplateFunction): boolean {
   return arity.min > 0 || (arity.max === Number.POSITIVE_INFINITY && callPlain === undefined);
