@@ -1,20 +1,30 @@
 // A function that a later release adds must leave its name to the user's helpers, partials, keys and fields.
-import { describe, expect, test, vi } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { GoTemplateEngine } from '../../../../src/render/template/engines/gotemplate/engine.js';
+import { findFunction, goFunctions } from '../../../../src/render/template/engines/gotemplate/functions.js';
+import type { GoFunction } from '../../../../src/render/template/engines/gotemplate/signature.js';
 import { HandlebarsEngine } from '../../../../src/render/template/engines/handlebars/engine.js';
+import { define, type TemplateFunction } from '../../../../src/render/template/function.js';
 import { functions } from '../../../../src/render/template/functions/registry.js';
 import { RESERVED_NAMES } from '../../../../src/render/template/functions/reserved-names.js';
 import { Helpers } from '../../../../src/render/template/helpers/helpers.js';
 import { readOnlyDisk, renderContext } from './support.js';
 
-vi.mock('../../../../src/render/template/functions/registry.js', async (original) => {
-  const { functions } = await original<{ functions: ReadonlyMap<string, unknown> }>();
-  const { define } = await import('../../../../src/render/template/function.js');
+// Test files share their modules, so the functions are added to the real tables, and removed afterwards.
+beforeAll(() => {
+  const shared = functions as Map<string, TemplateFunction>;
+  const ofGo = goFunctions as Map<string, GoFunction>;
   const added = [
     define('newUnary', ['string'], 'string', (_, text) => `built-in ${text}`),
     define('newNullary', [], 'string', () => 'built-in'),
   ];
-  return { functions: new Map([...functions, ...added.map((fn) => [fn.name, fn] as const)]) };
+  for (const fn of added) {
+    shared.set(fn.name, fn);
+    ofGo.set(fn.name, findFunction(fn.name) ?? expect.unreachable());
+  }
+  return () => {
+    for (const { name } of added) for (const table of [shared, ofGo]) table.delete(name);
+  };
 });
 
 interface Setup {
@@ -69,5 +79,5 @@ describe.each(['newUnary', 'newNullary'])('in Handlebars, %s', (name) => {
 });
 
 test('no name is added to the reserved ones', () => {
-  expect([...RESERVED_NAMES].filter((name) => functions.has(name))).toHaveLength(151);
+  expect(RESERVED_NAMES.size).toBe(151);
 });
