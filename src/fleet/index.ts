@@ -103,6 +103,7 @@ export {
   deployPermissions,
   type FleetPermissions,
   hasPermissions,
+  OBSOLETE_PREFIXES,
   registerPermissions,
 } from './permissions.js';
 export { IgnoredRecord, parseRecord } from './records/parse.js';

@@ -5,7 +5,7 @@ import { bytesOf } from '../lib/text/index.js';
 import { putOp, rangeOp } from '../proto/index.js';
 import { type FleetApi, withPrefix } from './api.js';
 import { HOST_LIST_PREFIXES, listSyncKey } from './keys.js';
-import { ANSWERS_PREFIX, scopeOfPath, scopePrefix } from './requests/keys.js';
+import { ANSWERS_PREFIX, requestPrefix, scopeOfPath, scopePrefix } from './requests/keys.js';
 
 /** Prefixes of keys, by the access to them. */
 export interface FleetPermissions {
@@ -29,6 +29,12 @@ export function deployPermissions(path: string): FleetPermissions {
     readwrite: [listSyncKey(path), scopePrefix('wait', scope), scopePrefix('drain', scope)],
   };
 }
+
+/** The prefixes that earlier releases let such a role read and write. They include the requests of all other roles. */
+export const OBSOLETE_PREFIXES: Readonly<Record<'deploy' | 'register', readonly string[]>> = {
+  deploy: [requestPrefix('wait'), requestPrefix('drain')],
+  register: [requestPrefix('drain')],
+};
 
 /**
  * Asks the store whether the user has these permissions. Nothing is read or written: the store also authorizes the branch

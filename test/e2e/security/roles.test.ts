@@ -168,6 +168,62 @@ describe.each(eachStore())('on $name', (kind) => {
     expect(await as('root', 'role add r --deploy=')).toMatch(/need a path.*exit 128$/s);
   });
 
+  describe('a role of an earlier release', () => {
+    const REQUESTS = '/_confetd/requests/';
+    const removed = (kind: string) => `Removed from role r: readwrite ${REQUESTS}${kind}/ --prefix\n`;
+
+    /** The role may write `/web/a`, the keys below it and those below `/db/`, and all requests of these kinds. */
+    async function earlierRole(...kinds: readonly string[]) {
+      const { as } = await storeWithUsers(kind);
+      for (const permission of [
+        ...[
+          'readwrite /web/a',
+          'readwrite /web/a/ --prefix',
+          'write /db/ --prefix',
+          'read /shared/ --prefix',
+        ],
+        ...kinds.map((one) => `readwrite ${REQUESTS}${one}/ --prefix`),
+      ])
+        await as('root', `role grant-permission r ${permission}`);
+      const may = async (line: string): Promise<boolean> => (await as('u', line)).endsWith('exit 0');
+      return { as, may, mayAsk: (scope: string) => may(`put ${REQUESTS}${scope}/1 1`) };
+    }
+
+    test("loses others' drains if --register is repeated, and keeps those of all its paths", async () => {
+      const { as, may, mayAsk } = await earlierRole('drain', 'wait', 'control');
+      const repeat = () => as('root', 'role add r --register /new/');
+      expect(await repeat()).toBe(`${removed('drain')}Role r updated\nexit 0`);
+      for (const scope of ['drain/%2Fnew%2F', 'drain/%2Fweb%2Fa', 'drain/%2Fdb%2F', 'wait/x', 'control/x'])
+        expect(await mayAsk(scope), scope).toBe(true);
+      for (const scope of ['drain/@shared', 'drain/%2Fshared%2F', 'drain/%2Fweb%2Fa%2F'])
+        expect(await mayAsk(scope), scope).toBe(false);
+      expect([await may('get /shared/a'), await may('put /db/a 1'), await may('get /db/a')]).toEqual([
+        true,
+        true,
+        false,
+      ]);
+      expect(await repeat()).toBe('Role r already has these permissions\nexit 0');
+    });
+
+    test("loses others' waits too if --deploy is repeated", async () => {
+      const { as, mayAsk } = await earlierRole('drain', 'wait');
+      expect(await as('root', 'role add r --deploy /web/a')).toBe(
+        `${removed('wait')}${removed('drain')}Role r updated\nexit 0`,
+      );
+      for (const request of ['wait', 'drain']) {
+        expect(await mayAsk(`${request}/%2Fdb%2F`)).toBe(true);
+        expect(await mayAsk(`${request}/@shared`)).toBe(false);
+      }
+    });
+
+    test('differs from one that an administrator has let write all drains', async () => {
+      const { as, mayAsk } = await earlierRole();
+      await as('root', `role grant-permission r write ${REQUESTS}drain/ --prefix`);
+      expect(await as('root', 'role add r --deploy /web/a')).toBe('Role r updated\nexit 0');
+      expect([await mayAsk('drain/@shared'), await mayAsk('wait/%2Fdb%2F')]).toEqual([true, false]);
+    });
+  });
+
   test('register reports missing permissions at the start, with the command that grants them', async () => {
     const { store, as } = await storeWithUsers(kind);
     await as('root', 'role grant-permission r readwrite /web/a');

@@ -25,7 +25,7 @@ const PERMISSION_TYPES: Readonly<Record<string, Type>> = {
 export const roleAdd = command({
   synopsis: '<role name> [--deploy PATH] [--register PATH]',
   description:
-    'With a flag, the role may read and write PATH and the keys below it, and an existing role is extended. Both flags may be repeated.',
+    'With a flag, the role may read and write PATH and the keys below it, and an existing role is extended. Both flags may be repeated. A permission that only an earlier release granted for the flag is replaced, and its removal is printed.',
   flags: {
     deploy: flag.list('for a deployment, which changes these keys with checks, --wait and --drain'),
     register: flag.list('for a server that registers itself there, and is drained when it stops'),
