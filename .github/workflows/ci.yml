@@ -81,6 +81,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          # The test of an upgrade builds the previous release from the history.
+          fetch-depth: 0
       - if: matrix.script != 'parts/nodes' && matrix.script != 'parts/image' && matrix.script != 'parts/kubernetes' && matrix.script != 'parts/long-run'
         uses: actions/setup-go@v5
         with:

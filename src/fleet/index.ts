@@ -17,6 +17,7 @@
  *
  * Hosts never call each other, and whatever another host has written is validated before use. `keys.ts` and
  * `rollout/record.ts` define the keys; start there. `daemon/` connects these parts to the daemon's store.
+ * Records only gain fields: read `hosts/protocol.ts` before you change one.
  */
 
 export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './api.js';
@@ -49,7 +50,7 @@ export {
   withoutHosts,
   withoutSuffixes,
 } from './hosts/host-pattern.js';
-export { type Host, listHosts } from './hosts/list.js';
+export { type Host, listHosts, type StartingHost, startingHost } from './hosts/list.js';
 export {
   describeDownMembers,
   isHostOf,
@@ -57,6 +58,7 @@ export {
   withPresence,
 } from './hosts/members.js';
 export { type ReportedProblem, reportedProblem } from './hosts/problem.js';
+export { describeMismatch, speaksOtherProtocol } from './hosts/protocol.js';
 export {
   type Fleet,
   fleetOfOne,

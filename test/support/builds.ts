@@ -1,4 +1,5 @@
-// What takes long to build, and is shared by test files and runs: Debian systems, the executable and the package.
+// What takes long to build, and is shared by test files and runs: Debian systems, the executable, the package
+// and the previous release.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -47,6 +48,21 @@ export async function checkedOut(paths: string): Promise<string[]> {
 
 export const digestOfFiles = (paths: readonly string[]) =>
   digest(paths.flatMap((path) => [path, readFileSync(path)]));
+
+/** The commit of the newest release, from which an upgrade has to work. */
+const RELEASED_COMMIT = '2d564e5fddc87c3abe3e2ee2be92b37118f04797';
+
+/** Returns a built checkout of the newest release: the one that TEST_RELEASED names, or else one from git's history. */
+export async function releasedBuild(): Promise<string> {
+  if (process.env.TEST_RELEASED) return resolve(process.env.TEST_RELEASED);
+  const script = [
+    `git archive -o "$1/source.tar" ${RELEASED_COMMIT} || { echo 'a shallow clone needs git fetch --unshallow' >&2; exit 1; }`,
+    'cd "$1"; tar -xf source.tar; rm source.tar',
+    'NODE_EXTRA_CA_CERTS=$TEST_CA_CERTS npm ci --include=dev --no-audit --no-fund',
+    'npm run --silent build',
+  ];
+  return await cached(join(peersDirectory(), 'releases', RELEASED_COMMIT), script.join('; '));
+}
 
 /** Each build takes 150 MB, so those of earlier runs are removed. */
 const REMOVE_OLD = 'find "$(dirname "$0")" -mindepth 1 -maxdepth 1 -type d -mmin +30 -exec rm -r {} +';

@@ -5,8 +5,9 @@ import {
   type StatusResponse,
 } from '../../src/proto/generated/etcd_rpc.js';
 import { Child, type Exit } from './child.js';
-import { eventually, spawnConfetd } from './daemon.js';
+import { eventually, withArguments } from './daemon.js';
 import { peer } from './peers.js';
+import { CONFETD, type CommandLine } from './programs.js';
 import { channelTo, type UnaryResult, unary } from './unary.js';
 
 export type ClusterKind = 'confetd' | 'etcd';
@@ -72,7 +73,7 @@ export class ClusterMember {
   }
 
   /** Spawns the process without waiting for it. A member that has data ignores `state` and `--initial-cluster`. */
-  start(state: 'new' | 'existing'): Child {
+  start(state: 'new' | 'existing', confetd: CommandLine = CONFETD): Child {
     if (this.running) throw new Error(`${this.name} runs already`);
     // Every start gets the same --initial-cluster as the first, as it would from a unit file.
     if (this.#initialCluster === '') this.#initialCluster = this.#spec.initialCluster();
@@ -88,7 +89,7 @@ export class ClusterMember {
     const { cwd, env, kind } = this.#spec;
     this.#child =
       kind === 'confetd'
-        ? spawnConfetd(argv, { cwd, env })
+        ? new Child(...withArguments(confetd, argv), { cwd, env })
         : new Child(peer('etcd') ?? 'etcd', ['--logger', 'zap', '--log-level', 'error', ...argv], { cwd });
     return this.#child;
   }

@@ -3,6 +3,7 @@ import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderHostResponse, RenderStatusResponse } from '../../proto/generated/render.js';
 import { toEntry, withPrefix } from '../api.js';
 import { listHosts } from '../hosts/list.js';
+import { PROTOCOL } from '../hosts/protocol.js';
 import { buildReport } from '../hosts/report.js';
 import { recordsOf } from '../hosts/writer.js';
 import { HOST_LIST_PREFIXES } from '../keys.js';
@@ -28,7 +29,14 @@ export async function describeHost(
   const isOnly = member === undefined ? storeFlags === undefined : await isOnlyHost(member, name);
   const status = isOnly ? await readStatus?.() : undefined;
   const records = status && recordsOf(name, buildReport(status), { version, digest: status.configDigest });
-  return { ...host, isOnly, records: records ?? [], storeFlags: [...(storeFlags ?? [])] };
+  return {
+    ...host,
+    version,
+    protocol: PROTOCOL,
+    isOnly,
+    records: records ?? [],
+    storeFlags: [...(storeFlags ?? [])],
+  };
 }
 
 async function isOnlyHost(member: LocalMember, name: string): Promise<boolean> {

@@ -1,6 +1,9 @@
+import type { RenderHostResponse } from '../../proto/generated/render.js';
 import type { Entry } from '../api.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
+import { areOfOneProcess } from '../leases/lease-id.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
+import { type Release, ReleaseSchema } from './protocol.js';
 import { type HostSummary, HostSummarySchema } from './summary.js';
 
 /**
@@ -19,6 +22,8 @@ export interface Host {
   readonly member?: string;
   /** Set if the host has managed files as a member. Drains and strict waits then count it until it is forgotten. */
   readonly isRequired?: boolean;
+  /** Set if the host is running, and the protocol of its present process is known. */
+  readonly release?: Release;
 }
 
 export interface HostList {
@@ -27,13 +32,25 @@ export interface HostList {
   readonly ignored: readonly IgnoredRecord[];
 }
 
+/** What a daemon says about itself, for when its records don't. */
+export type StartingHost = Pick<RenderHostResponse, 'name' | 'claimId' | 'version' | 'protocol'>;
+
+export function startingHost({ name, version = '', protocol }: StartingHost): Host {
+  return {
+    name,
+    presence: 'running',
+    summary: undefined,
+    ...(protocol !== undefined && { release: { version, protocol } }),
+  };
+}
+
 type HostEntry = Pick<Entry, 'key' | 'value' | 'lease' | 'modRevision'>;
 
 /** Lists the hosts, given the keys of `alive/`, `hosts/` and `members/`. Other keys are skipped. */
 export function listHosts(entries: Iterable<HostEntry>): HostList {
   const ignored: IgnoredRecord[] = [];
   const alive = new Set<string>();
-  const revisions = new Map<string, number>();
+  const stored = new Map<string, HostEntry>();
   const summaries = new Map<string, HostSummary | undefined>();
   const memberIds = new Map<string, string>();
   for (const entry of entries) {
@@ -41,7 +58,7 @@ export function listHosts(entries: Iterable<HostEntry>): HostList {
     if (key.startsWith(MEMBERS_PREFIX)) memberIds.set(key.slice(MEMBERS_PREFIX.length), entry.value);
     const isAliveKey = key.startsWith(ALIVE_PREFIX);
     if (!isAliveKey && !key.startsWith(HOSTS_PREFIX)) continue;
-    revisions.set(key, entry.modRevision);
+    stored.set(key, entry);
     if (lease === 0n) ignored.push(new IgnoredRecord(key, NO_LEASE_REASON));
     else if (isAliveKey) alive.add(key.slice(ALIVE_PREFIX.length));
     else {
@@ -60,8 +77,15 @@ export function listHosts(entries: Iterable<HostEntry>): HostList {
     .map((name): Host => {
       const summary = summaries.get(name);
       const presence = alive.has(name) ? 'running' : summary?.stopped === true ? 'stopped' : 'offline';
-      const isCurrent =
-        (revisions.get(HOSTS_PREFIX + name) ?? 0) >= (revisions.get(ALIVE_PREFIX + name) ?? 0);
+      const [report, claim] = [stored.get(HOSTS_PREFIX + name), stored.get(ALIVE_PREFIX + name)];
+      const isCurrent = (report?.modRevision ?? 0) >= (claim?.modRevision ?? 0);
+      const release =
+        presence === 'running' &&
+        isCurrent &&
+        summaries.has(name) &&
+        report &&
+        claim &&
+        releaseOf(summary, report, claim);
       const member = summary === undefined ? memberIds.get(name) : summary.member;
       return {
         name,
@@ -69,7 +93,24 @@ export function listHosts(entries: Iterable<HostEntry>): HostList {
         summary,
         ...(isCurrent && member && { member }),
         ...(memberIds.has(name) && { isRequired: true }),
+        ...(release && { release }),
       };
     });
   return { hosts, ignored };
+}
+
+/** Undefined if the protocol is unknown. A summary that this version can't read may still name its release. */
+function releaseOf(
+  summary: HostSummary | undefined,
+  report: HostEntry,
+  claim: HostEntry,
+): Release | undefined {
+  const release = summary ?? parseRecord(ReleaseSchema, report);
+  if (release instanceof IgnoredRecord) return undefined;
+  const { version, protocol } = release;
+  if (protocol !== undefined) return { version, protocol };
+  // Builds of both protocols call themselves 0.1.0. Only those of the first name their process in the summary's lease.
+  return version === '0.1.0' && areOfOneProcess(report.lease, claim.lease)
+    ? { version, protocol: 1 }
+    : undefined;
 }

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { STATES } from '../../proto/index.js';
 import { RevisionSchema } from '../records/parse.js';
+import { ReleaseSchema } from './protocol.js';
 
 export const CountSchema = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
 
@@ -16,8 +17,7 @@ export const HostSummarySchema = v.object({
   warnings: CountSchema,
   /** The host has no file, but a `for_each` that a new key would give one. */
   awaitsItems: v.optional(v.boolean()),
-  /** The version of confetd. */
-  version: v.string(),
+  ...ReleaseSchema.entries,
   /** Of the conf.d and the templates that it has loaded; '' until it has. */
   digest: v.string(),
   /** Hashes of its other records; '' if it has none. Whoever has read one needn't read it from another host. */

@@ -19,6 +19,7 @@ import { readKey } from '../records/single-key.js';
 import { detailsFingerprint, NO_DETAILS } from './details.js';
 import type { Host } from './list.js';
 import type { NameClaim } from './name-claim.js';
+import { PROTOCOL } from './protocol.js';
 import { readFleet } from './read.js';
 import type { HostReport } from './report.js';
 import type { HostSummary } from './summary.js';
@@ -185,6 +186,7 @@ function summaryOf(report: HostReport, source: Source): HostSummary {
   return {
     ...report.summary,
     ...source,
+    protocol: PROTOCOL,
     details: fingerprint === detailsFingerprint(NO_DETAILS) ? '' : hash(fingerprint),
     resources: hash(JSON.stringify(report.resources)),
     stopped: false,

@@ -3,10 +3,10 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { systemCode } from '../../lib/index.js';
 import type { Random } from '../../lib/io/index.js';
+import { COUNTER_BITS } from './lease-id.js';
 
 /** PID_MAX_LIMIT of Linux is 2^22. */
 const PID_BITS = 22n;
-const COUNTER_BITS = 17n;
 const HOST_BYTES = 3;
 const SIGNATURE_BITS = 32n;
 

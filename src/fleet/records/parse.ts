@@ -47,8 +47,8 @@ const parsedEntries = new WeakMap<RecordEntry, { readonly schema: unknown; reado
 
 /**
  * Parses the JSON of a record that another process has written. Unknown fields are ignored, since a newer version may add
- * some. A `revision` must be below the record's own, or it is of another history. Each entry is parsed once, so callers
- * must not modify the result.
+ * some: see `hosts/protocol.ts`. A `revision` must be below the record's own, or it is of another history. Each entry is
+ * parsed once, so callers must not modify the result.
  */
 export function parseRecord<Schema extends v.GenericSchema<unknown, object>>(
   schema: Schema,

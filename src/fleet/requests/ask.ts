@@ -1,11 +1,11 @@
 import { ConfetdError, lacksPermission } from '../../lib/index.js';
 import { type Clock, type Random, sleep } from '../../lib/io/index.js';
 import { bytesOf, printableLine } from '../../lib/text/index.js';
-import type { RenderHostResponse } from '../../proto/generated/render.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
 import { hostMatcher } from '../hosts/host-pattern.js';
-import { type Host, listHosts } from '../hosts/list.js';
+import { type Host, listHosts, type StartingHost, startingHost } from '../hosts/list.js';
+import { describeMismatch } from '../hosts/protocol.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
@@ -36,11 +36,13 @@ export interface AskOptions<Kind extends RequestKind> {
   /** The names of the store's members. If some are hosts, the others get a moment for their first report, except in a drain. */
   readonly members: readonly string[];
   /** Hosts that are known to run, although their records may not say so: they are starting, or store none. */
-  readonly starting?: readonly Pick<RenderHostResponse, 'name' | 'claimId'>[];
+  readonly starting?: readonly StartingHost[];
   /** See `removedMembers`. */
   readonly removed?: readonly string[];
   /** The scopes in which the user may write; by default, the shared one. */
   readonly scopes?: readonly string[];
+  /** Names the program that asks, if a host speaks another protocol; by default, `this confetd`. */
+  readonly asker?: string;
   /** Called with what is known so far. */
   readonly onProgress?: (replies: Replies<Kind>) => void;
 }
@@ -77,8 +79,8 @@ const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
  * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is
  * offline, or until the timeout. Hosts that start meanwhile count too. A drain also waits for those that are stopped or
  * offline, because their load balancers may still run. `counted.ts` has the rules.
- * @throws `failed_precondition` if the request or its revision is lost, as after a restore; `invalid_argument` if
- * a host refuses the request; the store's error if it can't be written.
+ * @throws `failed_precondition` if the request or its revision is lost, as after a restore, or if a host that counts
+ * speaks another protocol; `invalid_argument` if a host refuses the request; the store's error if it can't be written.
  */
 export async function askHosts<Kind extends RequestKind>(
   kind: Kind,
@@ -272,7 +274,12 @@ class Collector<Kind extends RequestKind> {
     );
   }
 
-  #replies({ members, starting = [], removed = [] }: AskOptions<Kind>): Replies<Kind> {
+  #replies({
+    members,
+    starting = [],
+    removed = [],
+    asker = 'this confetd',
+  }: AskOptions<Kind>): Replies<Kind> {
     const { answers, alive, summaries, members: required } = this.#copies;
     const { revision, lease, answers: prefix } = this.#request;
     const nowMs = this.#deps.clock.monotonicMs();
@@ -287,9 +294,9 @@ class Collector<Kind extends RequestKind> {
     for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
     for (const { value } of alive.entries.values()) if (value !== '') this.#claimIds.add(value);
     // After a reboot or a replacement, `web~2` may have become `web` since it said its name. No record would ever show it.
-    for (const { name, claimId } of starting)
-      if (!this.#started.has(name) && !this.#claimIds.has(claimId))
-        hosts.set(name, { name, presence: 'running', summary: undefined });
+    for (const host of starting)
+      if (!this.#started.has(host.name) && !this.#claimIds.has(host.claimId))
+        hosts.set(host.name, startingHost(host));
     for (const { name, presence } of hosts.values())
       this.#offlineSince.set(
         name,
@@ -323,6 +330,8 @@ class Collector<Kind extends RequestKind> {
       else if (why !== undefined) uncounted.push({ name, why });
       else silent.push(host);
     }
+    const mismatch = describeMismatch(silent, asker);
+    if (mismatch !== undefined) throw new ConfetdError('failed_precondition', mismatch);
     const [outage] = Object.values(this.#copies).flatMap(({ state }) =>
       state.is === 'interrupted' ? [state.error] : [],
     );

@@ -309,6 +309,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"is_render_only","jsonName":"isRenderOnly","number":10,"type":"bool"},
     {"name":"store_flags","jsonName":"storeFlags","number":11,"type":"string","repeated":true},
     {"name":"claim_id","jsonName":"claimId","number":12,"type":"string"},
+    {"name":"version","number":13,"type":"string","oneof":"_version"},
+    {"name":"protocol","number":14,"type":"uint32","oneof":"_protocol"},
   ],
   "confetdpb.HostRecord": [
     {"name":"key","number":1,"type":"string"},

@@ -649,6 +649,9 @@ export interface RenderHostResponse {
   storeFlags: string[];
   /** The value of the host's key in /_confetd/alive/, which stays the same if its name changes. Empty until it reports. */
   claimId: string;
+  /** The versions of confetd and of the protocol in which it answers requests through the store, as in its report. */
+  version?: string | undefined;
+  protocol?: number | undefined;
 }
 
 export interface HostRecord {
@@ -4797,7 +4800,17 @@ export const RenderHostRequest: MessageFns<RenderHostRequest> = {
 };
 
 function createBaseRenderHostResponse(): RenderHostResponse {
-  return { name: "", isOnly: false, reports: false, records: [], isRenderOnly: false, storeFlags: [], claimId: "" };
+  return {
+    name: "",
+    isOnly: false,
+    reports: false,
+    records: [],
+    isRenderOnly: false,
+    storeFlags: [],
+    claimId: "",
+    version: undefined,
+    protocol: undefined,
+  };
 }
 
 export const RenderHostResponse: MessageFns<RenderHostResponse> = {
@@ -4822,6 +4835,12 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
     }
     if (message.claimId !== "") {
       writer.uint32(98).string(message.claimId);
+    }
+    if (message.version !== undefined) {
+      writer.uint32(106).string(message.version);
+    }
+    if (message.protocol !== undefined) {
+      writer.uint32(112).uint32(message.protocol);
     }
     return writer;
   },
@@ -4881,6 +4900,18 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
             message.claimId = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 106) throw wrongWireType(tag);
+
+            message.version = reader.string();
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) throw wrongWireType(tag);
+
+            message.protocol = reader.uint32();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4903,6 +4934,8 @@ export const RenderHostResponse: MessageFns<RenderHostResponse> = {
     message.isRenderOnly = object.isRenderOnly ?? false;
     message.storeFlags = object.storeFlags?.map((e) => e) || [];
     message.claimId = object.claimId ?? "";
+    message.version = object.version ?? undefined;
+    message.protocol = object.protocol ?? undefined;
     return message;
   },
 };

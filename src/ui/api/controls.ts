@@ -5,7 +5,9 @@ import {
   applyControl,
   type Control,
   ControlAnswerSchema,
+  describeMismatch,
   type FleetAnswer,
+  type Host,
   IgnoredRecord,
   parseRecord,
   patternFor,
@@ -17,7 +19,7 @@ import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderAcceptResponse, RenderRetryResponse } from '../../proto/generated/render.js';
 import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.js';
 import { decode } from './decode.js';
-import { call } from './gateway.js';
+import { call, GRPC_CODE, RpcError } from './gateway.js';
 import { readRanges, txn } from './kv.js';
 import { fetchRenderStatus } from './render.js';
 
@@ -56,8 +58,15 @@ export async function controlServingHost(controls: readonly HostControl[]): Prom
   return answers;
 }
 
-/** Reaches any hosts through the store, as `--hosts` does. */
-export async function controlHosts(controls: readonly HostControl[]): Promise<readonly HostAnswer[]> {
+/** Reaches any of the `known` hosts through the store, as `--hosts` does. `version` is that of the serving host. */
+export async function controlHosts(
+  controls: readonly HostControl[],
+  known: readonly Host[],
+  version = '',
+): Promise<readonly HostAnswer[]> {
+  const asked = known.filter(({ name }) => controls.some(({ hosts }) => hosts.includes(name)));
+  const mismatch = describeMismatch(asked, `this page's confetd ${version}`.trimEnd());
+  if (mismatch !== undefined) throw new RpcError(GRPC_CODE.cancelled, mismatch);
   const { ID: lease = '0' } = await call<LeaseGrantResponse>('/lease/grant', { TTL: LEASE_SECONDS });
   const deadlineMs = performance.now() + TIMEOUT_MS;
   const requests: OpenRequest[] = [];

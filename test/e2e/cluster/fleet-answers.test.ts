@@ -1,6 +1,7 @@
 // What confetctl prints for the answers of hosts, and its exit code. The hosts are responders with fixed answers.
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { packageVersion } from '../../../src/cli/version.js';
 import { Client } from '../../../src/client/client.js';
 import { clientApi } from '../../../src/fleet/api.js';
 import { NO_DETAILS } from '../../../src/fleet/hosts/details.js';
@@ -10,6 +11,7 @@ import { Responder } from '../../../src/fleet/requests/responder.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/store/raft/prng.js';
+import { RunningCommand } from '../../support/confetctl.js';
 import { Daemon, eventually, runConfetctl } from '../../support/daemon.js';
 import { type FakeHost, fakeKeys } from '../../support/fleet-records.js';
 import { STORE_AT_REVISION } from '../../support/messages.js';
@@ -147,6 +149,79 @@ test('a host that does not answer is explained by its last report', async () => 
       lease,
     });
   expect((await put('--timeout', '1ms')).stdout).toBe('OK\na  no answer; last report: permission denied\n');
+});
+
+/** Stores the summary of a running host. */
+async function report(name: string, fields: object, leaseOf = (alive: bigint) => alive): Promise<void> {
+  const { lease: alive = 0n } =
+    (await client.range({ key: Buffer.from(`/_confetd/alive/${name}`) })).kvs[0] ?? {};
+  const lease = leaseOf(alive);
+  if (lease !== alive) {
+    await client.leaseGrant({ ID: lease, TTL: 600 });
+    stops.push(() => client.leaseRevoke(lease));
+  }
+  const summary = { state: 'up_to_date', revision: 0, files: 1, digest: 'd', ...fields };
+  await client.put({
+    key: Buffer.from(`/_confetd/hosts/${name}`),
+    value: Buffer.from(JSON.stringify(summary)),
+    lease,
+  });
+}
+
+const OWN = `confetctl ${packageVersion()}`;
+const NEWER = `on b, confetd 9.0.0 speaks protocol 3, but ${OWN} speaks protocol 2: upgrade ${OWN} to that release`;
+
+test.each([
+  ['put', '--wait', '/kept', '10.0.0.2:80'],
+  ['del', '--drain', '/kept'],
+  ['wait'],
+  ['pause', '--hosts=*'],
+])('%s names a host of another protocol, and stores nothing', async (...command) => {
+  await startHosts({ a: DONE, b: undefined });
+  await report('b', { version: '9.0.0', protocol: 3 });
+  const { header } = await client.put({ key: Buffer.from('/kept'), value: Buffer.from('10.0.0.1:80') });
+  expect(await daemon.confetctl(...command)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`${NEWER}, or ask only the other hosts with --hosts`),
+  });
+  expect((await client.range({ key: Buffer.from('/kept') })).header?.revision).toBe(header?.revision);
+});
+
+test('a host without a protocol is asked, unless its leases show the first protocol', async () => {
+  await startHosts({ a: DONE, b: undefined });
+  await report('a', { version: '0.1.0' }, () => 0x7123_4567_89ab_cdefn);
+  await report('b', { version: '0.1.0' }, (alive) => alive ^ 1n);
+  expect((await put()).stderr).toContain(
+    `nothing was stored: on b, confetd 0.1.0 speaks protocol 1, but ${OWN} speaks protocol 2: upgrade confetd there`,
+  );
+  expect(await put('--hosts=a')).toMatchObject({ code: 0 });
+});
+
+test('a wait ends as soon as a host reports another protocol, even in an unreadable summary', async () => {
+  await startHosts({ b: undefined });
+  const waiting = put('--timeout=1h');
+  const requests = { key: Buffer.from('/_confetd/requests/'), rangeEnd: Buffer.from('/_confetd/requests0') };
+  await eventually(async () => expect((await client.range(requests)).kvs).toHaveLength(1));
+  await report('b', { version: '9.0.0', protocol: 3, state: 'unheard of' });
+  expect(await waiting).toMatchObject({ code: 1, stderr: expect.stringContaining(NEWER) });
+});
+
+test('register names a host of another protocol at its start and at its stop', async () => {
+  await startHosts({ b: undefined });
+  await report('b', { version: '9.0.0', protocol: 3 });
+  const flags = ['--endpoints', daemon.endpoint, '--stop-delay=0s', '--drain-timeout=1h'];
+  const register = new RunningCommand(['register', ...flags, '/web/a', '10.0.0.1:80']);
+  await register.printedOnStderr(`won't be drained when it stops: ${NEWER}`);
+  register.signal('SIGTERM');
+  expect((await register.result).stderr).toContain(`not drained, so requests may fail: ${NEWER}`);
+});
+
+test('a timeout doubts the release only of a host without a report', async () => {
+  await startHosts({ a: undefined, b: undefined });
+  await report('b', { version: '0.1.0' });
+  expect((await put('--timeout=1ms')).stdout).toMatch(
+    /^a\s+no answer: its confetd may be too old.*^b\s+no answer: it is still working/ms,
+  );
 });
 
 test('a revision that the store has never had is not waited for', async () => {

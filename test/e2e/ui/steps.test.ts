@@ -36,6 +36,19 @@ describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', 
     expect(await get('/_confetd/requests/')).toBe('');
   });
 
+  test('is not sent to a host of another protocol', async () => {
+    const steps = [{ text: 'To try again', command: 'retry' as const, hosts: '*' }];
+    const file = reportedFile('/x', 'failed', '', '', { reason: { code: 'New', message: 'failed', steps } });
+    const summary = { version: '9.0.0', protocol: 3 };
+    await writeReports(daemon, [{ name: 'web1', files: ['/x'], problemFiles: [file], summary }]);
+    await using opened = await openPage((await daemon.process.printed(/http:\S+#token=\w+\n/)).trim());
+    await opened.page.getByRole('button', { name: 'Retry everything on web1' }).click();
+    await opened.page
+      .getByText(/On web1, confetd 9.0.0 speaks protocol 3, but this page's confetd/)
+      .waitFor();
+    expect(await get('/_confetd/requests/')).toBe('');
+  });
+
   test('rolls back several changes of a directory, but not its leased keys or its neighbours', async () => {
     await put(daemon, '/app/a', '1');
     const { ID: lease, header } = await callGateway(daemon, 'lease/grant', { TTL: 600 });

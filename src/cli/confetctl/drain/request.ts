@@ -5,7 +5,7 @@ import { groupBy } from '../../../lib/index.js';
 import type { Timer } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
-import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
+import { ask, type KnownFleet, noAnswerText } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
 import { storeConnection, suggest } from '../invocation/suggestions.js';
 import { EarlyFailures } from '../wait/early-failures.js';
@@ -157,13 +157,14 @@ function messageOf({ state, reason = '', applied, downBackends }: FleetAnswer<'d
   }
 }
 
-function describeSilence({ name, presence }: Host, { pending }: Replies<'drain'>): HostDrain {
+function describeSilence(host: Host, { pending }: Replies<'drain'>): HostDrain {
+  const { name, presence } = host;
   if (presence !== 'running')
     return {
       name,
       state: presence,
       message: `confetd is ${presence}, but the load balancer may still run`,
     };
-  const { reason = NO_ANSWER_TEXT, connections } = pending.get(name) ?? {};
+  const { reason = noAnswerText(host), connections } = pending.get(name) ?? {};
   return { name, state: 'pending', message: reason, connections };
 }

@@ -17,7 +17,7 @@ import { askEndpoints } from '../files/endpoints.js';
 import { commandAuthor } from '../invocation/author.js';
 import { badArguments, type Invocation } from '../invocation/command.js';
 import { printIgnored, reader } from './reports.js';
-import { NO_ANSWER_TEXT, prepareRequest, sendRequest } from './request.js';
+import { noAnswerText, prepareRequest, sendRequest } from './request.js';
 
 const TIMEOUT_MS = 30_000;
 /** A control must also work while the store doesn't, so the list of the other hosts isn't awaited for long. */
@@ -106,8 +106,8 @@ async function throughStore(invocation: Invocation, control: Control, hosts: str
   const failed = (name: string, text: string): HostAnswer => ({ name, state: 'failed', text });
   const answers = [
     ...answered.map(({ name, answer }) => ({ name, ...answer })),
-    ...silent.map(({ name, presence }) =>
-      failed(name, presence === 'offline' ? NOT_REACHED.offline : NO_ANSWER_TEXT),
+    ...silent.map((host) =>
+      failed(host.name, host.presence === 'offline' ? NOT_REACHED.offline : noAnswerText(host)),
     ),
     // A stopped host catches up with the keys when it starts, but never learns of a control.
     ...uncounted.flatMap(({ name, why }) =>

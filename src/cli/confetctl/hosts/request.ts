@@ -4,6 +4,7 @@ import {
   type AskOptions,
   askHosts,
   clientApi,
+  describeMismatch,
   type FleetRequest,
   GRACE_MS,
   type Host,
@@ -16,6 +17,8 @@ import {
   removedMembers,
   requestPrefix,
   scopePrefix,
+  speaksOtherProtocol,
+  startingHost,
   unmatchedGlobs,
   withoutHosts,
   withoutSuffixes,
@@ -33,6 +36,7 @@ import { AlarmType, type Member } from '../../../proto/generated/etcd_rpc.js';
 import type { RenderHostResponse } from '../../../proto/generated/render.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
+import { packageVersion } from '../../version.js';
 import { badArguments, type Invocation } from '../invocation/command.js';
 import { storeConnection, suggest } from '../invocation/suggestions.js';
 import { endpointHost, hostAt } from './endpoint.js';
@@ -94,8 +98,16 @@ export async function prepareRequest(
   const running = [...(own === undefined ? [] : [own]), ...rendering];
   const unreporting = running.filter(({ name, reports }) => !reports && isSelected(name));
   const names = namesOf([...hosts, ...running]);
+  const refuse = (some: readonly { readonly name: string }[], problem: string): Error =>
+    unreachable(kind, pattern, namesOf(some), names.filter(isSelected), problem);
   if (unreporting.length > 0)
-    throw unreachable(kind, pattern, namesOf(unreporting), names.filter(isSelected));
+    throw refuse(
+      unreporting,
+      `${abbreviateList(namesOf(unreporting))} can't be asked, because confetd runs with --report=false there: remove that flag`,
+    );
+  const selected = [...hosts, ...running.map(startingHost)].filter(({ name }) => isSelected(name));
+  const mismatch = describeMismatch(selected, asker());
+  if (mismatch !== undefined) throw refuse(selected.filter(speaksOtherProtocol), mismatch);
   return {
     pattern,
     scopes,
@@ -205,11 +217,17 @@ function denial({ globals, deps }: Invocation, kind: RequestKind, isEndpointHost
   );
 }
 
+function asker(): string {
+  return `confetctl ${packageVersion()}`;
+}
+
+/** Adds to a `problem`, which ends with its remedy, how to do without the hosts that have it. */
 function unreachable(
   kind: RequestKind,
   pattern: string,
   names: readonly string[],
   selected: readonly string[],
+  problem: string,
 ): Error {
   const others = withoutHosts(
     pattern,
@@ -217,14 +235,11 @@ function unreachable(
     selected.filter((name) => !names.includes(name)),
   );
   const remedies = [
-    others === undefined ? 'remove that flag' : `ask only the other hosts with --hosts ${shellQuote(others)}`,
+    problem,
+    ...(others === undefined ? [] : [`ask only the other hosts with --hosts ${shellQuote(others)}`]),
     ...(kind === 'wait' ? ["wait only for the endpoint's host with --local"] : []),
   ];
-  return failure(
-    printableLine(
-      `${abbreviateList(names)} can't be asked, because confetd runs with --report=false there: ${remedies.join(', or ')}`,
-    ),
-  );
+  return failure(printableLine(remedies.join(', or ')));
 }
 
 /** Sends a request to the hosts that `fleet` selects, and collects the answers. */
@@ -241,7 +256,7 @@ export async function ask<Kind extends RequestKind>(
   const selection = kind === 'control' ? pattern : withoutSuffixes(pattern);
   // A request that isn't withdrawn at Ctrl-C keeps the hosts busy until it expires.
   const send = (signal: AbortSignal) =>
-    askHosts(kind, { ...request, hosts: selection }, { signal, ...options, ...known }, deps);
+    askHosts(kind, { ...request, hosts: selection }, { signal, asker: asker(), ...options, ...known }, deps);
   return await invocation.deps.interruptible(send).catch((error: unknown) => {
     throw failure(
       `${printableLine(abbreviateList(hosts)) || 'the hosts'} can't be asked: ${messageOf(error)}`,
@@ -272,7 +287,13 @@ export async function sendRequest<Kind extends RequestKind>(
   );
 }
 
-export const NO_ANSWER_TEXT = "no answer: it is still working, is suspended, or can't write to the store";
+/** For a running host that has said nothing until the timeout. Without a report, a mismatch may have gone unnoticed. */
+export function noAnswerText({ release, summary }: Host): string {
+  const causes = "it is still working, is suspended, or can't write to the store";
+  return release === undefined && summary === undefined
+    ? `no answer: its confetd may be too old for ${asker()}; otherwise ${causes}`
+    : `no answer: ${causes}`;
+}
 
 const UNCOUNTED_TEXT = {
   stopped: 'their confetd is stopped',

@@ -11,7 +11,7 @@ import type { Strictness } from '../../../success/index.js';
 import { reader, readHosts } from '../hosts/reports.js';
 import {
   type KnownFleet,
-  NO_ANSWER_TEXT,
+  noAnswerText,
   printUncounted,
   sendRequest,
   whyIncomplete,
@@ -127,10 +127,11 @@ async function readLateHosts(
 }
 
 function describeSilence(
-  { presence }: Host,
+  host: Host,
   report: LastReport | undefined,
   { digest }: FleetRequest<'wait'>,
 ): Omit<HostResult, 'name'> {
+  const { presence } = host;
   if (presence === 'stopped')
     return { state: 'offline', message: 'stopped: the services may still run with the old files' };
   if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
@@ -143,6 +144,7 @@ function describeSilence(
   const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
   const pending = [...(details?.files ?? []), ...hooks].find(({ state }) => state === 'pending');
   const reason = pending === undefined ? details?.errors[0] : `${pending.dest}: ${pending.reason.message}`;
-  const message = reason === undefined ? NO_ANSWER_TEXT : `no answer; last report: ${reason.split('\n')[0]}`;
+  const message =
+    reason === undefined ? noAnswerText(host) : `no answer; last report: ${reason.split('\n')[0]}`;
   return { state: 'pending', message };
 }

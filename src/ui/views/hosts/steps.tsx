@@ -85,7 +85,10 @@ function buttonFor(steps: StepGroup, shown: readonly string[]): VNode | undefine
   const isAllowed = isDirect ? session.value?.access.canWrite : mayWrite(requestPrefix('control'));
   if (controls.length === 0 || !isAllowed) return undefined;
   const label = displayOutput(controlLabel(controls, shown));
-  const perform = () => showAnswers(label, isDirect ? controlServingHost(controls) : controlHosts(controls));
+  const known = hosts.value.map(({ host }) => host);
+  const version = known.find(({ name }) => isServingHost(name))?.summary?.version;
+  const perform = () =>
+    showAnswers(label, isDirect ? controlServingHost(controls) : controlHosts(controls, known, version));
   return <StepButton label={label} steps={steps} asksFirst={command === 'accept'} perform={perform} />;
 }
 
