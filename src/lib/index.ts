@@ -3,7 +3,8 @@
  *
  * - This level: errors and their codes (errors.ts), keys as byte strings (bytes.ts), backoff, the mutex, and work that
  *   yields to the event loop (sliced.ts). Also what both halves must agree on: etcd's errors, the reserved keys
- *   (keyspace.ts), and how the history of a store is identified (store-history.ts).
+ *   (keyspace.ts), how the history of a store is identified (store-history.ts), and how data of a newer release is
+ *   refused (stored-formats.ts).
  * - package.ts finds confetd's own code and files, in the npm package or in the executable.
  * - io/: the interfaces for time, disk, network, randomness and logging. node/, fs/, net/ and log/ implement them.
  * - linux/: the system calls that Node.js lacks.
@@ -110,6 +111,7 @@ export {
   SOURCE_FILE,
   storeOrigin,
 } from './store-history.js';
+export { refuseNewerFormat, STATE_FILE_VERSIONS, type StateFileName, versionOf } from './stored-formats.js';
 export type { Thenable } from './thenable.js';
 export { startThreadPool, threadsForFiles } from './thread-pool.js';
 export { isTlsUrl, parseUnixUrl } from './unix-url.js';

@@ -48,6 +48,8 @@ export interface DaemonOptions {
   /** The working directory, which also contains the data directory; by default a new temporary one. */
   readonly cwd?: string;
   readonly dataDir?: string;
+  /** The URL to listen on for peers, instead of a free port. */
+  readonly peerUrl?: string;
   /** URLs to advertise instead of the listen URLs, so that the member and cluster IDs don't depend on the ports. */
   readonly advertise?: { readonly client: string; readonly peer: string };
 }
@@ -136,7 +138,7 @@ export class Daemon {
   #spawn(): Child {
     const listen = (port: number): string => `http://127.0.0.1:${port}`;
     const client = listen(this.clientPort);
-    const peer = listen(this.peerPort);
+    const peer = this.#options.peerUrl ?? listen(this.peerPort);
     const { advertise = { client, peer }, args = [], env, program = CONFETD } = this.#options;
     return new Child(
       ...withArguments(program, [

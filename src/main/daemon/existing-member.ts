@@ -6,7 +6,17 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backendNames, type Config, type DaemonFlags, dataDirectory } from '../../config/index.js';
 import { lockDirectory } from '../../lib/fs/index.js';
-import { codeOf, HOOKS_FILE, messageOf, SOURCE_FILE, storeOrigin } from '../../lib/index.js';
+import {
+  codeOf,
+  HOOKS_FILE,
+  messageOf,
+  refuseNewerFormat,
+  SOURCE_FILE,
+  STATE_FILE_VERSIONS,
+  type StateFileName,
+  storeOrigin,
+  versionOf,
+} from '../../lib/index.js';
 import { isRecord, parseJson } from '../../lib/text/index.js';
 import {
   formatId,
@@ -54,7 +64,13 @@ async function forgetStore(
   { disk }: UnusedMemberDeps,
 ): Promise<void> {
   const directory = flags['state-dir'] || join(dataDirectory(flags), 'render');
-  const seen = parseJson(await readFile(join(directory, SOURCE_FILE), 'utf8').catch(() => ''));
+  const read = async (name: StateFileName): Promise<unknown> => {
+    const path = join(directory, name);
+    const json = parseJson(await readFile(path, 'utf8').catch(() => ''));
+    refuseNewerFormat(path, versionOf(json), STATE_FILE_VERSIONS[name]);
+    return json;
+  };
+  const [seen] = await Promise.all([read(SOURCE_FILE), read(HOOKS_FILE)]);
   // The host may have followed another store in the meantime.
   if (!isRecord(seen) || seen.origin !== storeOrigin(clusterId, 0)) return;
   for (const name of [HOOKS_FILE, SOURCE_FILE]) await disk.remove(join(directory, name));

@@ -1,12 +1,12 @@
 import * as v from 'valibot';
-import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
+import { ConfetdError, Mutex, messageOf, type StateFileName } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { isRecord, parseJson } from '../../lib/text/index.js';
 import type { StateDirectory } from '../disk/index.js';
 import { type Pause, paused } from './guards.js';
 
 /** Name of the file in the state directory. */
-const STATE_FILE = 'pauses';
+const STATE_FILE: StateFileName = 'pauses';
 /** Maximum number of pauses; more are a mistake. */
 const MAX_PAUSES = 10_000;
 /** The wall clock may jump, so expired pauses are checked for at least this often. */
@@ -43,7 +43,7 @@ export class Pauses {
     const path = directory.pathOf(STATE_FILE);
     try {
       const saved = parseJson((await directory.readText(STATE_FILE)) ?? '{}');
-      if (!isRecord(saved)) throw new Error('it is damaged, or of another version of confetd');
+      if (!isRecord(saved)) throw new Error('it is damaged');
       for (const [key, pause] of Object.entries(saved).slice(0, MAX_PAUSES)) {
         const dest = key === SAVED_ALL ? undefined : key;
         const isValid = v.is(PauseSchema, pause);

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, messageOf, refuseNewerFormat, systemCode, versionOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import type { Item } from '../confdir/index.js';
@@ -9,6 +9,7 @@ import type { FileWriter, Restorable } from './file-writer.js';
 import { item, VERSION } from './record.js';
 import { nameOf, type StateDirectory } from './state-directory.js';
 
+const FORMAT = 2;
 const EXTENSION = '.journal';
 
 /**
@@ -34,7 +35,7 @@ export interface JournalEntry extends Restorable {
 
 /** A journal is a line with the SHA-256 of all that follows, a line of JSON, and the previous contents of its entries. */
 const HeaderSchema = v.object({
-  version: v.literal(2),
+  version: v.literal(FORMAT),
   group: v.string(),
   entries: v.array(
     v.object({
@@ -71,14 +72,14 @@ export class Journals {
     this.#log = log;
   }
 
-  /** Reads the journals that earlier processes have left. Fails if one can't be read. */
+  /** Reads the journals that earlier processes have left. Fails if one can't be read, or is of a newer release. */
   async load(): Promise<void> {
     for (const name of await this.#directory.list(EXTENSION)) {
       const file = await this.#directory.read(name).catch((error: unknown) => {
         if (systemCode(error) !== 'EFBIG') throw error;
         return undefined;
       });
-      const journal = file && decode(file.content);
+      const journal = file && decode(file.content, this.#directory.pathOf(name));
       this.#left.set(name, journal);
       if (journal === undefined)
         this.#log.warn(
@@ -159,7 +160,7 @@ export class Journals {
 
 function encode({ group, entries }: Journal): Buffer {
   const header: v.InferInput<typeof HeaderSchema> = {
-    version: 2,
+    version: FORMAT,
     group,
     entries: entries.map(({ previous, ...entry }) => ({
       ...entry,
@@ -176,12 +177,14 @@ function encode({ group, entries }: Journal): Buffer {
   return Buffer.concat([Buffer.from(`${hash('sha256', body)}\n`), body]);
 }
 
-function decode(file: Buffer): Journal | undefined {
+function decode(file: Buffer, path: string): Journal | undefined {
   const start = file.indexOf('\n') + 1;
   const content = file.subarray(start);
   if (file.toString('latin1', 0, start) !== `${hash('sha256', content)}\n`) return undefined;
   let end = content.indexOf('\n') + 1;
-  const header = v.safeParse(HeaderSchema, parseJson(content.toString('utf8', 0, end)));
+  const json = parseJson(content.toString('utf8', 0, end));
+  refuseNewerFormat(path, versionOf(json), FORMAT);
+  const header = v.safeParse(HeaderSchema, json);
   if (!header.success) return undefined;
   const entries = header.output.entries.map(
     ({ stageDir, copy, before, previous, ...entry }): JournalEntry => {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
+import { ConfetdError, Mutex, messageOf, refuseNewerFormat, versionOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { fieldsOf, isRecord, parseJson } from '../../lib/text/index.js';
 import { type FileRecord, OUTDATED } from '../model/index.js';
@@ -79,14 +79,8 @@ export class StoredRecord {
   restore(json: unknown): void {
     if (this.#saved !== undefined) return;
     const path = this.#deps.directory.pathOf(this.#name);
-    const { version } = isRecord(json) ? json : {};
-    if (typeof version === 'number' && version > FORMAT) {
-      throw new ConfetdError(
-        'data_dir',
-        `${path} has version ${version}, but this confetd supports version ${FORMAT}: run a newer confetd, or remove the file`,
-      );
-    }
-    if (isRecord(json) && version === FORMAT) {
+    refuseNewerFormat(path, versionOf(json), FORMAT);
+    if (isRecord(json) && json.version === FORMAT) {
       this.#value = parseRecord(json);
       this.#saved = this.#value;
       const fields = unreadableFields(json, this.#value);
@@ -184,10 +178,11 @@ export class Records {
       const text = await directory.readText(name);
       if (text === undefined) return undefined;
       const json = fieldsOf(parseJson(text));
+      refuseNewerFormat('it', versionOf(json), FORMAT);
       if (json.version === FORMAT && json.item === undefined) return undefined;
       // No file is removed on the basis of a damaged record.
       if (json.version !== FORMAT || !isRecord(json.item) || typeof json.dest !== 'string')
-        throw new Error('it is damaged, or of another version of confetd');
+        throw new Error('it is damaged');
       const record = this.of(json.dest);
       record.restore(json);
       return record;

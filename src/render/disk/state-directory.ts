@@ -1,7 +1,15 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import {
+  ConfetdError,
+  messageOf,
+  refuseNewerFormat,
+  STATE_FILE_VERSIONS,
+  systemCode,
+  versionOf,
+} from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
+import { parseJson } from '../../lib/text/index.js';
 import type { FileNow, RenderFiles } from './files.js';
 import type { Locks } from './locks.js';
 
@@ -34,7 +42,19 @@ export class StateDirectory {
       );
     }
     await locks.lockStateDirectory(path);
+    await this.refuseNewerFiles();
     for (const name of await this.list('.tmp')) await this.remove(name);
+  }
+
+  /** Fails with `data_dir` if a newer release has written one of the files with a fixed name. */
+  async refuseNewerFiles(): Promise<void> {
+    if (this.path === undefined) return;
+    for (const [name, supported] of Object.entries(STATE_FILE_VERSIONS)) {
+      const path = this.pathOf(name);
+      // The code that loads a file reports why it can't be read.
+      const file = await this.#files.read(path).catch(() => undefined);
+      refuseNewerFormat(path, versionOf(parseJson(file?.content.toString('utf8') ?? '')), supported);
+    }
   }
 
   pathOf(name: string): string {

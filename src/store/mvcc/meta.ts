@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../lib/index.js';
+import { refuseNewerFormat } from '../../lib/index.js';
 import type { Backend } from './backend/backend.js';
 
 /** Increased when older versions can no longer read the tables. */
@@ -27,12 +27,7 @@ export function readApplied(state: Pick<Backend, 'get'>): AppliedPosition {
   const { format, index, term, revision } = JSON.parse(row.toString()) as AppliedPosition & {
     format: number;
   };
-  if (format > FORMAT) {
-    throw new ConfetdError(
-      'data_dir',
-      `the data directory was written by a newer confetd (format ${format}, this one reads up to ${FORMAT}); start that version`,
-    );
-  }
+  refuseNewerFormat('the database', format, FORMAT);
   return { index, term, revision };
 }
 

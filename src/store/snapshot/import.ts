@@ -4,6 +4,7 @@ import {
   ConfetdError,
   type LastEntry,
   messageOf,
+  refuseNewerFormat,
   toByteString,
 } from '../../lib/index.js';
 import { KeyValue } from '../../proto/generated/etcd_kv.js';
@@ -96,8 +97,13 @@ export async function importState(
   return { revision, compacted };
 }
 
-/** A newer format may contain data that the import would silently lose. etcd records its format since version 3.6. */
+/**
+ * A newer format may contain data that the import would silently lose. etcd records its format since version 3.6. The
+ * row `confetdFormat` has the version of the buckets that only confetd writes, and is missing in the first.
+ */
 async function checkFormat(database: BoltReader): Promise<void> {
+  const ownFormat = Number((await readMetaRow(database, 'confetdFormat'))?.toString() ?? 1);
+  refuseNewerFormat('the snapshot', ownFormat, 1);
   const version = (await readMetaRow(database, 'storageVersion'))?.toString() ?? '';
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if (major < 3 || (major === 3 && minor <= 7)) return;

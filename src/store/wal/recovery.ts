@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { ConfetdError, crc32c } from '../../lib/index.js';
+import { ConfetdError, crc32c, refuseNewerFormat } from '../../lib/index.js';
 import type { Disk, DiskFile } from '../../lib/io/index.js';
 import { Entry, HardState, type SnapshotMetadata } from '../../proto/generated/raft.js';
 import { Metadata, type Record } from '../../proto/generated/wal.js';
@@ -160,13 +160,7 @@ function setMetadata(path: string, record: Record, chain: Chain): string | undef
   }
   const { format } = tryDecode(() => Metadata.decode(data)) ?? { format: undefined };
   if (format === undefined) return 'its data is not metadata';
-  if (format > WAL_FORMAT) {
-    throw new ConfetdError(
-      'data_dir',
-      `${path} has log format ${format}, but this version supports only ${WAL_FORMAT}: it was written by a newer version; ` +
-        'start that version or a later one',
-    );
-  }
+  refuseNewerFormat(path, format, WAL_FORMAT);
   chain.metadata = data;
   return undefined;
 }

@@ -1,170 +1,184 @@
 // Every later version must open the directories of a released one: see test/support/fixtures/versions/README.md.
-import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, runConfetctl, scratch } from '../../support/daemon.js';
-import { reasonText } from '../../support/reasons.js';
+import { describe, expect, test } from 'vitest';
+import type { Child } from '../../support/child.js';
+import {
+  type Daemon,
+  eventually,
+  runConfetctl,
+  scratch,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
+import {
+  archivesOf,
+  HERE,
+  journalsIn,
+  RENDER,
+  saveVersion,
+  spawnHost,
+  startMembers,
+  startSingle,
+  unpack,
+} from '../../support/saved-versions.js';
 
-const ARCHIVES = 'test/support/fixtures/versions';
-/** Ends the name of the archive of a host that is blocked after a restore. */
-const BLOCKED = '-blocked.tar.br';
-const RESTORED = reasonText({ code: 'SourceChanged', kind: 'restored' });
+const { TEST_SAVE_VERSION, TEST_SAVE_BUILD = '.' } = process.env;
+if (TEST_SAVE_VERSION !== undefined)
+  test(
+    `saves the directories of ${TEST_SAVE_VERSION}`,
+    () => saveVersion(TEST_SAVE_BUILD, TEST_SAVE_VERSION),
+    300_000,
+  );
 
-/** A file's record belongs to an absolute path. This one is the same wherever the archive is unpacked. */
-const DEST = '/proc/self/cwd/app.conf';
-
-const FILES = {
-  'conf.d/app.toml': `[template]
-src = "app.hbs"
-dest = "${DEST}"
-keys = ["/app"]
-reload_cmd = "echo reloaded >> reloads.log"
-
-[[hook]]
-keys = ["/events"]
-command = "echo $CONFETD_KEY >> hook.log"
-`,
-  'templates/app.hbs': 'port {{app.port}}\n',
-};
-
-async function start(cwd: string, ...args: readonly string[]): Promise<Daemon> {
-  const daemon = await Daemon.start({
-    cwd,
-    dataDir: 'data',
-    advertise: { client: 'http://localhost:2379', peer: 'http://localhost:2380' },
-    args: [...'--name saved --bcrypt-cost 4 --auto-compaction-retention 0'.split(' '), ...args],
-  });
-  onTestFinished(async () => {
-    await daemon.stop();
-  });
-  return daemon;
-}
-
-const RENDER = ['--confdir', '/proc/self/cwd', '--state-dir', 'state'];
-
-/** Runs confetctl as the store's root, and returns its output. */
+/** Runs confetctl, expects success, and returns the output. */
 async function ctl(daemon: Daemon, command: string): Promise<string> {
-  const result = await daemon.confetctl('--user', 'root:secret', ...command.split(' '));
+  const result = await daemon.confetctl(...command.split(' '));
   expect(result.code, `${command}\n${result.stdout}${result.stderr}`).toBe(0);
   return result.stdout;
 }
 
-async function save(archive: string): Promise<void> {
-  const cwd = directoryWith(FILES);
-  const daemon = await start(cwd, ...RENDER);
-  const body = new URLSearchParams({ value: 'from v2' });
-  await fetch(`${daemon.url}/v2/keys/old/key`, { method: 'PUT', body });
-  await fetch(`${daemon.url}/v2/keys/old/empty?dir=true`, { method: 'PUT' });
-  for (const command of ['user add root:secret', 'user grant-role root root', 'auth enable'])
-    expect(await daemon.confetctl(...command.split(' '))).toMatchObject({ code: 0 });
-  const [, lease] = (await ctl(daemon, 'lease grant 86400')).split(' ');
-  for (const command of [
-    'role add app',
-    'role grant-permission app read /app/ --prefix',
-    'user add app:hidden',
-    'user grant-role app app',
-    `put /leased yes --lease ${lease}`,
-    'put --wait /app/port 80',
-    'put --wait /app/port 8080',
-    'put --wait /events/delivered 1',
-  ])
-    await ctl(daemon, command);
-  await daemon.stop();
+const asRoot = (daemon: Daemon, command: string): Promise<string> =>
+  ctl(daemon, `--user root:secret ${command}`);
 
-  // Only its saved position can tell the hook that it has missed this change.
-  const store = await start(cwd, '--no-render');
-  await ctl(store, 'put /events/missed 1');
-  await store.stop();
-  pack(cwd, archive);
+const read = (cwd: string, name: string): string => readFileSync(join(cwd, name), 'utf8');
+
+/** Warnings about the machine that runs the test, such as its load, and not about what was stored. */
+const OF_THE_MACHINE = /nghttp2|renders files as root|no leader|leader was suspended|disk takes very long/;
+
+/** The warnings and errors that these processes have logged. */
+function warningsOf(...processes: readonly Child[]): string[] {
+  return processes
+    .flatMap(({ output }) => output.split('\n'))
+    .filter(
+      (line) =>
+        /"level":"(warn|error|fatal)|]: (WARNING|ERROR|FATAL) /.test(line) && !OF_THE_MACHINE.test(line),
+    );
 }
 
-/** Saves a host whose store was restored, and whose operator hasn't accepted the older keys yet. */
-async function saveBlocked(archive: string): Promise<void> {
-  const cwd = directoryWith(FILES);
-  const snapshot = join(scratch(), 'snapshot.db');
-  const daemon = await start(cwd, ...RENDER);
-  for (const command of ['put --wait /app/port 80', `snapshot save ${snapshot}`, 'put --wait /app/port 8080'])
-    expect(await daemon.confetctl(...command.split(' '))).toMatchObject({ code: 0 });
-  await daemon.stop();
-
-  rmSync(join(cwd, 'data/member'), { recursive: true });
-  const restore = ['snapshot', 'restore', snapshot, '--name', 'saved', '--data-dir', join(cwd, 'data')];
-  expect(await runConfetctl(restore)).toMatchObject({ code: 0 });
-  const restored = await start(cwd, ...RENDER);
-  await restored.process.printed(RESTORED);
-  await restored.stop();
-  pack(cwd, archive);
+async function expectV2Keys(daemon: Daemon, headers: Record<string, string> = {}): Promise<void> {
+  const listing = await fetch(`${daemon.url}/v2/keys/old?sorted=true`, { headers });
+  const nodes = [
+    { key: '/old/empty', dir: true },
+    { key: '/old/key', value: 'from v2' },
+  ];
+  expect(await listing.json()).toMatchObject({ node: { nodes } });
 }
 
-function pack(cwd: string, archive: string): void {
-  const options = ['--owner=0', '--group=0', '--numeric-owner', '--exclude=*.log'];
-  const tar = execFileSync('tar', ['-c', ...options, '.'], { cwd, maxBuffer: 2 ** 28 });
-  writeFileSync(archive, brotliCompressSync(tar, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } }));
-}
-
-/** Returns a new directory with the content of an archive. */
-function unpack(name: string): string {
-  const cwd = scratch();
-  execFileSync('tar', ['-x'], { cwd, input: brotliDecompressSync(readFileSync(join(ARCHIVES, name))) });
-  return cwd;
-}
-
-if (process.env.TEST_SAVE_VERSION === '1') {
-  const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
-  test(`saves the directories of ${version}`, () => save(join(ARCHIVES, `${version}.tar.br`)));
-  test(`saves a blocked host of ${version}`, () => saveBlocked(join(ARCHIVES, `${version}${BLOCKED}`)));
-}
-
-const archives = readdirSync(ARCHIVES).filter((name) => name.endsWith('.tar.br'));
-
-test.each(archives.filter((name) => !name.endsWith(BLOCKED)))(
-  'the data directory and the state directory in %s keep their content',
-  async (name) => {
+describe.each(archivesOf('single'))('the single member in %s', (name) => {
+  test('keeps the content of its data directory and its state directory', async () => {
     const cwd = unpack(name);
-    const daemon = await start(cwd, ...RENDER);
+    const daemon = await startSingle(cwd, RENDER);
 
-    expect(await ctl(daemon, 'get /app/port')).toBe('/app/port\n8080\n');
-    expect(await ctl(daemon, 'history /app/port')).toMatch(/root .* "80" → "8080"/);
-    const [, lease] = (await ctl(daemon, 'lease list')).split('\n');
-    expect(await ctl(daemon, `lease timetolive ${lease} --keys`)).toContain('[/leased]');
+    expect(await asRoot(daemon, 'get /app/port')).toBe('/app/port\n8080\n');
+    expect(await asRoot(daemon, 'history /app/port')).toMatch(/root .* "80" → "8080"/);
+    const [, lease] = (await asRoot(daemon, 'lease list')).split('\n');
+    expect(await asRoot(daemon, `lease timetolive ${lease} --keys`)).toContain('[/leased]');
 
     const asApp = (key: string) => daemon.confetctl('--user', 'app:hidden', 'get', key);
     expect(await asApp('/app/port')).toMatchObject({ code: 0 });
     expect((await asApp('/leased')).stderr).toContain('permission denied');
+    await expectV2Keys(daemon, { authorization: `Basic ${btoa('root:secret')}` });
 
-    const headers = { authorization: `Basic ${btoa('root:secret')}` };
-    const listing = await fetch(`${daemon.url}/v2/keys/old?sorted=true`, { headers });
-    const nodes = [
-      { key: '/old/empty', dir: true },
-      { key: '/old/key', value: 'from v2' },
-    ];
-    expect(await listing.json()).toMatchObject({ node: { nodes } });
-
-    await ctl(daemon, 'wait');
-    expect(readFileSync(join(cwd, 'hook.log'), 'utf8')).toBe('/events/missed\n');
+    await asRoot(daemon, 'wait');
+    expect(read(cwd, 'hook.log')).toBe('/events/missed\n');
     // This process has reloaded nothing, so it knows of the last reload only from the file's record.
-    expect(JSON.parse(await ctl(daemon, 'status --local -w json'))).toMatchObject({
-      resources: [{ dest: DEST, state: 'up_to_date', reloads: 0, reload: { ok: true } }],
+    expect(JSON.parse(await asRoot(daemon, 'status --local -w json'))).toMatchObject({
+      resources: [{ dest: `${HERE}/app.conf`, state: 'up_to_date', reloads: 0, reload: { ok: true } }],
     });
-    expect(daemon.process.output).not.toContain("can't be read");
-  },
-);
+    expect(warningsOf(daemon.process)).toEqual([]);
+  });
 
-test.each(archives.filter((name) => name.endsWith(BLOCKED)))(
-  'the host in %s stays blocked until its keys are accepted',
+  test('renders with its saved configuration if the template is broken', async () => {
+    const cwd = unpack(name);
+    writeFiles(cwd, { 'templates/app.hbs': 'port {{app.port\n' });
+    const daemon = await startSingle(cwd, RENDER);
+
+    await asRoot(daemon, 'put /app/port 443');
+    await waitForFile(join(cwd, 'app.conf'), (text) => text === 'port 443\n', {
+      what: () => daemon.process.output,
+    });
+    expect(warningsOf(daemon.process).filter((line) => !line.includes('app.hbs'))).toEqual([]);
+  });
+});
+
+test.each(archivesOf('blocked'))('the host in %s stays blocked until its keys are accepted', async (name) => {
+  const cwd = unpack(name);
+  const daemon = await startSingle(cwd, RENDER);
+
+  const { code, stdout, stderr } = await daemon.confetctl('wait', '--local');
+  expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('confetctl accept --all')]);
+  expect(read(cwd, 'app.conf')).toBe('port 8080\n');
+
+  await daemon.confetctl('accept', '--all');
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
+  expect(read(cwd, 'app.conf')).toBe('port 80\n');
+  expect(
+    warningsOf(daemon.process).filter((line) => !/was restored|CONFETD_GAP=replaced/.test(line)),
+  ).toEqual([]);
+});
+
+/** Compares a store with `keys.json`, the list of all keys that the saved build has printed, and with what it lacks. */
+async function expectSavedStore(store: Daemon, cwd: string): Promise<void> {
+  const { header, kvs } = JSON.parse(read(cwd, 'keys.json'));
+  const found = JSON.parse(await ctl(store, `get / --prefix --rev ${header.revision} -w json`));
+  expect(found.kvs).toEqual(kvs);
+  const keys = (kvs as { key: string }[]).map(({ key }) => atob(key));
+  expect(keys).toContainEqual(expect.stringMatching(/^\/_confetd\/.*edge/));
+
+  expect(await ctl(store, 'history /app/port')).toContain('"80" → "8080"');
+  expect(await ctl(store, 'get /deleted --rev 3')).toBe('/deleted\n2\n');
+  expect((await store.confetctl('get', '/deleted', '--rev', '2')).stderr).toContain('has been compacted');
+  const [, lease] = /"lease":(\d+)/.exec(await ctl(store, 'get /leased -w json')) ?? [];
+  const leaseId = BigInt(lease ?? 0).toString(16);
+  expect(await ctl(store, `lease timetolive ${leaseId} --keys`)).toMatch(/TTL\(86400s\).*\[\/leased]/);
+  expect(await ctl(store, 'user get app')).toContain('Roles: app');
+  expect(await ctl(store, 'role get app')).toContain('prefix /app/');
+  await expectV2Keys(store);
+}
+
+test.each(archivesOf('cluster'))(
+  'the cluster in %s keeps its keys, and its host resumes its work',
   async (name) => {
     const cwd = unpack(name);
-    const file = (): string => readFileSync(join(cwd, 'app.conf'), 'utf8');
-    const daemon = await start(cwd, ...RENDER);
+    const members = await startMembers(cwd);
+    const [a] = members;
+    // The host hasn't started yet, so only its stored report can name it. On a busy machine, the report's lease may expire.
+    const { stdout } = await a.confetctl('status');
+    if ((await ctl(a, 'get /_confetd/hosts/edge')) !== '') expect(stdout).toContain('edge');
+    for (const member of members) await expectSavedStore(member, cwd);
 
-    const { code, stdout, stderr } = await daemon.confetctl('wait', '--local');
-    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('confetctl accept --all')]);
-    expect(file()).toBe('port 8080\n');
+    const host = spawnHost(cwd, a);
+    const what = (): string => host.output;
+    const sortedLines = (text: string): string => text.trim().split('\n').sort().join(' ');
+    await waitForFile(join(cwd, 'reloads.log'), (text) => sortedLines(text) === 'due swapped', { what });
+    await eventually(() => ctl(a, 'put --wait /events/3 3'), { what });
+    expect(read(cwd, 'hook.log')).toBe('/events/1\n/events/2\n/events/delivered\n/events/3\n');
+    for (const file of ['app', 'due', 'swapped']) expect(read(cwd, `${file}.conf`)).toBe('port 8080\n');
+    expect(read(cwd, 'paused.conf')).toBe('edited by hand\n');
+    expect(warningsOf(host).filter((line) => !line.includes('paused by'))).toEqual([]);
 
-    await daemon.confetctl('accept', '--all');
-    expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
-    expect(file()).toBe('port 80\n');
+    await ctl(a, `resume ${HERE}/paused.conf --hosts edge`);
+    await ctl(a, 'wait');
+    expect(read(cwd, 'paused.conf')).toBe('port 8080\n');
+    expect(sortedLines(read(cwd, 'reloads.log'))).toBe('due paused swapped');
+
+    expect(journalsIn(cwd)).toEqual([]);
+    expect(warningsOf(...members.map(({ process }) => process))).toEqual([]);
+
+    const restored = scratch();
+    const restore = [
+      'snapshot',
+      'restore',
+      join(cwd, 'snapshot.db'),
+      '--name',
+      'saved',
+      '--data-dir',
+      'data',
+    ];
+    expect(await runConfetctl(restore, { cwd: restored })).toMatchObject({ code: 0 });
+    const store = await startSingle(restored, ['--no-render']);
+    await expectSavedStore(store, cwd);
+    expect(warningsOf(store.process)).toEqual([]);
   },
 );

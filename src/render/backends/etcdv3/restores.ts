@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import { codeOf, Mutex, messageOf } from '../../../lib/index.js';
+import { codeOf, Mutex, messageOf, type StateFileName } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { parseJson } from '../../../lib/text/index.js';
 import type { RestoreDeps, Snapshot, SourcePosition, Subtree } from '../source.js';
 import { canBecome, type Fingerprint, fingerprintOf, isSameKeys } from './fingerprint.js';
 
-const FILE_NAME = 'fingerprints.json';
+const FILE_NAME: StateFileName = 'fingerprints.json';
 const SAVE_DELAY_MS = 1_000;
 const MAX_OBSERVATIONS = 256;
 /** Longer than a shutdown, which also closes the subscriptions, but must leave their observations to the next process. */

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { join, relative } from 'node:path';
 import * as v from 'valibot';
-import { messageOf } from '../../../lib/index.js';
+import { messageOf, type StateFileName } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import { isRecord } from '../../../lib/text/index.js';
 import type { ConfdFile } from '../../confdir/index.js';
@@ -16,8 +16,8 @@ export interface ConfigurationCopy {
   /** See `Configuration.isEmpty`. */
   readonly isEmpty: boolean;
   /**
-   * The paths in conf.d that have had an error ever since confetd first read conf.d with this state. Undefined if it
-   * hasn't read conf.d yet.
+   * The paths in conf.d that have had an error ever since confetd first read conf.d with this state. Undefined if that
+   * isn't known, as before the first read.
    */
   readonly invalidFromStart?: readonly string[] | undefined;
   /** By `templateId`. */
@@ -25,7 +25,7 @@ export interface ConfigurationCopy {
 }
 
 /** Name of the file in the state directory. */
-const STATE_FILE = 'configuration';
+const STATE_FILE: StateFileName = 'configuration';
 /** Maximum length of all texts together, in characters. */
 const MAX_LENGTH = 32 * 1024 * 1024;
 
@@ -34,7 +34,8 @@ const DocumentSchema = v.object({
   version: v.literal(1),
   files: v.array(v.object({ name: v.string(), text: v.string(), env: v.custom<ConfdCopy['env']>(isRecord) })),
   isEmpty: v.boolean(),
-  invalidFromStart: v.array(v.string()),
+  /** Missing in the files of the first release, which didn't keep track of it. */
+  invalidFromStart: v.optional(v.array(v.string())),
   texts: v.array(v.string()),
   /** Template → its files → index in `texts`. */
   templates: v.record(v.string(), v.record(v.string(), v.number())),
@@ -116,8 +117,6 @@ export class SavedConfiguration {
 
   #parse(content: string): ConfigurationCopy {
     const document: unknown = JSON.parse(content);
-    const { version } = v.parse(v.object({ version: v.optional(v.unknown()) }, 'it is damaged'), document);
-    if (version !== 1) throw new Error(`its version is ${String(version)}, expected 1`);
     if (!v.is(DocumentSchema, document)) throw new Error('it is damaged');
     const { files, isEmpty, texts, templates } = document;
     const read = Object.entries(templates).map(([template, parts]) => {
@@ -126,7 +125,7 @@ export class SavedConfiguration {
       );
       return [join(this.#directory, template), new Map(found)] as const;
     });
-    const invalidFromStart = document.invalidFromStart.map((path) => join(this.#directory, path));
+    const invalidFromStart = document.invalidFromStart?.map((path) => join(this.#directory, path));
     return { files, isEmpty, invalidFromStart, templates: new Map(read) };
   }
 }

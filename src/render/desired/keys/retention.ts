@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { Mutex, messageOf } from '../../../lib/index.js';
+import { Mutex, messageOf, type StateFileName } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { type ChangeBatch, inSubtrees, type Snapshot } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
@@ -7,7 +7,7 @@ import type { StateDirectory } from '../../disk/index.js';
 import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.js';
 
 /** Name of the file in the state directory. */
-const STATE_FILE = 'retained-keys';
+const STATE_FILE: StateFileName = 'retained-keys';
 
 const OutagesSchema = v.array(
   v.object({

@@ -73,11 +73,13 @@ export async function openDataDirectory(
   const stateDirectory = await StateDirectory.open(`${directory}/member/snap`, deps);
   const { backend } = stateDirectory;
   try {
+    // These two refuse a newer format, and so precede the first write.
+    readApplied(backend);
+    const localState = await LocalState.open(disk, `${directory}/member`);
     const identity = readIdentity(directory, backend);
     const boot = Number(backend.get('meta', BOOT_ROW)?.toString() ?? 0) + 1;
     const bootRow: Write = { table: 'meta', key: BOOT_ROW, value: Buffer.from(String(boot)) };
     await backend.write([bootRow]);
-    const localState = await LocalState.open(disk, `${directory}/member`);
     const walDirectory = await resolveWalDirectory(directory, options.walDirectory, deps);
     return { walDirectory, stateDirectory, identity, localState, boot, peers };
   } catch (error) {

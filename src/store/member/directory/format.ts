@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError, refuseNewerFormat } from '../../../lib/index.js';
 import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
 
 /** Increased whenever the versions before and after can't read each other's data directory. */
@@ -29,10 +29,11 @@ export async function checkFormat(disk: Disk, snapDirectory: string): Promise<vo
     );
   }
   const format = Number(text);
-  if (format !== FORMAT) {
+  refuseNewerFormat(snapDirectory, format, FORMAT);
+  if (format < FORMAT) {
     throw new ConfetdError(
       'data_dir',
-      `${snapDirectory} was written by ${format > FORMAT ? 'a newer' : 'an older'} confetd (format ${format}, this one reads ${FORMAT}); start that version`,
+      `${snapDirectory} was written by an older confetd (format ${format}, this one reads ${FORMAT}); start that version`,
     );
   }
 }

@@ -1,7 +1,9 @@
-import { ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
+import { ConfetdError, Mutex, messageOf, refuseNewerFormat, versionOf } from '../../../lib/index.js';
 import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
+import { parseJson } from '../../../lib/text/index.js';
 import { formatId } from '../../cluster/index.js';
 
+const FORMAT = 1;
 /** Far more than a cluster ever has members. Beyond this limit, peers that aren't members are evicted. */
 const MAX_KNOWN_PEERS = 1_000;
 
@@ -67,7 +69,7 @@ export class LocalState {
   /**
    * Reads the file in `directory`, if it exists.
    *
-   * @throws `data_dir` if the file is corrupt.
+   * @throws `data_dir` if the file is corrupt, or of a newer release.
    */
   static async open(disk: Disk, directory: string): Promise<LocalState> {
     const path = `${directory}/local.json`;
@@ -76,12 +78,10 @@ export class LocalState {
     await disk.syncDirectory(directory);
     if (!(await disk.exists(path)))
       return new LocalState(disk, directory, { caughtUp: false, peers: {}, revisionMarks: [] });
+    const text = (await readFile(disk, path)).toString();
+    refuseNewerFormat(path, versionOf(parseJson(text)), FORMAT);
     try {
-      return new LocalState(
-        disk,
-        directory,
-        JSON.parse((await readFile(disk, path)).toString()) as StoredLocalState,
-      );
+      return new LocalState(disk, directory, JSON.parse(text) as StoredLocalState);
     } catch (error) {
       throw new ConfetdError(
         'data_dir',

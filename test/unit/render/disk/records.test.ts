@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -78,6 +78,15 @@ describe("a record that can't be read", () => {
       expect(warnings).toEqual([expect.stringContaining(nameOf('/a', '.json'))]);
     },
   );
+
+  test('is neither called damaged nor overwritten if a newer release wrote it', async () => {
+    write('{"version":99}');
+    const records = await open(parent);
+    await records.ofItems();
+    await expect(saveDue(records, '/a')).rejects.toThrow('was written by a newer confetd');
+    expect(warnings).toEqual([expect.stringMatching(/: it was written by a newer confetd \(format 99/)]);
+    expect(readFileSync(join(parent, nameOf('/a', '.json')), 'utf8')).toBe('{"version":99}');
+  });
 
   test('in part is reported with the fields that are lost', async () => {
     const fields = { applied: { revision: 'x' }, rejection: {}, accepted: true, populated: 'x' };

@@ -120,6 +120,15 @@ describe('fatal errors', () => {
     await expect(clock.until(host.start())).rejects.toThrow(/ends at entry \d+, but the state holds 999/);
   });
 
+  test('a database of a newer format is refused before anything is written to it', async () => {
+    const { clock, host, member } = await started();
+    await clock.until(member.stop());
+    await clock.until(host.state.write(row('applied', { format: 99 })));
+    const boot = host.state.get('meta', 'boot')?.toString();
+    await expect(clock.until(host.start())).rejects.toThrow('was written by a newer confetd (format 99');
+    expect([boot, host.state.get('meta', 'boot')?.toString()]).toEqual(['1', '1']);
+  });
+
   test.each([
     ['6\n', 'was written by a newer confetd (format 6'],
     ['3\n', 'was written by an older confetd'],

@@ -254,18 +254,20 @@ test('malformed rows and a key that is too long are rejected with a reason', asy
   });
 });
 
-test('a snapshot in a newer format of etcd is rejected', async () => {
-  const importVersion = async (version: string) => {
+test('a snapshot in a newer format of etcd or confetd is rejected', async () => {
+  const importVersion = async (version: string, row = 'storageVersion') => {
     const file = new MemoryFile();
     const writer = new BoltWriter(file);
     await writer.bucket('key');
     await writer.bucket('meta');
-    await writer.put(Buffer.from('storageVersion'), Buffer.from(version));
+    await writer.put(Buffer.from(row), Buffer.from(version));
     return await imported(await BoltReader.open(file, await writer.end()));
   };
   for (const version of ['3.6.0', '3.7.0']) await importVersion(version);
   for (const version of ['3.8.0', '3.10.0', '4.0.0'])
     await expect(importVersion(version)).rejects.toThrow(`version "${version}" is not supported`);
+  await importVersion('1', 'confetdFormat');
+  await expect(importVersion('2', 'confetdFormat')).rejects.toThrow('was written by a newer confetd');
 });
 
 test('a round trip preserves users and roles, unless they are dropped', async () => {

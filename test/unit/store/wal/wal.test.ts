@@ -203,7 +203,7 @@ describe('Wal', () => {
     await file.close();
     await expect(openLog(disk)).rejects.toMatchObject({
       code: 'data_dir',
-      message: expect.stringContaining('newer version'),
+      message: expect.stringContaining('written by a newer confetd'),
     });
   });
 });

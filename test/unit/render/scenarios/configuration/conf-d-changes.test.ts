@@ -137,7 +137,7 @@ describe('configurations', () => {
     }
     const again = new Rig({ source: rig.source, files });
     await again.start(resource('x'), resource('y', { reloadCmd: 'reload' }));
-    expect(again.status('x').lastError).toContain('has version 4, but this confetd supports version 3');
+    expect(again.status('x').lastError).toContain('was written by a newer confetd (format 4');
     expect(again.commands).toEqual(['reload']);
   });
 });
