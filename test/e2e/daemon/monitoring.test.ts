@@ -67,6 +67,25 @@ function dashboardQueries(): readonly DashboardQuery[] {
   ];
 }
 
+test("the changelog's replacement of ConfetdConfigError covers errors in conf.d and in templates", async () => {
+  const row = /^\| `ConfetdConfigError` .*reason=~?"(.+)"/m.exec(readFileSync('CHANGELOG.md', 'utf8'));
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'conf.d/broken.toml': 'x = [',
+    'conf.d/valid.toml': '[template]\nsrc = "broken.hbs"\ndest = "out"\n',
+    'templates/broken.hbs': '{{#if',
+  });
+  const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
+  await eventually(async () => {
+    const problems = samplesOf(await scrape(daemon.endpoint), 'confetd_problem');
+    const reasons = row?.[1]?.split('\\|') ?? [];
+    expect(problems.filter(({ labels: { reason = '' } }) => reasons.includes(reason))).toHaveLength(2);
+  });
+});
+
 describe.skipIf(peer('promtool') === undefined)('the Prometheus alerting rules', () => {
   test.each([
     ['check', RULES],
