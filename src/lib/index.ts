@@ -8,7 +8,8 @@
  * - package.ts finds confetd's own code and files, in the npm package or in the executable.
  * - io/: the interfaces for time, disk, network, randomness and logging. node/, fs/, net/ and log/ implement them.
  * - linux/: the system calls that Node.js lacks.
- * - subprocess/ runs commands, flags/ parses command lines, and text/ formats and escapes text.
+ * - subprocess/ runs commands, flags/ parses command lines, text/ formats and escapes text, and syntax/ has
+ *   the lexers of nginx and HAProxy.
  */
 
 export {

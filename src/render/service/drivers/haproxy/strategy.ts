@@ -1,9 +1,9 @@
 import { messageOf } from '../../../../lib/index.js';
+import type { Variables } from '../../../../lib/syntax/index.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
 import type { ProofStrategy } from '../../proof/strategy.js';
 import type { ServiceChange } from '../../types.js';
 import type { HaproxyConfiguration } from './configuration/configuration.js';
-import type { Variables } from './configuration/tokenizer.js';
 import { answersReload } from './configuration/version.js';
 import type { Connector } from './runtime/connection.js';
 import type { DrainingServers } from './runtime/draining-servers.js';

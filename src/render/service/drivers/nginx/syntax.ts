@@ -1,5 +1,7 @@
 // The syntax of one file of nginx: see docs/decisions/0031-reading-the-configuration-of-nginx.md.
+
 import type { Sliced } from '../../../../lib/index.js';
+import { embeddedLanguage, luaTokens, nginxToken, nginxWord } from '../../../../lib/syntax/index.js';
 
 export interface Directive {
   readonly name: string;
@@ -31,20 +33,9 @@ export const REFERENCE = /^(?:\w+_file|alias|js_(?:import|include|preload_object
 const KEPT = new RegExp(
   `^(?:include|load_module|pid|access_log|error_log|user|worker_processes|http|stream|mail|upstream|listen|server_name|\\w*ssl_\\w*certificate(?:_key)?|limit_(?:req|conn)_zone|\\w+_cache_path)$|${REFERENCE.source}`,
 );
-/** Such a block contains a program. */
-const FOREIGN_BLOCK = /_by_(\w+)_block$/;
 const MAX_DEPTH = 100;
 const MAX_ARGS = 1_000_000;
 const TOKENS_PER_SLICE = 1_000;
-
-// nginx rejects a word of more than 4 KiB. Within a word, `#`, `}` and quotes are ordinary characters, and so is `{` after `$`.
-const WORD = /(?:\\.|\$\{+|[^ \t\r\n;{\\]){1,4096}(?=[ \t\r\n;{])/sy;
-const QUOTED = /(?:"(?:\\.|[^"\\]){0,4096}"|'(?:\\.|[^'\\]){0,4096}')(?=[ \t\r\n;{)])/sy;
-const SPACE = /[ \t\r\n]*/y;
-const ESCAPES: Readonly<Record<string, string>> = { t: '\t', r: '\r', n: '\n' };
-/** A brace, the start of a long string or comment, a comment, a string, or a quote that isn't closed. */
-const LUA_TOKEN =
-  /[{}]|(?:--)?\[(=*)\[|--[^\n]*|"(?:\\.|[^"\\\n]){0,4096}"|'(?:\\.|[^'\\\n]){0,4096}'|["']/gs;
 
 interface OpenBlock {
   readonly words: readonly string[];
@@ -59,56 +50,32 @@ export function* parseFile(text: string, kept: Selection = { names: KEPT }): Sli
   let at: number | undefined = 0;
   for (let count = 1; at !== undefined; count++) {
     if (count % TOKENS_PER_SLICE === 0) yield;
-    const start: number = endOf(SPACE, text, at) ?? at;
-    const char = text[start];
-    if (char === undefined) return tree.finish(words.length === 0);
-    if (char === '#') at = text.indexOf('\n', start) + 1 || text.length;
-    else if (char === '}') at = words.length === 0 && tree.close() ? start + 1 : undefined;
-    else if (char === ';' || char === '{') {
-      const language = char === '{' ? FOREIGN_BLOCK.exec(words[0] ?? '')?.[1] : undefined;
-      if (language === undefined) at = tree.add(words, char === '{') ? start + 1 : undefined;
-      else at = language === 'lua' ? yield* skipLua(text, start + 1) : undefined;
+    const token = nginxToken(text, at);
+    const { kind } = token;
+    if (kind === 'end') return tree.finish(words.length === 0);
+    at = kind === 'invalid' || words.length > MAX_ARGS ? undefined : token.end;
+    if (kind === '}') {
+      if (words.length > 0 || !tree.close()) break;
+    } else if (kind === ';' || kind === '{') {
+      const language = kind === '{' ? embeddedLanguage(words[0] ?? '') : undefined;
+      if (language === undefined) at = tree.add(words, kind === '{') ? at : undefined;
+      else at = language === 'lua' ? yield* skipLua(text, token.end) : undefined;
       if (language !== undefined && kept.argument !== undefined) tree.add(words, false);
       words = [];
-    } else at = readWord(text, start, words);
+    } else if (kind !== 'comment' && at !== undefined) words.push(nginxWord(text, token));
   }
   return tree.finish(false);
 }
 
-/** Appends a word to `words`. Returns the offset after it, or undefined if it is invalid. */
-function readWord(text: string, start: number, words: string[]): number | undefined {
-  const quote = text[start] === '"' || text[start] === "'" ? 1 : 0;
-  const end = endOf(quote === 1 ? QUOTED : WORD, text, start);
-  if (end === undefined || words.length > MAX_ARGS) return undefined;
-  const word = text.slice(start + quote, end - quote);
-  words.push(
-    word.includes('\\')
-      ? word.replace(/\\(["'\\trn])/g, (_all, char: string) => ESCAPES[char] ?? char)
-      : word,
-  );
-  return end;
-}
-
 /** Returns the offset after the brace that closes a block of Lua, or undefined if there is none. */
 function* skipLua(text: string, start: number): Sliced<number | undefined> {
-  let at = start;
-  for (let depth = 1, count = 1; depth > 0; count++) {
-    if (count % TOKENS_PER_SLICE === 0) yield;
-    LUA_TOKEN.lastIndex = at;
-    const [token, level] = LUA_TOKEN.exec(text) ?? [];
-    if (token === undefined || token === '"' || token === "'") return undefined;
-    at = LUA_TOKEN.lastIndex;
-    if (token === '{') depth++;
-    else if (token === '}') depth--;
-    else if (level !== undefined) at = text.indexOf(`]${level}]`, at);
-    if (at < 0) return undefined;
+  let end: number | undefined;
+  let count = 0;
+  for (const token of luaTokens(text, start)) {
+    if (++count % TOKENS_PER_SLICE === 0) yield;
+    end = token.kind === 'invalid' ? undefined : token.end;
   }
-  return at;
-}
-
-function endOf(pattern: RegExp, text: string, start: number): number | undefined {
-  pattern.lastIndex = start;
-  return pattern.test(text) ? pattern.lastIndex : undefined;
+  return end;
 }
 
 /** `add` and `close` return false for a syntax error. */

@@ -1,4 +1,5 @@
 import { SliceBudget, type Sliced } from '../../../../../lib/index.js';
+import { argumentOf, type Line } from '../../../../../lib/syntax/index.js';
 import {
   type DeclaredBackend,
   type DeclaredServer,
@@ -6,7 +7,6 @@ import {
   declaredServers,
 } from './declared-servers.js';
 import { nameOf, type Source } from './document.js';
-import { argumentOf, type Line } from './tokenizer.js';
 
 const SERVERS_PER_SLICE = 200;
 /** How many `track` options are followed from one server to the next. */

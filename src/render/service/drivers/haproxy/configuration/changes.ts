@@ -2,6 +2,7 @@
 // line and the keyword that are the cause.
 import { isDeepStrictEqual } from 'node:util';
 import { SliceBudget, type Sliced } from '../../../../../lib/index.js';
+import { argumentOf, type Line } from '../../../../../lib/syntax/index.js';
 import { type Allowlist, HASH_ALGORITHMS, isAllowedDirective } from './allowlist.js';
 import { PERSISTENCE } from './backends.js';
 import { otherWords, termsOf } from './comments.js';
@@ -27,7 +28,6 @@ import {
   parseServer,
   type Server,
 } from './server.js';
-import { argumentOf, type Line } from './tokenizer.js';
 
 /** The servers of one backend that differ between two versions of the configuration. */
 export interface BackendChange {

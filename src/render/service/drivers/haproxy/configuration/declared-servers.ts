@@ -1,6 +1,6 @@
+import type { Line, Variables } from '../../../../../lib/syntax/index.js';
 import { inheritance, isBackendServer, nameOf, type Section, type Source } from './document.js';
 import { expand } from './listeners.js';
-import type { Line, Variables } from './tokenizer.js';
 
 const MAX_TEMPLATE_SERVERS = 65_536;
 

@@ -1,5 +1,5 @@
 import { ownedBytes, SliceBudget, type Sliced } from '../../../../../lib/index.js';
-import { decode, type Line, tokenize } from './tokenizer.js';
+import { decode, type Line, tokenize } from '../../../../../lib/syntax/index.js';
 
 /** One configuration file. */
 export interface Document {

@@ -1,5 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { canonicalIpv6, withoutBrackets } from '../../../../../lib/index.js';
+import { argumentOf, decode, type Line, tokenize, type Variables } from '../../../../../lib/syntax/index.js';
 import {
   disabledProxies,
   findDirectives,
@@ -7,7 +8,6 @@ import {
   type Place,
   type Source,
 } from './document.js';
-import { argumentOf, decode, type Line, tokenize, type Variables } from './tokenizer.js';
 
 /** A TCP or UDP socket that HAProxy opens. */
 export interface NetworkListener extends Place {

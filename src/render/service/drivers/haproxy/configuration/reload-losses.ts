@@ -1,9 +1,9 @@
+import { argumentOf } from '../../../../../lib/syntax/index.js';
 import type { ServiceWarning } from '../../../types.js';
 import { HASH_ALGORITHMS } from './allowlist.js';
 import type { HaproxyConfiguration } from './configuration.js';
 import { type DeclaredBackend, declaredBackends, declaredServers, settingOf } from './declared-servers.js';
 import { findDirectives } from './document.js';
-import { argumentOf } from './tokenizer.js';
 
 type Versions = Pick<HaproxyConfiguration, 'before' | 'after'>;
 

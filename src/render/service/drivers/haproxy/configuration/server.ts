@@ -1,8 +1,8 @@
 import { isIP, SocketAddress } from 'node:net';
 import { formatServerAddress } from '../../../../../lib/index.js';
+import type { Line } from '../../../../../lib/syntax/index.js';
 import { SERVER_KEYWORDS } from './allowlist.js';
 import { memoize } from './document.js';
-import type { Line } from './tokenizer.js';
 
 export interface Endpoint {
   /** An IP address in its shortest form, as HAProxy writes it. */

@@ -2,12 +2,12 @@
 // `noreuseport`, one proxy gets all clients after a reload, and HAProxy can't start again.
 
 import { canonicalHost, withBrackets } from '../../../../../lib/index.js';
+import { decode, type Variables } from '../../../../../lib/syntax/index.js';
 import { truncated } from '../../../../../lib/text/index.js';
 import { quoted, quotedSetting } from '../../../report/quotes.js';
 import type { ConfigurationFile } from './configuration.js';
 import { nameOf, type Place, type Source } from './document.js';
 import { findListeners, type NetworkListener, type UnixListener } from './listeners.js';
-import { decode, type Variables } from './tokenizer.js';
 
 type Listener = NetworkListener | UnixListener;
 

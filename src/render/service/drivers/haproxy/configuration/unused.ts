@@ -1,5 +1,6 @@
 import { basename, normalize } from 'node:path';
 import { mapConcurrently, messageOf, SliceBudget } from '../../../../../lib/index.js';
+import { decode } from '../../../../../lib/syntax/index.js';
 import type { OperatingSystem, OsFiles } from '../../../os/operating-system.js';
 import type { FileChange } from '../../../types.js';
 import type { FileRole } from '../../driver.js';
@@ -7,7 +8,6 @@ import { possiblePaths, type Reference, type References } from '../../references
 import { type HaproxyConfiguration, readDataFile, STAT_CONCURRENCY } from './configuration.js';
 import { findDirectives } from './document.js';
 import { baseDirectories, findSiblings, findUncertainPath } from './paths.js';
-import { decode } from './tokenizer.js';
 
 /**
  * The destinations that the running HAProxy is certain not to read: `.cfg` files that are neither on its command line

@@ -8,12 +8,12 @@ import {
   type Sliced,
 } from '../../../../../lib/index.js';
 import { withDeadline } from '../../../../../lib/io/index.js';
+import type { Line } from '../../../../../lib/syntax/index.js';
 import type { ListedServer, ServerList, ServersQuery } from '../../../drain/types.js';
 import { Unobservable } from '../../../drain/unobservable.js';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
 import type { ConfigurationFile, HaproxyConfiguration } from '../configuration/configuration.js';
 import { isBackendServer, memoize, nameOf, type Section } from '../configuration/document.js';
-import type { Line } from '../configuration/tokenizer.js';
 import { parseServerStates, type RunningServer } from './command-socket.js';
 import type { Connector, RuntimeConnection } from './connection.js';
 

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
 import { type Clock, withDeadline } from '../../../../../lib/io/index.js';
+import { argumentOf } from '../../../../../lib/syntax/index.js';
 import type { Targets } from '../../../drain/targets.js';
 import type { BackendHealth, Routing, RoutingQuery } from '../../../drain/types.js';
 import { Unobservable } from '../../../drain/unobservable.js';
@@ -9,7 +10,6 @@ import type { NewContent } from '../../../types.js';
 import { analyzeBackends, type Backends, withVersions } from '../configuration/backends.js';
 import type { HaproxyConfiguration } from '../configuration/configuration.js';
 import { nameOf } from '../configuration/document.js';
-import { argumentOf } from '../configuration/tokenizer.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import type { Connector } from './connection.js';
 import { addressOf } from './listed-servers.js';

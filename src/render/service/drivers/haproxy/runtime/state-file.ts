@@ -1,6 +1,7 @@
 // With `load-server-state-from-file`, a reload restores the servers from a file that HAProxy never writes itself.
 import { hash } from 'node:crypto';
 import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../../lib/index.js';
+import { decode, type Line, type Variables } from '../../../../../lib/syntax/index.js';
 import type { OperatingSystem } from '../../../os/operating-system.js';
 import type { StepResult } from '../../../report/steps.js';
 import { findUnreadFile, type HaproxyConfiguration, joinPath } from '../configuration/configuration.js';
@@ -12,7 +13,6 @@ import {
 } from '../configuration/declared-servers.js';
 import { describeStatement, findDirectives, type Source } from '../configuration/document.js';
 import { expand, variablesOf } from '../configuration/listeners.js';
-import { decode, type Line, type Variables } from '../configuration/tokenizer.js';
 import { parseServerStates, type RunningServer } from './command-socket.js';
 import type { RuntimeConnection } from './connection.js';
 import {

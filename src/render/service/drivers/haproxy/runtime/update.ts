@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../../../lib/index.js';
 import type { Clock } from '../../../../../lib/io/index.js';
+import type { Line } from '../../../../../lib/syntax/index.js';
 import type { StepResult } from '../../../report/steps.js';
 import type { BackendChange } from '../configuration/changes.js';
 import {
@@ -14,7 +15,6 @@ import {
   startsDown,
   takesRequests,
 } from '../configuration/server.js';
-import type { Line } from '../configuration/tokenizer.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import type { DrainingServers } from './draining-servers.js';
 import { type BackendPlan, enteringServers, isEntering, isIdle, Queues } from './queues.js';

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { tokenize } from '../../../../../../../src/lib/syntax/index.js';
 import { parseCommandLine } from '../../../../../../../src/render/service/drivers/haproxy/configuration/command-line.js';
 import { parseDocument } from '../../../../../../../src/render/service/drivers/haproxy/configuration/document.js';
 import { findListeners } from '../../../../../../../src/render/service/drivers/haproxy/configuration/listeners.js';
-import { tokenize } from '../../../../../../../src/render/service/drivers/haproxy/configuration/tokenizer.js';
 import { source } from '../sources.js';
 
 // test/compat/haproxy/listeners.random.test.ts compares the results with a real HAProxy.

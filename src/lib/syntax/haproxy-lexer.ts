@@ -6,6 +6,8 @@ export interface Line {
   readonly text: string;
   /** Without quotes and escapes. A variable whose value isn't known is left as it is written. */
   readonly words: readonly string[];
+  /** The offsets in `text` at which quotes open and close, in turn. */
+  readonly quotes: readonly number[];
   /** From the `#` on; '' if there is none. */
   readonly comment: string;
   /** Whether a word has a variable whose value isn't known. */
@@ -18,6 +20,7 @@ export interface Line {
 export type Variables = (name: string) => string | undefined;
 
 const SPECIAL = /["'\\#\r\0]/;
+const NO_QUOTES: readonly number[] = [];
 const WORD = /[^ \t\v\f]+/g;
 const BLANKS = ' \t\v\f';
 const VARIABLE = /\$(?:([A-Za-z_.]\w*)|\{([A-Za-z_.]\w*)(\[\*\])?(?:-[^}]*)?\})/y;
@@ -35,8 +38,16 @@ const ESCAPES: Readonly<Record<string, string>> = {
 
 export function tokenize(text: string, variables?: Variables): Line {
   if (!SPECIAL.test(text))
-    return { text, words: text.match(WORD) ?? [], comment: '', hasVariables: false, isWellFormed: true };
+    return {
+      text,
+      words: text.match(WORD) ?? [],
+      quotes: NO_QUOTES,
+      comment: '',
+      hasVariables: false,
+      isWellFormed: true,
+    };
   const words: string[] = [];
+  const quotes: number[] = [];
   let word: string | undefined;
   let quote = '';
   let hasVariables = false;
@@ -54,10 +65,13 @@ export function tokenize(text: string, variables?: Variables): Line {
     const char = text.charAt(at);
     if (char === '\r' || (char === '#' && quote === '')) break;
     let length = 1;
-    if (char === quote) quote = '';
-    else if (quote === "'") append(char);
+    if (char === quote) {
+      quote = '';
+      quotes.push(at);
+    } else if (quote === "'") append(char);
     else if (quote === '' && (char === '"' || char === "'")) {
       quote = char;
+      quotes.push(at);
       append('');
     } else if (quote === '' && BLANKS.includes(char)) endWord();
     else if (char === '\\') {
@@ -84,7 +98,7 @@ export function tokenize(text: string, variables?: Variables): Line {
   const rest = text.slice(at);
   const comment = rest.startsWith('#') ? rest : '';
   isWellFormed &&= quote === '' && (comment !== '' || rest.length <= 1);
-  return { text, words, comment, hasVariables, isWellFormed };
+  return { text, words, quotes, comment, hasVariables, isWellFormed };
 }
 
 /** A backslash before any other character stands for itself. Returns undefined for an invalid `\x`. */
