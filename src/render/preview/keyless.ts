@@ -8,7 +8,7 @@ const NO_KEYS: Snapshot = { origin: 'none', revision: 0, pairs: [] };
 const SETTINGS: ReadonlySet<PropertyKey> = new Set<keyof KeyView>(['prefix', 'missingKey']);
 /** The members that only errors and warnings use before a key has been read. They are no reason to contact a store. */
 const DIAGNOSTICS: Partial<KeyView> = {
-  keysWithValue: () => [],
+  keysWhere: () => [],
   bypassedKeys: () => [],
   has: () => false,
   canExist: () => true,

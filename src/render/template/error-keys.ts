@@ -15,6 +15,8 @@ export interface FailureSite {
   readonly input: string | undefined;
   /** The current item of the innermost loop over pairs, if any. */
   readonly pair: KvPair | undefined;
+  /** If `input` was printed, the code of its tag. Such a text may also be a part of a key's value or name. */
+  readonly tag?: string;
 }
 
 /**
@@ -24,14 +26,19 @@ export interface FailureSite {
 export function withKeys(
   error: unknown,
   { keys, isSensitive }: Pick<FunctionContext, 'keys' | 'isSensitive'>,
-  { input, pair }: FailureSite,
+  site: FailureSite,
 ): unknown {
   if (!(error instanceof ConfetdError)) return error;
   const { code, message, summary, cause, position } = error;
-  const causes = possibleCauses(keys, { input, pair });
+  const causes = possibleCauses(keys, site);
   // Nobody can write guesses to the environment. Several names would still reveal that their values are equal.
   const isPublic = keys.isEnvironment === true && causes.length === 1;
-  const publicNames = isPublic ? causes : possibleCauses(keys, { input: undefined, pair });
+  const words = site.tag?.split(/[\s"(){}]+/) ?? [];
+  const inTag = causes.filter(
+    (key) => words.includes(key) || words.includes(key.slice(1).replaceAll('/', '.')),
+  );
+  const inLoop = site.pair === undefined ? [] : [site.pair.key];
+  const publicNames = isPublic ? causes : inTag.length > 0 ? inTag : inLoop;
   // A search by value must not decide whether anything is redacted, or a writer could test guesses.
   const names = isSensitive && summary === message ? publicNames : causes;
   if (names.length === 0) return error;
@@ -67,10 +74,18 @@ export function variableAdvice(variable: Phrase | undefined): Phrase {
 }
 
 /** Returns the keys whose value a function such as `json` has rejected, or else the key of the current loop. */
-function possibleCauses(keys: KeyView, { input, pair }: FailureSite): readonly string[] {
+function possibleCauses(keys: KeyView, { input, pair, tag }: FailureSite): readonly string[] {
   // The function may have got the value without its final line break.
-  const sources =
-    input === undefined ? [] : ['', '\n', '\r\n'].flatMap((end) => keys.keysWithValue(input + end));
+  let sources =
+    input === undefined
+      ? []
+      : keys.keysWhere((value) => value === input || value.replace(/\r?\n$/, '') === input);
+  if (sources.length === 0 && tag !== undefined && input) {
+    const inJson = JSON.stringify(input).slice(1, -1);
+    sources = keys.keysWhere(
+      (value, key) => value.includes(input) || value.includes(inJson) || key.includes(input),
+    );
+  }
   if (pair === undefined || (sources.length > 0 && !sources.includes(pair.key))) return sources;
   return [pair.key];
 }

@@ -26,7 +26,7 @@ export interface FunctionContext {
    * Returns the render's time in Unix milliseconds. `name` is the calling function, which is recorded as a dependency.
    */
   nowMs(name: string): number;
-  /** Renders another template of the same directory. */
+  /** Renders another template of the same directory. `data` may be traced, and the result is marked text. */
   include(name: string, data: Value): string;
   /**
    * For a result that is well-defined, but can't be what was meant. Handlebars throws. A Go template goes on as in confd,

@@ -1,7 +1,8 @@
 /**
  * The two template languages: Go's text/template as confd uses it (`.tmpl`), and Handlebars (`.hbs`). Both
  * call the same functions (functions/) on the same values (values.ts). fmt/ and encoding/ reproduce Go's output.
- * helpers/ loads the user's own functions.
+ * helpers/ loads the user's own functions. syntax/ keeps values from becoming syntax of the rendered file: start there
+ * with marks.ts and place.ts.
  *
  * An engine compiles a file once. Rendering is synchronous and does no I/O: it sees the keys at one revision, and if it
  * needs DNS or a file, `renderWithLookups` fetches that and runs the template again. A render fails when it exceeds the
@@ -44,6 +45,7 @@ export type {
   KeyPath,
   KeyView,
   ListLookup,
+  RefusedValue,
   RenderContext,
   RenderResult,
   SkippedKey,

@@ -1,18 +1,35 @@
-import { byteLength } from '../../lib/text/index.js';
+import { ConfetdError } from '../../lib/index.js';
+import type { FileSyntax } from '../../lib/syntax/index.js';
+import { byteLength, truncatedList } from '../../lib/text/index.js';
 import { isStoredPair, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
 import { describeUnanswered, LookupTracker } from './lookups.js';
 import { MemoryBudget } from './memory-budget.js';
 import { MissingVariables, missingVariableOf } from './missing-variables.js';
-import { plain } from './phrase.js';
+import { type Phrase, plain } from './phrase.js';
 import { describeSkipped, SkippedKeys } from './skipped-keys.js';
+import { checkValues, describeRefusal } from './syntax/check.js';
+import { GRAMMARS } from './syntax/grammars.js';
+import { Marks, type Origin } from './syntax/marks.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
-import { isList, type KvPair, type Value } from './values.js';
+import { isList, type KvPair, Traced, type Value } from './values.js';
 
 /** Number of steps between two checks of the deadline and the memory. */
 const TICKS_PER_CHECK = 64;
 /** A string or list longer than this triggers a check of the limits immediately. */
 const LARGE_VALUE_LENGTH = 16_384;
+const MAX_NAMED_TAGS = 10;
+
+const SCRIPT: FileSyntax = { name: 'shell', reason: 'the template begins with the #! of a shell' };
+const LINES: FileSyntax = { name: 'lines', reason: 'no other is known for this file' };
+
+/** A tag of a template, as errors describe it. */
+export interface Tag {
+  /** The file, the line and the column. */
+  readonly position: string;
+  readonly code: string;
+  error(message: Phrase): unknown;
+}
 
 /**
  * The state of one render: the context for its functions, and the enforcement of its limits on time, memory and output.
@@ -26,7 +43,9 @@ export abstract class RenderRun implements FunctionContext {
   readonly skipped: SkippedKeys;
   readonly maxSize: number;
   readonly isSensitive: boolean;
+  readonly marks: Marks;
   literals: readonly string[] = [];
+  readonly #syntax: FileSyntax;
   readonly #context: RenderContext;
   readonly #memory: MemoryBudget | undefined;
   /** Number of characters produced so far, whether or not they end up in the output. */
@@ -42,7 +61,14 @@ export abstract class RenderRun implements FunctionContext {
   /** Set once the render has failed for lack of a variable, and only goes on to find the others. */
   #missingVariables: MissingVariables | undefined;
 
-  constructor(context: RenderContext) {
+  /** `source` is the text of the main template. */
+  constructor(context: RenderContext, source: string) {
+    this.#syntax =
+      context.syntax ?? (/^(?:\{\{[^}]*\}\}\s*)*#!.*\b(?:ba|da|a|k|z)?sh\b/.test(source) ? SCRIPT : LINES);
+    this.marks = new Marks(GRAMMARS[this.#syntax.name].harmless, () => ({
+      position: this.position(),
+      pair: this.#pair,
+    }));
     this.keys = context.keys;
     this.env = context.env;
     this.lookups = new LookupTracker(context.lookupCache);
@@ -57,6 +83,51 @@ export abstract class RenderRun implements FunctionContext {
 
   /** Aborts the render because a limit was exceeded. The message must quote no value. */
   protected abstract abort(message: string): never;
+
+  /** Returns the current position in the template, cheaply. */
+  protected abstract position(): Origin['position'];
+
+  protected abstract tagAt(position: Origin['position']): Tag;
+
+  /** Returns the marked text for a tag that prints `text`, which is the text of `operand`. */
+  print(text: string, operand: unknown, isRaw = false): string {
+    const { marks } = this;
+    this.countOutput(text.length);
+    if (!(operand instanceof Traced))
+      return isRaw || typeof operand === 'number' ? marks.own(text) : marks.value(text);
+    let marked = marks.of(text, operand);
+    // A tracer that has missed how a text was made must not change it.
+    if (marked !== text && marks.fill(marked) !== text) marked = marks.value(text, 'mixed');
+    return isRaw ? marks.raw(marked) : marked;
+  }
+
+  /** Returns the real text of the output, unless the file's reader would take a value for syntax. */
+  protected checked(output: string): string {
+    if (this.marks.isEmpty) return output;
+    // Such an output lacks parts, and won't be used.
+    if (this.#missingVariables !== undefined || this.lookups.missing() !== undefined) return '';
+    const { text, refusals } = checkValues(this.marks.split(output), this.#syntax, this.language === 'go');
+    const tags = new Map<unknown, Tag>();
+    const refused = refusals.map((refusal) => {
+      const { origin, source, text: value } = refusal.mark;
+      const tag = tags.get(origin.position) ?? this.tagAt(origin.position);
+      tags.set(origin.position, tag);
+      const error = (): ConfetdError => {
+        const described = this.#translateError(
+          tag.error(describeRefusal(refusal, this.#syntax, this.language)),
+        );
+        return withKeys(described, this, { input: source, pair: origin.pair, tag: tag.code }) as ConfetdError;
+      };
+      return { tag: tag.position, text: value, error };
+    });
+    if (refused[0] === undefined) return text;
+    for (const value of refused) this.#context.onRefusal?.(value);
+    const { code, message, summary, cause, position } = refused[0].error();
+    const [, ...others] = new Set(refused.map(({ tag }) => tag));
+    const suffix =
+      others.length === 0 ? '' : `; values are also refused at ${truncatedList(others, MAX_NAMED_TAGS)}`;
+    throw new ConfetdError(code, message + suffix, { cause, position, summary: summary && summary + suffix });
+  }
 
   /**
    * Runs `produce` and checks its output. `translateError` converts whatever it throws to the engine's error.

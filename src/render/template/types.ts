@@ -1,5 +1,6 @@
-import type { ErrorPosition } from '../../lib/index.js';
+import type { ConfetdError, ErrorPosition } from '../../lib/index.js';
 import type { Memory, ReadOnlyDisk } from '../../lib/io/index.js';
+import type { FileSyntax } from '../../lib/syntax/index.js';
 import type { Pair } from '../backends/index.js';
 import type { Lookup, LookupCache } from './lookups.js';
 
@@ -62,8 +63,8 @@ export interface KeyDiagnostics {
    * is none.
    */
   modRevision(path: string): number;
-  /** Returns the keys that have been read so far and have this value. */
-  keysWithValue(value: string): readonly string[];
+  /** Returns the keys that have been read so far and pass a test. */
+  keysWhere(test: (value: string, key: string) => boolean): readonly string[];
 }
 
 /** A call of `validGetv` or `validGets`. Its key or pattern has no prefix. */
@@ -132,6 +133,10 @@ export interface RenderContext {
   /** The template's path and the destination, available as `@src` and `@dest`. */
   readonly src: string;
   readonly dest: string;
+  /** How the destination is read. By default, as a shell script if the template has a shell's `#!`, and otherwise as lines. */
+  readonly syntax?: FileSyntax | undefined;
+  /** Called for each value that the destination's reader would take for syntax, before the render fails. */
+  readonly onRefusal?: ((refusal: RefusedValue) => void) | undefined;
   /** The item of a `for_each`, available as `@item` and `@name`. */
   readonly item?: { readonly key: string; readonly name: string };
   /** Whether warnings must not quote any part of the output. */
@@ -151,6 +156,14 @@ export interface RenderContext {
   readonly lookupCache?: LookupCache;
   /** Called at the end of each run, once for each lookup that the template requested. */
   readonly onLookup?: (lookup: Lookup) => void;
+}
+
+export interface RefusedValue {
+  /** The file, line and column of the tag that prints it. */
+  readonly tag: string;
+  /** It may be a secret. */
+  readonly text: string;
+  error(): ConfetdError;
 }
 
 export interface RenderResult {

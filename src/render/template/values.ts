@@ -99,6 +99,52 @@ export class SrvRecord {
   }
 }
 
+/**
+ * A value in which some text is the template's own, or has been encoded. Only the engines handle it: functions get the
+ * real value. See syntax/tracing.ts.
+ */
+export class Traced {
+  readonly value: Value;
+  /** For a text, its marked text, unless it is own. For a list or map, a copy in which the traced texts are `Traced`. */
+  readonly shadow: Value;
+  /** Whether nothing in it comes from outside the template. */
+  readonly isOwn: boolean;
+
+  constructor(value: Value, shadow: Value, isOwn = false) {
+    this.value = value;
+    this.shadow = shadow;
+    this.isOwn = isOwn;
+  }
+
+  static own(text: string): Traced {
+    return new Traced(text, text, true);
+  }
+
+  /** Joins a value with what stands for it in a shadow. */
+  static of(value: Value, shadow: unknown, isOwn = false): Operand {
+    if (shadow instanceof Traced) return shadow.value === value ? shadow : value;
+    const hasItems = shadow !== value && (isList(value) || isMap(value)) && typeof shadow === 'object';
+    return hasItems ? new Traced(value, shadow as Value, isOwn) : value;
+  }
+}
+
+/** What an expression of a template evaluates to. */
+export type Operand = Value | Traced;
+
+export function realValue<Data>(operand: Data | Traced): Data | Value {
+  return operand instanceof Traced ? operand.value : operand;
+}
+
+export function traceOf(operand: unknown): Traced | undefined {
+  return operand instanceof Traced ? operand : undefined;
+}
+
+/** Returns `item`, which `holder` has under `key`, with its trace. */
+export function itemOf<Data>(holder: unknown, key: string | number, item: Data): Data | Traced {
+  if (!(holder instanceof Traced) || typeof holder.shadow !== 'object') return item;
+  return Traced.of(item as Value, (holder.shadow as ValueMap)[key], holder.isOwn) as Data | Traced;
+}
+
 export function isList(value: Value): value is readonly Value[] {
   return Array.isArray(value);
 }
@@ -123,6 +169,7 @@ export function isMap(value: Value): value is ValueMap {
     value !== null &&
     !isList(value) &&
     !(value instanceof KvPair) &&
+    !(value instanceof Traced) &&
     !(value instanceof Float64) &&
     !(value instanceof Time) &&
     !(value instanceof SrvRecord) &&

@@ -241,11 +241,11 @@ export class MirrorView implements KeyView {
     return this.#mirror.withPrefix(name).reduce((newest, pair) => Math.max(newest, pair.modRevision), 0);
   }
 
-  keysWithValue(value: string): readonly string[] {
+  keysWhere(test: (value: string, key: string) => boolean): readonly string[] {
     const { keys, patterns } = this.#lookups;
     const found = new Set<string>();
     const add = (pair: Pair | undefined): void => {
-      if (pair?.value === value) found.add(this.#trimmed(pair).key);
+      if (pair !== undefined && test(pair.value, pair.key)) found.add(this.#trimmed(pair).key);
     };
     for (const name of keys) add(this.#pair(name));
     for (const pattern of patterns)

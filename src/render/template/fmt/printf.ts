@@ -7,6 +7,9 @@ import type { FormatSpec } from './spec.js';
 /** Converts an argument for a verb before it is formatted. */
 export type ArgumentAdapter = (verb: string, value: Value) => Value;
 
+/** Replaces the text that a verb has made of the argument at `index`. */
+type ArgumentWrapper = (text: string, verb: string, index: number) => string;
+
 /**
  * Like Go's fmt.Sprintf, including its error notation: `%!d(string=x)`, `%!d(MISSING)`, `%!(EXTRA int=1)`,
  * `%!z(int=1)`, `%!(NOVERB)`, `%!(BADINDEX)`, `%!(BADWIDTH)`, `%!(BADPREC)`. Throws a FunctionError as soon as the
@@ -17,8 +20,9 @@ export function sprintf(
   args: readonly Value[],
   adapt: ArgumentAdapter = (_verb, value) => value,
   maxSize = Number.POSITIVE_INFINITY,
+  wrap: ArgumentWrapper = (text) => text,
 ): FormatResult {
-  return new Printer(format, args, adapt, maxSize).run();
+  return new Printer(format, args, adapt, maxSize, wrap).run();
 }
 
 /** Like Go's fmt.Sprint: adds a space between two arguments if neither is text. */
@@ -44,6 +48,7 @@ class Printer {
   readonly #args: readonly Value[];
   readonly #adapt: ArgumentAdapter;
   readonly #maxSize: number;
+  readonly #wrap: ArgumentWrapper;
   readonly #badVerbs: string[] = [];
   #offset = 0;
   #nextArg = 0;
@@ -51,7 +56,14 @@ class Printer {
   #indexed = false;
   #badIndex = false;
 
-  constructor(format: string, args: readonly Value[], adapt: ArgumentAdapter, maxSize: number) {
+  constructor(
+    format: string,
+    args: readonly Value[],
+    adapt: ArgumentAdapter,
+    maxSize: number,
+    wrap: ArgumentWrapper,
+  ) {
+    this.#wrap = wrap;
     this.#format = format;
     this.#args = args;
     this.#adapt = adapt;
@@ -151,7 +163,7 @@ class Printer {
       this.#maxSize - outputSize,
     );
     this.#badVerbs.push(...formatted.badVerbs);
-    return errors + formatted.text;
+    return errors + this.#wrap(formatted.text, verb, this.#nextArg - 1);
   }
 
   #flags(): string {

@@ -110,7 +110,7 @@ function escaperInput(context: FunctionContext, args: readonly Value[]): string 
 /**
  * Converts arguments for Handlebars: text from the store is accepted as a number, and numbers can be printed as text.
  */
-function coerceForVerb(verb: string, value: Value): Value {
+export function coerceForVerb(verb: string, value: Value): Value {
   // As in Go, %x and %X print the bytes of text.
   const isIntegerVerb = 'bcdoOU'.includes(verb);
   if (isIntegerVerb || ((verb === 'x' || verb === 'X') && typeof value !== 'string'))

@@ -17,24 +17,31 @@ import { storeFunctions } from './store.js';
 import { stringFunctions } from './strings.js';
 import { validationFunctions } from './validation.js';
 
+const PURE = [
+  ...stringFunctions,
+  ...numberFunctions,
+  ...collectionFunctions,
+  ...listFunctions,
+  ...sortingFunctions,
+  ...addressFunctions,
+  ...pathFunctions,
+  ...printFunctions,
+  ...logicFunctions,
+  ...encodingFunctions,
+  ...regexFunctions,
+];
+
+/** The functions whose results depend on nothing but their arguments. */
+export const PURE_FUNCTIONS: ReadonlySet<string> = new Set(PURE.map(({ name }) => name));
+
 /** The functions of both languages, under the names of confd, its maintained fork, consul-template and Sprig. */
 export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
   [
     ...storeFunctions,
     ...validationFunctions,
-    ...stringFunctions,
-    ...numberFunctions,
-    ...collectionFunctions,
-    ...listFunctions,
-    ...sortingFunctions,
+    ...PURE,
     ...networkFunctions,
-    ...addressFunctions,
-    ...pathFunctions,
     ...environmentFunctions,
-    ...printFunctions,
-    ...logicFunctions,
-    ...encodingFunctions,
-    ...regexFunctions,
     ...treeFunctions,
   ].map((entry) => [entry.name, checkingPath(acceptingParsed(entry))]),
 );

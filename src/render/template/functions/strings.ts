@@ -1,7 +1,7 @@
 import { bytesOf, byteText, goQuote, wellFormed } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { phrase } from '../phrase.js';
-import { describeValue, Float64, newMap, type Value } from '../values.js';
+import { describeValue, Float64, isList, isMap, newMap, type Value } from '../values.js';
 import { toText } from './print.js';
 
 /** The characters of Go's unicode.IsSpace, for a character class. */
@@ -170,6 +170,21 @@ export const stringFunctions = [
     'string',
     (context, spaces, text) => `\n${indent(context, spaces, text)}`,
   ),
+  /**
+   * `escape VALUE`: Encodes the value for [the place where its tag stands](templates.md#values-stay-values), with or
+   * without quotes around the tag, so that the file's reader gets exactly the value.
+   * @example escape "shop"
+   */
+  define('escape', ['any'], 'string', (context, value) => {
+    if (isList(value) || isMap(value))
+      throw new FunctionError(phrase`a list or map needs an encoder such as toJson`);
+    return toText(context, value);
+  }),
+  /**
+   * `raw VALUE`: Lets a tag print a value that is [meant as syntax](templates.md#values-stay-values).
+   * @example raw "deny all;"
+   */
+  define('raw', ['any'], 'string', toText),
   /**
    * `quote TEXT`: Puts the text in double quotes, with Go's escapes.
    * @example quote "a\"b"

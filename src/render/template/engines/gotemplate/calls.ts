@@ -3,7 +3,8 @@ import { type ParamType, phraseOf } from '../../function.js';
 import { hasParsedType } from '../../functions/conversions.js';
 import { MissingLookups } from '../../lookups.js';
 import { phrase, plain } from '../../phrase.js';
-import { Float64, type Time, type Value } from '../../values.js';
+import { tracing } from '../../syntax/tracing.js';
+import { Float64, type Operand, realValue, type Time, Traced, type Value } from '../../values.js';
 import type { Evaluate, Frame } from './frame.js';
 import {
   type BoolNode,
@@ -29,7 +30,7 @@ import {
 export type CompileOperand = (node: OperandNode) => Evaluate | undefined;
 
 /** A compiled call. `piped` is the value of the pipeline's previous command; `receiver` is set for methods. */
-export type Call = (frame: Frame, piped: Value, receiver?: Time) => Value;
+export type Call = (frame: Frame, piped: Operand, receiver?: Time) => Operand;
 
 /**
  * Compiles a call of `fn` with Go's rules: the number of arguments is checked first, then the type of each argument.
@@ -56,16 +57,25 @@ export function compileCall(
   );
   const literals = operands.flatMap((operand) => (operand.type === 'string' ? operand.text : []));
   const pipedType = typeAt(count);
+  const call = tracing<GoRun>(fn.isHelper ? undefined : name, (run, values) => fn.run(run, values));
   return (frame, piped, receiver) => {
     const { run } = frame;
     const values: Value[] = receiver === undefined ? [] : [receiver];
-    for (const arg of args) values.push(arg(frame));
-    if (hasPiped) values.push(checkArgument(run, piped, pipedType, parsedTypes));
+    let traces: (Traced | undefined)[] | undefined;
+    for (let at = 0; at < totalCount; at++) {
+      const arg =
+        at < count ? (args[at] as Evaluate)(frame) : checkOperand(run, piped, pipedType, parsedTypes);
+      if (arg instanceof Traced) {
+        traces ??= [];
+        traces[values.length] = arg;
+      }
+      values.push(realValue(arg));
+    }
     run.beforeCall(values, literals);
     run.call = errorNode;
     try {
-      const result = fn.run(run, values);
-      run.afterCall(result);
+      const result = call(run, values, traces);
+      run.afterCall(realValue(result));
       return result;
     } catch (error) {
       return throwCallError(run, errorNode, name, error);
@@ -102,10 +112,20 @@ export function compileShortCircuit(
     frame.run.tick();
     for (const arg of conditions) {
       const value = arg(frame);
-      if (isDecisive(frame.run, value)) return value;
+      if (isDecisive(frame.run, realValue(value))) return value;
     }
     return last === undefined ? piped : last(frame);
   };
+}
+
+function checkOperand(
+  run: GoRun,
+  operand: Operand,
+  type: GoType,
+  parsedTypes?: readonly ParamType[],
+): Operand {
+  const value = checkArgument(run, realValue(operand), type, parsedTypes);
+  return operand instanceof Traced ? operand : value;
 }
 
 /** Checks and converts a value for a parameter of this type. */
@@ -133,11 +153,11 @@ function compileArgument(
   if (operand !== undefined) {
     return (frame) => {
       frame.run.node = node;
-      return checkArgument(frame.run, operand(frame), type, parsedTypes);
+      return checkOperand(frame.run, operand(frame), type, parsedTypes);
     };
   }
   const untyped = typedConstant(node, 'value');
-  const isParsed = 'value' in untyped && hasParsedType(untyped.value, parsedTypes);
+  const isParsed = 'value' in untyped && hasParsedType(realValue(untyped.value), parsedTypes);
   const constant = isParsed ? untyped : typedConstant(node, type);
   return (frame) => {
     frame.run.node = node;
@@ -145,7 +165,7 @@ function compileArgument(
   };
 }
 
-type Constant = { readonly value: Value } | { readonly error: string };
+type Constant = { readonly value: Operand } | { readonly error: string };
 
 /** Converts a literal, including `nil`, for a parameter of this type. */
 function typedConstant(node: OperandNode, type: GoType): Constant {
@@ -158,7 +178,8 @@ function typedConstant(node: OperandNode, type: GoType): Constant {
   if (type === 'value' || type === 'interface {}') {
     return untypedConstant(node as BoolNode | NumberNode | StringNode);
   }
-  if (type === 'string') return node.type === 'string' ? { value: node.text } : expected('string');
+  if (type === 'string')
+    return node.type === 'string' ? { value: Traced.own(node.text) } : expected('string');
   if (type === 'bool') return node.type === 'bool' ? { value: node.value } : expected('bool');
   const number = node.type === 'number' ? node.number : undefined;
   if (type === 'int') return number?.int === undefined ? expected('integer') : { value: number.int };
@@ -168,7 +189,7 @@ function typedConstant(node: OperandNode, type: GoType): Constant {
 /** Converts a literal without an expected type; its form determines the type. */
 export function untypedConstant(node: BoolNode | NumberNode | StringNode): Constant {
   if (node.type === 'bool') return { value: node.value };
-  if (node.type === 'string') return { value: node.text };
+  if (node.type === 'string') return { value: Traced.own(node.text) };
   const { value } = node.number;
   return value === undefined ? { error: `${node.text} overflows int` } : { value };
 }

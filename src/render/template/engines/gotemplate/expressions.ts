@@ -1,6 +1,6 @@
 import { phrase, plain } from '../../phrase.js';
 import type { CompileOptions } from '../../template-engine.js';
-import { isMap, isTruthy, Time, type Value } from '../../values.js';
+import { isMap, isTruthy, itemOf, type Operand, realValue, Time } from '../../values.js';
 import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
 import { type IsUsedWord, testedOperands } from './conditions.js';
 import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.js';
@@ -21,7 +21,7 @@ import type { VariableScope } from './scope.js';
  * A compiled chain of fields, such as `.A.B`. Only the last field may be called with arguments. `boxed` says whether Go
  * would hold the receiver in an `interface {}`; `piped` is the result of the pipeline's previous command.
  */
-type Chain = (frame: Frame, receiver: Value, boxed: boolean, piped: Value) => Value;
+type Chain = (frame: Frame, receiver: Operand, boxed: boolean, piped: Operand) => Operand;
 
 /**
  * Compiles the expressions of one template to closures. They set `run.node` to the node at which Go would report an
@@ -66,7 +66,7 @@ export class PipelineCompiler {
     this.#tested = testedOperands(node);
     const evaluate = this.#operand(node.pipe) as Evaluate;
     this.#tested = undefined;
-    return (frame) => isTrue(frame.run, evaluate(frame), node.pipe);
+    return (frame) => isTrue(frame.run, realValue(evaluate(frame)), node.pipe);
   }
 
   /** Returns the slots of a compiled pipeline's variables, in order. */
@@ -74,11 +74,11 @@ export class PipelineCompiler {
     return node.variables.map(({ name }) => this.#scope.findSlot(name));
   }
 
-  #compileAssignment(node: PipeNode): ((frame: Frame, value: Value) => void) | undefined {
+  #compileAssignment(node: PipeNode): ((frame: Frame, value: Operand) => void) | undefined {
     if (node.variables.length === 0) return undefined;
     const assignments = node.variables.map(({ name }) => {
       const slot = node.assigns ? this.#scope.findSlot(name) : this.#scope.declare(name);
-      return (frame: Frame, value: Value): void => {
+      return (frame: Frame, value: Operand): void => {
         if (slot === undefined) frame.run.fail(phrase`undefined variable: ${plain(name)}`);
         frame.variables[slot] = value;
         frame.boxed[slot] = false;
@@ -169,7 +169,7 @@ export class PipelineCompiler {
     // A condition has the same result with `true` as with the word, but gives no warning.
     return (frame) => {
       const value = evaluate(frame);
-      return isUsedWord(value) || value;
+      return isUsedWord(realValue(value)) || value;
     };
   };
 
@@ -214,7 +214,9 @@ export class PipelineCompiler {
       // If the declaration was skipped (`and false ($x := 1)`), Go falls back to the outer scope's variable of that
       // name.
       if (value === UNSET && outer !== undefined) value = frame.variables[outer];
-      return value === UNSET ? frame.run.fail(phrase`undefined variable: ${plain(name)}`) : (value as Value);
+      return value === UNSET
+        ? frame.run.fail(phrase`undefined variable: ${plain(name)}`)
+        : (value as Operand);
     };
   }
 
@@ -246,7 +248,7 @@ export class PipelineCompiler {
       for (const step of steps) {
         const next = step(frame, value, isBoxed, undefined);
         // The entries of a map are an `interface {}` in Go.
-        isBoxed = isMap(value);
+        isBoxed = isMap(realValue(value));
         value = next;
       }
       return end(frame, value, isBoxed, piped);
@@ -257,15 +259,13 @@ export class PipelineCompiler {
     const hasArguments = args.length > 0 || hasPiped;
     const method = timeMethods.get(name);
     const call = method === undefined ? undefined : compileCall(method, node, args, hasPiped, this.#operand);
-    if (!hasArguments && call === undefined) {
-      return (frame, receiver, boxed) => evaluateField(frame.run, receiver, name, boxed);
-    }
+    const field: Chain = (frame, receiver, boxed) =>
+      itemOf(receiver, name, evaluateField(frame.run, realValue(receiver), name, boxed));
+    if (!hasArguments && call === undefined) return field;
     return (frame, receiver, boxed, piped) => {
       if (call !== undefined && receiver instanceof Time) return call(frame, piped, receiver);
-      const message = hasArguments ? argumentsError(receiver, name) : undefined;
-      return message === undefined
-        ? evaluateField(frame.run, receiver, name, boxed)
-        : frame.run.fail(message);
+      const message = hasArguments ? argumentsError(realValue(receiver), name) : undefined;
+      return message === undefined ? field(frame, receiver, boxed, piped) : frame.run.fail(message);
     };
   }
 }
@@ -273,6 +273,6 @@ export class PipelineCompiler {
 /**
  * Converts a value that is passed along a pipeline. Go unwraps an `interface {}` there, which turns nil into no value.
  */
-function unbox(value: Value): Value {
+function unbox(value: Operand): Operand {
   return value === null ? undefined : value;
 }

@@ -3,7 +3,7 @@ import { structFields } from '../../fmt/format.js';
 import { formatTimeLayout } from '../../fmt/time.js';
 import { FunctionError } from '../../function.js';
 import { phrase, plain } from '../../phrase.js';
-import { type Int, isMap, KvPair, newMap, SrvRecord, Time, type Value } from '../../values.js';
+import { type Int, isMap, KvPair, newMap, type Operand, SrvRecord, Time, type Value } from '../../values.js';
 import { NO_DATA } from './mistakes.js';
 import type { GoRun } from './run.js';
 import { formatValueType, type GoFunction, type GoType, goFunction } from './signature.js';
@@ -42,7 +42,7 @@ function fieldNames(receiver: Value): Iterable<string> {
  * Returns the receiver for fields of `.` or `$`. In confd, a template starts without data. So it does here, except that
  * `.Env` has the environment, as in dockerize and gomplate.
  */
-export function orTopLevel(run: GoRun, data: Value, [name = '']: readonly string[]): Value {
+export function orTopLevel(run: GoRun, data: Operand, [name = '']: readonly string[]): Operand {
   if (data !== undefined) return data;
   if (name === 'Env') return newMap([[name, run.variables]]);
   // The data of an included template may be optional.

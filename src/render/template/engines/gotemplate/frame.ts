@@ -1,4 +1,4 @@
-import type { Value } from '../../values.js';
+import type { Operand } from '../../values.js';
 import type { GoRun } from './run.js';
 
 /** Marks a variable that hasn't been declared yet. */
@@ -7,17 +7,17 @@ export const UNSET = Symbol('not declared');
 /** The state of one template call: its dot (the value of `.`) and its variables. */
 export class Frame {
   readonly run: GoRun;
-  dot: Value;
+  dot: Operand;
   /**
    * Whether the dot came directly from a list or map, which makes it an `interface {}` in Go. Only affects error
    * messages.
    */
   dotBoxed = false;
-  readonly variables: (Value | typeof UNSET)[];
+  readonly variables: (Operand | typeof UNSET)[];
   /** Like {@link dotBoxed}, for the variable in each slot. Only variables that `range` declares can be boxed. */
   readonly boxed: boolean[] = [];
 
-  constructor(run: GoRun, dot: Value, slotCount: number) {
+  constructor(run: GoRun, dot: Operand, slotCount: number) {
     this.run = run;
     this.dot = dot;
     this.variables = [dot];
@@ -34,6 +34,6 @@ export const CONTINUE = 2;
 /** A compiled statement. */
 export type CompiledStatement = (frame: Frame) => ControlFlow;
 /** A compiled expression. `undefined` means no value; `null` is Go's nil in an `interface {}`. */
-export type Evaluate = (frame: Frame) => Value;
+export type Evaluate = (frame: Frame) => Operand;
 /** A compiled command of a pipeline; `piped` is the value of the previous command. */
-export type CompiledCommand = (frame: Frame, piped: Value) => Value;
+export type CompiledCommand = (frame: Frame, piped: Operand) => Operand;

@@ -62,6 +62,7 @@ function toGoFunction(fn: TemplateFunction): GoFunction {
     fixed: Array.from({ length: arity.min }, (_, index) => typeAt(index)),
     variadic: arity.max > arity.min ? typeAt(arity.min) : undefined,
     parsedTypes,
+    isHelper: isHelper(fn),
     run: (run, args): Value => {
       const usedArgs = args.length > arity.max ? args.slice(0, arity.max) : args;
       const result = fn.run(

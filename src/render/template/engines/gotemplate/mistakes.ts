@@ -5,7 +5,7 @@ import { isHelper, type TemplateFunction } from '../../function.js';
 import { type WrittenArgument, wrongOrder } from '../../functions/argument-order.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import { isFalseWord } from '../../switches.js';
-import { isTruthy, type Value } from '../../values.js';
+import { isTruthy, realValue, type Value } from '../../values.js';
 import { untypedConstant } from './calls.js';
 import type { CompiledCommand } from './frame.js';
 import { type CommandNode, formatNode, type Node, type OperandNode } from './parse/nodes.js';
@@ -60,7 +60,7 @@ function writtenArgument(node: OperandNode): WrittenArgument {
   const constant =
     (node.type === 'string' || node.type === 'number' || node.type === 'bool') && untypedConstant(node);
   return {
-    literal: constant && 'value' in constant ? constant.value : undefined,
+    literal: constant && 'value' in constant ? realValue(constant.value) : undefined,
     // Only a mistake needs it. Formatting each of many nested calls would take quadratic time.
     get text() {
       const code = truncated(formatNode(node), MAX_MISTAKE_CODE);

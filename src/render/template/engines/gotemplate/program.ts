@@ -1,6 +1,6 @@
 import { goQuote } from '../../../../lib/text/index.js';
 import { phrase, plain } from '../../phrase.js';
-import type { Value } from '../../values.js';
+import type { Operand } from '../../values.js';
 import { Frame } from './frame.js';
 import { parseGoTemplate, type Trees } from './parse/parser.js';
 import type { TemplateSource } from './parse/token-stream.js';
@@ -34,19 +34,20 @@ export class Program {
   }
 
   /** Runs one of the templates; its output is appended to the output of `run`. */
-  call(run: GoRun, name: string, dot: () => Value): void {
+  call(run: GoRun, name: string, dot: () => Operand): void {
     const template = this.#templates.get(name);
     if (template === undefined) throw run.error(phrase`template ${goQuote(name)} not defined`);
     if (run.depth >= MAX_DEPTH)
       throw run.error(phrase`exceeded maximum template depth (${plain(MAX_DEPTH)})`);
     const value = dot();
     run.checkLimits();
-    const { node, activeTemplate } = run;
+    const { node, action, activeTemplate } = run;
     run.activeTemplate = template.activeTemplate;
     run.depth++;
     template.body.step(new Frame(run, value, template.body.variables));
     run.depth--;
     run.activeTemplate = activeTemplate;
     run.node = node;
+    run.action = action;
   }
 }

@@ -1,7 +1,7 @@
 import type { ErrorPosition } from '../../../../lib/index.js';
 import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../../lib/text/index.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
-import { RenderRun } from '../../render-run.js';
+import { RenderRun, type Tag } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
 import type { Value, ValueMap } from '../../values.js';
 import { formatNode, type Node } from './parse/nodes.js';
@@ -50,6 +50,9 @@ export class GoRun extends RenderRun {
   node: Node | undefined;
   /** The call that began last, to which the mistakes of functions refer. */
   call: Node | undefined;
+  /** The pipeline of the tag that is running. */
+  action: Node | undefined;
+  readonly #templateOf = new Map<Node, ActiveTemplate>();
   activeTemplate: ActiveTemplate;
   /** Current depth of template calls. */
   depth = 0;
@@ -66,14 +69,15 @@ export class GoRun extends RenderRun {
   #text = '';
 
   constructor(context: RenderContext, activeTemplate: ActiveTemplate, include: IncludeTemplate) {
-    super(context);
+    super(context, activeTemplate.source.text);
     this.activeTemplate = activeTemplate;
     this.#include = include;
   }
 
   /** The output. Bytes that were printed separately but form valid UTF-8 together are decoded. */
   get text(): string {
-    return hasLoneBytes(this.#text) ? byteText(bytesOf(this.#text)) : this.#text;
+    const text = this.checked(this.#text);
+    return hasLoneBytes(text) ? byteText(bytesOf(text)) : text;
   }
 
   get mistakes(): readonly string[] {
@@ -117,9 +121,9 @@ export class GoRun extends RenderRun {
     return this.#include(this, name, data);
   }
 
-  write(text: string): void {
-    this.countOutput(text.length);
-    this.#text += text;
+  /** Appends marked text. */
+  write(marked: string): void {
+    this.#text += marked;
   }
 
   /** Runs `body` and returns its output instead of adding it to the render's output. */
@@ -137,15 +141,35 @@ export class GoRun extends RenderRun {
     throw this.error(message, cause);
   }
 
-  error(message: Phrase | string, cause?: unknown): ExecError {
-    const { node } = this;
-    const { name, source } = this.activeTemplate;
+  error(
+    message: Phrase | string,
+    cause?: unknown,
+    node = this.node,
+    template = this.activeTemplate,
+  ): ExecError {
+    const { name, source } = template;
     const shown = phrase`${message}`;
     if (node === undefined) return new ExecError(`template: ${name}`, shown, cause);
     const position = { file: source.name, ...goPosition(source.text, node.offset) };
     const code = truncated(formatNode(node), MAX_SHOWN_LENGTH);
     const prefix = `template: ${position.file}:${position.line}:${position.column}: executing ${goQuote(name)} at <${code}>`;
     return new ExecError(prefix, shown, cause, position);
+  }
+
+  protected position(): Node | undefined {
+    const { action } = this;
+    if (action !== undefined) this.#templateOf.set(action, this.activeTemplate);
+    return action;
+  }
+
+  protected tagAt(node: Node): Tag {
+    const template = this.#templateOf.get(node) ?? this.activeTemplate;
+    const { line, column } = goPosition(template.source.text, node.offset);
+    return {
+      position: `${template.source.name}:${line}:${column}`,
+      code: formatNode(node),
+      error: (message) => this.error(message, undefined, node, template),
+    };
   }
 
   protected abort(message: string): never {

@@ -26,6 +26,8 @@ export interface GoFunction {
   readonly fixed: readonly GoType[];
   /** Type of any number of further arguments; undefined if there can't be any. */
   readonly variadic: GoType | undefined;
+  /** Whether it is the user's own. */
+  readonly isHelper?: boolean;
   /** What a conversion accepts besides text. */
   readonly parsedTypes?: readonly ParamType[] | undefined;
   /** @throws {FunctionError} Reported as `error calling NAME: …`. */

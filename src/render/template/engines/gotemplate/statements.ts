@@ -1,7 +1,7 @@
 import { sortedEntries } from '../../fmt/format.js';
 import { phrase } from '../../phrase.js';
 import type { CompileOptions } from '../../template-engine.js';
-import { isList, isMap, isTruthy, listType, type Value } from '../../values.js';
+import { isList, isMap, isTruthy, itemOf, listType, type Operand, realValue } from '../../values.js';
 import { printValue } from './builtins/text.js';
 import { PipelineCompiler } from './expressions.js';
 import {
@@ -19,7 +19,7 @@ import type { GoRun } from './run.js';
 import { VariableScope } from './scope.js';
 
 /** Runs another template of the program; `dot` is evaluated only after the template has been found. */
-export type CallTemplate = (run: GoRun, name: string, dot: () => Value) => void;
+export type CallTemplate = (run: GoRun, name: string, dot: () => Operand) => void;
 
 /** The compiled statements of a template, and the number of its variables. */
 export interface CompiledBody {
@@ -81,22 +81,28 @@ class StatementCompiler {
 
   #statement(node: StatementNode): CompiledStatement {
     switch (node.type) {
-      case 'text':
-        return (frame) => {
-          frame.run.node = node;
-          frame.run.write(node.text);
+      case 'text': {
+        const { text } = node;
+        const hasNul = text.includes('\0');
+        return ({ run }) => {
+          run.node = node;
+          run.countOutput(text.length);
+          run.write(hasNul ? run.marks.own(text) : text);
           return NEXT;
         };
+      }
       case 'action': {
         const pipeline = this.#expressions.pipeline(node.pipe);
         const prints = node.pipe.variables.length === 0;
         return (frame) => {
-          frame.run.missingField = undefined;
+          const { run } = frame;
+          run.missingField = undefined;
+          run.action = node.pipe;
           const value = pipeline(frame);
           if (prints) {
-            if (value === undefined) reportNoValue(frame.run, node.pipe);
-            frame.run.node = node;
-            frame.run.write(printValue(frame.run, value));
+            if (value === undefined) reportNoValue(run, node.pipe);
+            run.node = node;
+            run.write(run.print(printValue(run, realValue(value)), value, value === undefined));
           }
           return NEXT;
         };
@@ -122,10 +128,11 @@ class StatementCompiler {
     const body = this.#scoped(node.list);
     const elseBody = this.list(node.elseList);
     this.#scope.pop(mark);
-    if (node.type === 'if') return (frame) => (pipeline(frame) ? body(frame) : elseBody(frame));
     return (frame) => {
+      frame.run.action = node.pipe;
       const value = pipeline(frame);
-      return isTruthy(value) ? withDot(frame, value, false, body) : elseBody(frame);
+      if (node.type === 'if') return value ? body(frame) : elseBody(frame);
+      return isTruthy(realValue(value)) ? withDot(frame, value, false, body) : elseBody(frame);
     };
   }
 
@@ -138,8 +145,8 @@ class StatementCompiler {
     const body = this.#scoped(node.list);
     const elseBody = this.list(node.elseList);
     this.#scope.pop(mark);
-    const iterate = (frame: Frame, index: Value, element: Value, boxed: boolean): ControlFlow => {
-      const outer = frame.run.beforeIteration(element);
+    const iterate = (frame: Frame, index: Operand, element: Operand, boxed: boolean): ControlFlow => {
+      const outer = frame.run.beforeIteration(realValue(element));
       if (elementSlot !== undefined) {
         frame.variables[elementSlot] = element;
         frame.boxed[elementSlot] = boxed;
@@ -153,17 +160,20 @@ class StatementCompiler {
       return flow;
     };
     return (frame) => {
-      const value = pipeline(frame);
+      frame.run.action = node.pipe;
+      const operand = pipeline(frame);
+      const value = realValue(operand);
       if (isList(value) && value.length > 0) {
         const boxed = listType(value) === '[]interface {}';
         for (let index = 0; index < value.length; index++) {
-          if (iterate(frame, index, value[index], boxed) === BREAK) break;
+          if (iterate(frame, index, itemOf(operand, index, value[index]), boxed) === BREAK) break;
         }
         return NEXT;
       }
       if (isMap(value)) {
         const entries = sortedEntries(value);
-        for (const [key, item] of entries) if (iterate(frame, key, item, true) === BREAK) break;
+        for (const [key, item] of entries)
+          if (iterate(frame, key, itemOf(operand, key, item), true) === BREAK) break;
         if (entries.length > 0) return NEXT;
       } else if (typeof value === 'number' || typeof value === 'bigint') {
         // Since Go 1.24, `range 3` counts from 0 to 2.
@@ -184,6 +194,7 @@ class StatementCompiler {
       node.pipe === undefined ? () => undefined : this.#expressions.pipeline(node.pipe);
     return (frame) => {
       frame.run.node = node;
+      frame.run.action = node.pipe;
       this.#call(frame.run, node.name, () => pipeline(frame));
       frame.run.node = node;
       return NEXT;
@@ -191,7 +202,7 @@ class StatementCompiler {
   }
 }
 
-function withDot(frame: Frame, dot: Value, boxed: boolean, body: CompiledStatement): ControlFlow {
+function withDot(frame: Frame, dot: Operand, boxed: boolean, body: CompiledStatement): ControlFlow {
   const { dot: outerDot, dotBoxed } = frame;
   frame.dot = dot;
   frame.dotBoxed = boxed;

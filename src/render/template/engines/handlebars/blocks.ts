@@ -2,20 +2,30 @@ import { FunctionError } from '../../function.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import { phrase, plain } from '../../phrase.js';
 import { isFalseWord } from '../../switches.js';
-import { describeValue, isAbsent, isList, isMap, KvPair, type Value } from '../../values.js';
+import {
+  describeValue,
+  isAbsent,
+  isList,
+  isMap,
+  itemOf,
+  KvPair,
+  realValue,
+  type Value,
+} from '../../values.js';
 import type { Condition } from './conditions.js';
-import { type Data, Scope, singleValue, toValue, WithArguments } from './data.js';
+import { type Data, Scope, singleValue, type TracedData, toValue, WithArguments } from './data.js';
 import { Directory, type FlattenedGroups } from './directory.js';
 import { Handlebars } from './parse.js';
 import type { HandlebarsRun, Options } from './run.js';
 import type { Usage } from './usage.js';
 
 /** A block that sets the context. Handlebars' own can't be used, because they know neither keys nor a {@link Scope}. */
-export type Block = (run: HandlebarsRun, data: Data, options: Options) => string;
+export type Block = (run: HandlebarsRun, data: TracedData, options: Options) => string;
 
 /** `{{#with}}`. `body` is what the block uses, and `id` is the ID of its argument. */
 export function withBlock(body: Usage, id: string | undefined): Block {
-  return ({ scope }, argument, options) => {
+  return ({ scope }, traced, options) => {
+    const argument = realValue(traced);
     const single = singleValue(argument);
     const isVariable = single !== argument && body.has('single', id) && !usesEntries(body, id);
     const data = isVariable ? single : argument;
@@ -23,23 +33,29 @@ export function withBlock(body: Usage, id: string | undefined): Block {
     const word = withoutFinalBreak(single);
     const isOff = isFalseWord(word) && word !== '0' && !body.has('single', id) && !body.has('whole', id);
     if (isOff || Handlebars.Utils.isEmpty(withoutFinalBreak(data))) return options.inverse(scope);
-    return options.fn(new Scope(data, scope), { blockParams: [data] });
+    return enter(new Scope(data === argument ? traced : data, scope), options);
   };
 }
 
 /** `{{#name}}`: a loop for a list, a condition for true and false, and otherwise a new context. */
 export function section(condition: Condition, body: Usage, id: string | undefined): Block {
-  return (run, argument, options) => {
+  return (run, traced, options) => {
+    const argument = realValue(traced);
     const single = singleValue(argument);
     if (isFalseWord(withoutFinalBreak(single)) && !condition.holds(run, [single]))
       return options.inverse(run.scope);
     const list = single ?? argument;
-    if (list instanceof Directory ? list.list().isList : Array.isArray(list)) return loop(run, list, options);
+    if (list instanceof Directory ? list.list().isList : Array.isArray(list))
+      return loop(run, list === argument ? traced : list, options);
     const data = single !== argument && usesEntries(body, id) ? argument : single;
     if (data === true) return options.fn(run.scope);
     if (data === false || data === undefined || data === null) return options.inverse(run.scope);
-    return options.fn(new Scope(data, run.scope), { blockParams: [data] });
+    return enter(new Scope(data === argument ? traced : data, run.scope), options);
   };
+}
+
+function enter(scope: Scope, { fn }: Options): string {
+  return fn(scope, { blockParams: [scope] });
 }
 
 function usesEntries(body: Usage, id: string | undefined): boolean {
@@ -57,18 +73,24 @@ export function eachBlock(body: Usage, itemId: string | undefined): Block {
 }
 
 /** The loop's output is flattened as soon as it is complete, because keeping it as a rope would cost more. */
-function loop(run: HandlebarsRun, collection: Data, options: Options, flatten?: FlattenedGroups): string {
+function loop(
+  run: HandlebarsRun,
+  collection: TracedData,
+  options: Options,
+  flatten?: FlattenedGroups,
+): string {
   const { scope } = run;
   const data = Handlebars.createFrame(options.data) as Record<'key' | 'index' | 'first' | 'last', Value>;
   const texts: string[] = [];
   let size = 0;
-  forEachItem(run, collection, flatten, (key, item, count, source) => {
+  forEachItem(run, realValue(collection), flatten, (key, item, count, source) => {
     data.key = key;
     data.index = texts.length;
     data.first = texts.length === 0;
     data.last = texts.length === count - 1;
     const outer = run.beforeIteration(source);
-    const text = run.nested(options.fn, new Scope(item, scope), { data, blockParams: [item, key] });
+    const inner = new Scope(itemOf(collection, key, item), scope);
+    const text = run.nested(options.fn, inner, { data, blockParams: [inner, key] });
     run.afterIteration(outer);
     size += text.length;
     run.reserve(size);

@@ -4,9 +4,20 @@ import { toInteger } from '../../functions/numbers.js';
 import { markParsed, withoutFinalBreak, withoutFinalBreaks } from '../../line-breaks.js';
 import { phrase, plain } from '../../phrase.js';
 import { parseSwitch } from '../../switches.js';
-import { describeValue, isAbsent, isList, isMap, type Value } from '../../values.js';
+import type { TracingCall } from '../../syntax/tracing.js';
+import {
+  describeValue,
+  isAbsent,
+  isList,
+  isMap,
+  type Operand,
+  realValue,
+  type Traced,
+  traceOf,
+  type Value,
+} from '../../values.js';
 import { QUOTES } from './arguments.js';
-import { type Data, fieldOf, holderOf, toValue } from './data.js';
+import { type Data, fieldOf, holderOf, type TracedData, toValue } from './data.js';
 import { Directory } from './directory.js';
 import type { HandlebarsRun } from './run.js';
 
@@ -19,22 +30,39 @@ export const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
   any: 'a value',
 };
 
-/** Calls a function within the limits of the render. `lines` says which arguments lose their final line break. */
+/** A call of a built-in function in a template. */
+export interface FunctionCall {
+  readonly fn: TemplateFunction;
+  readonly call: TracingCall<HandlebarsRun>;
+  /** The arguments that are string literals, and the same at their positions. */
+  readonly literals: readonly string[];
+  readonly literalTraces: readonly (Traced | undefined)[];
+  /** Which arguments lose their final line break. */
+  readonly lines: readonly boolean[];
+}
+
+/** Calls a function within the limits of the render. */
 export function callFunction(
   run: HandlebarsRun,
-  fn: TemplateFunction,
-  args: readonly Data[],
-  literals: readonly string[],
-  lines: readonly boolean[],
-): Value {
+  { fn, call, literals, literalTraces, lines }: FunctionCall,
+  args: readonly TracedData[],
+): Operand {
   run.callee = fn.name;
-  const values = args.map((arg, index) => convertArgument(run, fn, index, arg, lines[index] === true));
+  const values = args.map((arg, index) =>
+    convertArgument(run, fn, index, realValue(arg), lines[index] === true),
+  );
   run.beforeCall(values, literals);
-  const result = fn.run(run, values);
+  const isTraced = literals.length > 0 || args.some(traceOf);
+  const operand = call(
+    run,
+    values,
+    isTraced ? args.map((arg, index) => literalTraces[index] ?? traceOf(arg)) : undefined,
+  );
+  const result = realValue(operand);
   run.afterCall(result);
   if (fn.parsedTypes !== undefined && mayHoldBreak(fn, values[0])) markParsed(result);
   run.callee = '';
-  return result;
+  return operand;
 }
 
 /** Whether the data in a text can have a line break. Marking it costs more than parsing JSON, which needs an escape for one. */

@@ -1,9 +1,23 @@
 import type { ParamType } from '../../function.js';
-import { isList, isMap, KvPair, newMap, SrvRecord, type Value } from '../../values.js';
+import {
+  isList,
+  isMap,
+  itemOf,
+  KvPair,
+  newMap,
+  realValue,
+  SrvRecord,
+  type Traced,
+  traceOf,
+  type Value,
+} from '../../values.js';
 import { Directory, VariableGroup } from './directory.js';
 
 /** What an expression evaluates to. Functions only get a {@link Value}: see {@link toValue}. */
 export type Data = Value | Directory | WithArguments;
+
+/** What a site evaluates to if the expression that uses it has asked for its trace. */
+export type TracedData = Data | Traced;
 
 /**
  * The context that Handlebars passes around. It wraps the data, because Handlebars compares contexts with `!=` to count
@@ -11,12 +25,29 @@ export type Data = Value | Directory | WithArguments;
  */
 export class Scope {
   readonly data: Data;
+  readonly trace: Traced | undefined;
   /** The scope of the enclosing block, for messages. */
   readonly outer: Scope | undefined;
 
-  constructor(data: Data, outer?: Scope) {
-    this.data = data;
+  constructor(data: TracedData, outer?: Scope) {
+    this.data = realValue(data);
+    this.trace = traceOf(data);
     this.outer = outer;
+  }
+
+  /** Adds its trace to the data that these fields lead to. */
+  traced(fields: readonly string[], data: Data): TracedData {
+    let { trace } = this;
+    let rest = fields;
+    if (this.data instanceof WithArguments) {
+      const [first = '', ...others] = fields;
+      [trace, rest] = this.data.named.has(first)
+        ? [this.data.traces.get(first), others]
+        : [this.data.traces.get(''), fields];
+    }
+    for (const field of trace === undefined ? [] : rest)
+      trace = trace && traceOf(itemOf(trace, field, fieldOf(trace.value, field)));
+    return trace?.value === data ? (trace ?? data) : data;
   }
 }
 
@@ -24,11 +55,21 @@ export class Scope {
 export class WithArguments {
   readonly named: ReadonlyMap<string, Data>;
   readonly base: Value | Directory;
+  /** Those of the arguments by their names, and that of `base` under ''. */
+  readonly traces: ReadonlyMap<string, Traced | undefined>;
 
-  constructor(data: Data, named: Iterable<readonly [string, Data]>) {
+  constructor(traced: TracedData, named: readonly (readonly [string, TracedData])[]) {
+    const data = realValue(traced);
     const isNested = data instanceof WithArguments;
-    this.named = new Map([...(isNested ? data.named : []), ...named]);
+    this.named = new Map([
+      ...(isNested ? data.named : []),
+      ...named.map(([name, arg]) => [name, realValue(arg)] as const),
+    ]);
     this.base = isNested ? data.base : data;
+    this.traces = new Map([
+      ...(isNested ? data.traces : [['', traceOf(traced)] as const]),
+      ...named.map(([name, arg]) => [name, traceOf(arg)] as const),
+    ]);
   }
 }
 

@@ -42,6 +42,8 @@ class Compilation {
   readonly #analysis = new TemplateAnalysis();
   readonly #partials = new Map<string, Program>();
   readonly #files = new Set<string>();
+  /** The text of the first file. */
+  #source = '';
 
   constructor(disk: TemplateDisk, directory: string, functions: ReadonlyMap<string, TemplateFunction>) {
     this.#disk = disk;
@@ -72,7 +74,7 @@ class Compilation {
     const namedPaths = [...keyPaths];
     const { dynamicPartial } = this.#analysis;
     if (dynamicPartial !== undefined) await this.#addDirectory(dynamicPartial);
-    const compiled = { start, main, partials: this.#partials, sites };
+    const compiled = { start, source: this.#source, main, partials: this.#partials, sites };
     return {
       files: [...this.#files],
       namedFiles,
@@ -122,6 +124,7 @@ class Compilation {
     const source = await readTemplateFile(this.#disk, path, (reason, cause) =>
       templateError(location, `${path} ${reason}`, cause),
     );
+    if (this.#files.size === 0) this.#source = source;
     this.#files.add(path);
     const sites = new Sites(path, this.#analysis);
     const usage = this.#analysis.usageOf(path.replace(`${this.#directory}/`, ''));

@@ -4,6 +4,8 @@ import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
 import { RESERVED_NAMES } from '../../functions/reserved-names.js';
 import { suggestFunction } from '../../functions/suggestions.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
+import { tracing } from '../../syntax/tracing.js';
+import { itemOf, realValue, Traced } from '../../values.js';
 import {
   argumentsInResult,
   IS_OPERATOR,
@@ -15,6 +17,7 @@ import {
 } from './arguments.js';
 import { callFunction, PARAM_DESCRIPTIONS, rejectAmbiguousName } from './calls.js';
 import { checkPrintedChoice } from './conditions.js';
+import type { TracedData } from './data.js';
 import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.js';
 import { asPath, isBare } from './names.js';
 import { callHelper } from './own-helpers.js';
@@ -22,7 +25,7 @@ import { elseAdvice } from './parse.js';
 import { PathCompiler } from './path-compiler.js';
 import { acceptsGroup, follow, isRequired, type Need } from './paths.js';
 import { textOf } from './print.js';
-import type { Evaluate } from './run.js';
+import type { Evaluate, HandlebarsRun } from './run.js';
 import type { Expression, Sites } from './sites.js';
 import { type Frame, ROOT, TRAITS, UNKNOWN } from './static-types.js';
 
@@ -70,6 +73,7 @@ export class Expressions {
     const isAbsent = value === undefined || value === null;
     if (isAbsent && isRequired(need)) this.#sites.fail(node, 'null and undefined are absent values');
     const known = isAbsent ? UNKNOWN : { type: typeof value as 'string' | 'number' | 'boolean' };
+    const own = typeof value === 'string' ? Traced.own(value) : undefined;
     return {
       node,
       text: JSON.stringify(value ?? null),
@@ -77,6 +81,7 @@ export class Expressions {
       literal: node,
       params: [],
       evaluate: () => value,
+      traced: own && (() => own),
     };
   }
 
@@ -120,6 +125,21 @@ export class Expressions {
     const literals = node.params.flatMap((param) =>
       param.type === 'StringLiteral' ? (param as hbs.AST.StringLiteral).value : [],
     );
+    const literalTraces = written.map(({ literal }) =>
+      typeof literal === 'string' ? Traced.own(literal) : undefined,
+    );
+    const call = {
+      fn,
+      call: tracing<HandlebarsRun>(fn.name, (run, values) => fn.run(run, values)),
+      literals,
+      literalTraces,
+      lines,
+    };
+    const traced: Evaluate<TracedData> = (run, values) => {
+      if ((fn.name === 'or' || fn.name === 'ternary') && frame.usage.has('print', id))
+        checkPrintedChoice(run, fn.name, args, values.map(realValue));
+      return callFunction(run, call, values);
+    };
     return {
       node: name,
       text: callText(fn.name, args),
@@ -127,12 +147,8 @@ export class Expressions {
       sources: [id, ...argumentsInResult(fn, args).flatMap(({ sources = [] }) => sources)],
       hasOwnBreak: /^print(f|ln)?$/.test(fn.name),
       ...(IS_OPERATOR.test(fn.name) && { operator: { fn, args } }),
-      params: args.map((arg) => this.#sites.node(arg)),
-      evaluate: (run, values) => {
-        if ((fn.name === 'or' || fn.name === 'ternary') && frame.usage.has('print', id))
-          checkPrintedChoice(run, fn.name, args, values);
-        return callFunction(run, fn, values, literals, lines);
-      },
+      params: args.map((arg) => arg.literal ?? this.#sites.tracedNode(arg)),
+      ...withAndWithoutTrace(traced),
     };
   }
 
@@ -140,7 +156,7 @@ export class Expressions {
     const args = node.params.map((param) => this.argument(param, frame, 'data'));
     const pairs = node.hash?.pairs.map((pair) => ({
       ...pair,
-      value: this.#sites.node(this.argument(pair.value, frame, 'data')),
+      value: this.#sites.tracedNode(this.argument(pair.value, frame, 'data')),
     }));
     const id = idOfCall(name, args);
     const isBlock = node.type === 'BlockStatement';
@@ -149,9 +165,11 @@ export class Expressions {
       text: callText(name, args),
       known: { type: 'any', id },
       sources: [id, ...args.flatMap(({ sources = [] }) => sources)],
-      params: args.map((arg) => this.#sites.node(arg)),
+      params: args.map((arg) => this.#sites.tracedNode(arg)),
       hash: node.hash && pairs && { ...node.hash, pairs },
-      evaluate: (run, values, options) => callHelper(run, { name, call }, values, options, isBlock),
+      ...withAndWithoutTrace((run, values, options) =>
+        callHelper(run, { name, call }, values, options, isBlock),
+      ),
     };
   }
 
@@ -193,11 +211,11 @@ export class Expressions {
       );
     }
     const call = this.call(node, frame, need);
-    const evaluate: Evaluate = (run, args, options) => {
+    const traced: Evaluate<TracedData> = (run, args, options) => {
       rejectAmbiguousName(run, fn.name);
-      return call.evaluate(run, args, options);
+      return (call.traced ?? call.evaluate)(run, args, options);
     };
-    return { ...call, evaluate };
+    return { ...call, ...withAndWithoutTrace(traced) };
   }
 
   #lookup(node: CallNode, frame: Frame, need: Need): Expression {
@@ -214,14 +232,15 @@ export class Expressions {
       text,
       known: { type: 'any', id },
       sources: [id],
-      params: args.map((arg) => this.#sites.node(arg)),
-      evaluate: (run, [data, name]) =>
-        follow(run, data, {
-          text,
-          fields: [withoutFinalBreak(textOf(name, 'the name'))],
-          start: 'lookup',
-          need,
-        }),
+      params: args.map((arg, index) => (index === 0 ? this.#sites.tracedNode(arg) : this.#sites.node(arg))),
+      ...withAndWithoutTrace((run, [data, name]) => {
+        const field = withoutFinalBreak(textOf(name, 'the name'));
+        return itemOf(
+          data,
+          field,
+          follow(run, realValue(data), { text, fields: [field], start: 'lookup', need }),
+        );
+      }),
     };
   }
 
@@ -238,6 +257,10 @@ export class Expressions {
     const advice = suggestFunction(name, known) + (isForeign ? ESCAPE_ADVICE : '');
     return elseAdvice(name) ?? `unknown function ${name}${advice}`;
   }
+}
+
+function withAndWithoutTrace(traced: Evaluate<TracedData>): Pick<Expression, 'evaluate' | 'traced'> {
+  return { traced, evaluate: (run, args, options) => realValue(traced(run, args, options)) };
 }
 
 export function hasArguments({ params, hash }: CallNode): boolean {

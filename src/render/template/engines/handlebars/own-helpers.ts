@@ -1,8 +1,9 @@
 import { types } from 'node:util';
 import type { PlainCall } from '../../function.js';
 import { fromPlain, toPlain } from '../../helpers/plain-data.js';
-import { isMap, type Value } from '../../values.js';
-import { type Data, fieldOf, Scope, toValue, WithArguments } from './data.js';
+import { HelperInputs } from '../../syntax/helper-inputs.js';
+import { isMap, type Operand, realValue, Traced } from '../../values.js';
+import { fieldOf, Scope, type TracedData, toValue, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import { Handlebars } from './parse.js';
 import type { HandlebarsRun, Options, Program } from './run.js';
@@ -23,12 +24,18 @@ const LOOP_VARIABLES = ['index', 'key', 'first', 'last'];
 export function callHelper(
   run: HandlebarsRun,
   { name, call }: { readonly name: string; readonly call: PlainCall },
-  args: readonly Data[],
+  args: readonly TracedData[],
   { hash, data, fn, inverse }: Options,
   isBlock: boolean,
-): Value {
+): Operand {
   const { scope } = run;
-  const self = lazyPlain(run, scope.data);
+  const inputs = isBlock ? new HelperInputs(run) : undefined;
+  const plain = (traced: TracedData): unknown => {
+    const value = toValue(realValue(traced), () => run.tick());
+    inputs?.addArgument(value, traced);
+    return toPlain(value);
+  };
+  const self = lazyPlain(run, scope, plain);
   let failure: Error | undefined;
   const part =
     (program: Program) =>
@@ -40,7 +47,8 @@ export function callHelper(
       const blockParams = (options.blockParams ?? []).map((param) => fromPlain(run, param));
       try {
         run.tick();
-        return run.nested(program, inner, { data: frame, blockParams });
+        const marked = run.nested(program, inner, { data: frame, blockParams });
+        return inputs?.addBody(marked) ?? marked;
       } catch (error) {
         failure ??= run.withPosition(error);
         throw failure;
@@ -48,8 +56,8 @@ export function callHelper(
     };
 
   run.callee = name;
-  const plainArgs = args.map((arg) => plain(run, arg));
-  const named = Object.entries(hash).map(([key, value]) => [key, plain(run, value)] as const);
+  const plainArgs = args.map((arg) => plain(arg));
+  const named = Object.entries(hash).map(([key, value]) => [key, plain(value)] as const);
   if (isBlock || named.length > 0) {
     const parts = isBlock && { fn: part(fn), inverse: part(inverse) };
     plainArgs.push({ name, hash: Object.fromEntries(named), data: loopVariables(data), ...parts });
@@ -60,22 +68,23 @@ export function callHelper(
   if (failure !== undefined) throw failure;
   run.afterCall(result);
   run.callee = '';
-  return result;
+  return inputs && typeof result === 'string' ? new Traced(result, inputs.mark(result)) : result;
 }
 
 function loopVariables(data: object = {}): object {
   return Object.fromEntries(Object.entries(data).filter(([name]) => LOOP_VARIABLES.includes(name)));
 }
 
-function plain(run: HandlebarsRun, data: Data): unknown {
-  return toPlain(toValue(data, () => run.tick()));
-}
-
 /** Converts each field when it is read: most helpers ignore `this`, which at the top level stands for all keys. */
-function lazyPlain(run: HandlebarsRun, data: Data): unknown {
-  if (!(data instanceof Directory || data instanceof WithArguments || isMap(data))) return toPlain(data);
+function lazyPlain(
+  run: HandlebarsRun,
+  { data, trace }: Scope,
+  plain: (data: TracedData) => unknown,
+): unknown {
+  if (!(data instanceof Directory || data instanceof WithArguments || isMap(data)))
+    return plain(trace ?? data);
   const field = (name: string | symbol): unknown =>
-    typeof name === 'string' ? plain(run, fieldOf(data, name)) : undefined;
+    typeof name === 'string' ? plain(fieldOf(data, name)) : undefined;
   return new Proxy(
     {},
     {

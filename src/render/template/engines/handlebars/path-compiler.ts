@@ -1,4 +1,5 @@
-import { type Data, Scope } from './data.js';
+import { Traced } from '../../values.js';
+import { type Data, Scope, type TracedData } from './data.js';
 import { adviceForName, mistakeInName } from './name-mistakes.js';
 import { type ResolvedName, resolveName, VARIABLES } from './names.js';
 import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.js';
@@ -77,16 +78,27 @@ export class PathCompiler {
 function evaluationOf(
   { node: { data, depth }, first, start, isParam }: ResolvedName,
   path: Path,
-): Pick<Expression, 'params' | 'evaluate' | 'hasOwnBreak'> {
+): Pick<Expression, 'params' | 'evaluate' | 'traced' | 'hasOwnBreak'> {
   if (start !== 'named' && depth === 0)
-    return { params: [], evaluate: (run) => follow(run, run.scope.data, path) };
+    return {
+      params: [],
+      evaluate: (run) => follow(run, run.scope.data, path),
+      traced: (run) => run.scope.traced(path.fields, follow(run, run.scope.data, path)),
+    };
   // Handlebars would take `@item` for a block parameter `item`, unless it begins with a dot.
   const head = { ...pathNode(start === 'named' ? [first] : [], isParam ? 'param' : '.'), data, depth };
   const evaluate: Evaluate = (run, [resolved]) => follow(run, startOf(resolved), path);
-  return { params: [head], evaluate, hasOwnBreak: data && first === 'nl' };
+  const isOwn = data && (first === 'nl' || first === 'tab');
+  const traced: Evaluate<TracedData> = (run, args, options) => {
+    const [resolved]: readonly unknown[] = args;
+    const result = evaluate(run, args, options);
+    if (isOwn && typeof result === 'string') return Traced.own(result);
+    return resolved instanceof Scope ? resolved.traced(path.fields, result) : result;
+  };
+  return { params: [head], evaluate, traced, hasOwnBreak: data && first === 'nl' };
 }
 
-/** `..` is a scope. `@partial-block` is a function, which Handlebars' `if` would call. */
+/** `..` and a block's item are scopes. `@partial-block` is a function, which Handlebars' `if` would call. */
 function startOf(resolved: Data | Scope | Program): Data {
   if (resolved instanceof Scope) return resolved.data;
   return typeof resolved === 'function' || resolved;

@@ -3,37 +3,21 @@ import { FunctionError } from '../../function.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
-import { describeValue, Float64, isAbsent, isList, isMap, KvPair, Time } from '../../values.js';
-import { type Data, WithArguments } from './data.js';
+import { describeValue, Float64, isAbsent, isList, isMap, KvPair, realValue, Time } from '../../values.js';
+import { type Data, type TracedData, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import type { HandlebarsRun } from './run.js';
 
-/**
- * Characters that some parser of configuration files treats as a line break, and NUL, at which other parsers stop
- * reading.
- */
-const LINE_BREAK = /[\0\n\v\f\r\x85\u2028\u2029]/;
-
-/**
- * Returns the output of `{{source}}`, which is a single line so that a value can't inject another one, or with `isRaw`
- * that of `{{{source}}}`.
- */
+/** Returns the marked text of `{{source}}`, or with `isRaw` that of `{{{source}}}`. */
 export function print(
   run: HandlebarsRun,
-  data: Data,
+  data: TracedData,
   { text: source, hasOwnBreak }: { readonly text: string; readonly hasOwnBreak?: boolean },
   isRaw: boolean,
 ): string {
-  const exact = textOf(data, source);
-  const text = isRaw || hasOwnBreak ? exact : withoutFinalBreak(exact);
-  if (!isRaw && LINE_BREAK.test(text)) {
-    throw new FunctionError(
-      phrase`${plain(source)} contains a line break or a NUL, which {{\u2026}} rejects: write {{{\u2026}}} to print it unchanged`,
-    );
-  }
+  const exact = textOf(realValue(data), source);
   run.tick();
-  run.countOutput(text.length);
-  return text;
+  return run.print(isRaw || hasOwnBreak ? exact : withoutFinalBreak(exact), data, isRaw);
 }
 
 /** Converts text, a number or a boolean. `source` is the expression, for errors. */

@@ -3,10 +3,10 @@ import { truncatedList } from '../../../../lib/text/index.js';
 import { FunctionError, phraseOf } from '../../function.js';
 import { MissingLookups } from '../../lookups.js';
 import { phrase, plain } from '../../phrase.js';
-import { RenderRun } from '../../render-run.js';
+import { RenderRun, type Tag } from '../../render-run.js';
 import type { RenderContext, RenderResult } from '../../types.js';
 import type { Value } from '../../values.js';
-import { type Data, Scope } from './data.js';
+import { type Data, Scope, type TracedData } from './data.js';
 import { Directory } from './directory.js';
 import { describeLocation, type SourceLocation, templateError } from './locations.js';
 import { MisplacedNames, type Name } from './misplaced-names.js';
@@ -44,11 +44,13 @@ export type Evaluate<Result = Data> = (run: HandlebarsRun, args: Data[], options
 /** A place in a template at which a name is resolved, a function is called, or a block or partial begins. */
 export interface Site {
   readonly location: SourceLocation;
-  readonly evaluate: Evaluate<Data | Scope>;
+  readonly evaluate: Evaluate<TracedData | Scope>;
 }
 
 export interface CompiledTemplate {
   readonly start: SourceLocation;
+  /** The text of the main file. */
+  readonly source: string;
   readonly main: Program;
   /** The files that it includes, by the names that it uses for them. */
   readonly partials: ReadonlyMap<string, Program>;
@@ -75,8 +77,8 @@ export class HandlebarsRun extends RenderRun {
   readonly #partials: Record<string, Program> = Object.create(null);
   readonly #options: RuntimeOptions;
 
-  constructor(context: RenderContext, { start, main, partials, sites }: CompiledTemplate) {
-    super(context);
+  constructor(context: RenderContext, { start, source, main, partials, sites }: CompiledTemplate) {
+    super(context, source);
     const root = new Directory(context.keys, '');
     this.#root = new Scope(root);
     this.#misplacedNames = new MisplacedNames(root);
@@ -86,7 +88,7 @@ export class HandlebarsRun extends RenderRun {
     for (const [name, program] of partials) this.#partials[name] = this.#asPartial(program);
     // Handlebars only uses a helper's `call`. It would wrap a real function, which slows every call down.
     const helper = {
-      call: (scope: Scope, id: number, ...args: unknown[]): Data | Scope => {
+      call: (scope: Scope, id: number, ...args: unknown[]): TracedData | Scope => {
         const site = sites[id];
         assert(site !== undefined, 'the template refers to an unknown site');
         this.scope = scope;
@@ -124,7 +126,7 @@ export class HandlebarsRun extends RenderRun {
 
   render(): RenderResult {
     const result = this.complete(
-      () => this.#main(this.#root, this.#options),
+      () => this.checked(this.#main(this.#root, this.#options)),
       (error) => this.withPosition(error),
     );
     const loops = (isNear: boolean) =>
@@ -194,6 +196,16 @@ export class HandlebarsRun extends RenderRun {
       phrase`${plain(this.callee && `${this.callee}: `)}${reason}${plain(callers)}`,
       error,
     );
+  }
+
+  protected position(): SourceLocation {
+    return this.#location;
+  }
+
+  protected tagAt(location: SourceLocation): Tag {
+    const error: Tag['error'] = (message) =>
+      templateError(location, phrase`${plain(location.text)}: ${message}`);
+    return { position: describeLocation(location), code: location.text, error };
   }
 
   protected abort(message: string): never {

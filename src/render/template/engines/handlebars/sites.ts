@@ -1,6 +1,6 @@
 import type { TemplateFunction } from '../../function.js';
 import type { KeyPath } from '../../types.js';
-import type { Data } from './data.js';
+import type { Data, TracedData } from './data.js';
 import { locate, type SourceLocation, templateError } from './locations.js';
 import { type Evaluate, SITE_HELPER, type Site } from './run.js';
 import type { Known } from './static-types.js';
@@ -22,6 +22,8 @@ export interface Call<Result> {
 /** A checked expression. `Sites.node` turns it into a call with the arguments `params`, which `evaluate` then gets. */
 export interface Expression extends Call<Data> {
   readonly known: Known;
+  /** Replaces `evaluate` for a user that can handle a trace. */
+  readonly traced?: Evaluate<TracedData> | undefined;
   /** The IDs of the values that appear in the output if the expression is printed: its own, and those it is made of. */
   readonly sources?: readonly string[];
   /** Set if a final line break can only be one that the template asks for, as with `@nl` or `(println a)`. */
@@ -79,6 +81,13 @@ export class Sites {
   /** Returns an argument. */
   node(call: Call<ReturnType<Site['evaluate']>>): hbs.AST.Expression {
     return call.literal ?? this.call(call);
+  }
+
+  /** Returns an argument that comes with its trace. */
+  tracedNode(expression: Expression): hbs.AST.Expression {
+    return expression.traced
+      ? this.call({ ...expression, evaluate: expression.traced })
+      : this.node(expression);
   }
 
   addPartial(node: hbs.AST.Node, name: string, hasFallback: boolean): void {

@@ -1,9 +1,10 @@
 import { FunctionError, type TemplateFunction } from '../../function.js';
 import { phrase, plain } from '../../phrase.js';
+import { realValue } from '../../values.js';
 import { literalOf } from './arguments.js';
 import { type Block, eachBlock, section, withBlock } from './blocks.js';
 import { type Branches, Condition } from './conditions.js';
-import { Scope, WithArguments } from './data.js';
+import { Scope, type TracedData, WithArguments } from './data.js';
 import { Expressions, hasArguments } from './expressions.js';
 import { locate } from './locations.js';
 import { asPath } from './names.js';
@@ -101,9 +102,9 @@ class Statements {
     const unprintable = TRAITS[value.known.type]?.unprintable;
     if (unprintable !== undefined) this.#sites.fail(name, `${text} is ${unprintable}`);
     for (const id of value.sources ?? []) frame.usage.add('print', id);
-    const isRaw = !node.escaped || text === '@nl';
+    const { traced = value.evaluate } = value;
     const evaluate: Evaluate = (run, args, options) =>
-      print(run, value.evaluate(run, args, options), value, isRaw);
+      print(run, traced(run, args, options), value, !node.escaped);
     return this.#sites.call({ ...value, evaluate });
   }
 
@@ -150,7 +151,10 @@ class Statements {
     const isParam = frame.params.has(block) && !hasArguments(node);
     if (!isParam && this.#expressions.functionOf(name)?.callPlain !== undefined) {
       const helper = this.#expressions.statement(node, frame, 'value');
-      const call = this.#withBlock((_, result) => textOf(result ?? '', helper.text), helper);
+      const call = this.#withBlock(
+        (run, result) => run.print(textOf(realValue(result) ?? '', helper.text), result),
+        helper,
+      );
       return {
         call,
         contexts: [givenBy(node)],
@@ -219,8 +223,8 @@ class Statements {
   }
 
   #withBlock(block: Block, value: Expression): Opening['call'] {
-    const evaluate: Evaluate = (run, args, options) =>
-      block(run, value.evaluate(run, args, options), options);
+    const { traced = value.evaluate } = value;
+    const evaluate: Evaluate = (run, args, options) => block(run, traced(run, args, options), options);
     return this.#sites.call({ ...value, evaluate });
   }
 
@@ -243,7 +247,7 @@ class Statements {
         'data',
       ),
     );
-    const params = passed.map((value) => this.#sites.node(value));
+    const params = passed.map((value) => this.#sites.tracedNode(value));
     const ids = passed.map(({ known }) => known.id);
     const context = param ? ids.shift() : frame.contexts[0]?.id;
     if (node.name.type === 'SubExpression') for (const id of [context, ...ids]) frame.usage.add('whole', id);
@@ -255,7 +259,7 @@ class Statements {
       });
     const evaluate: Evaluate<Scope> = ({ scope }, args) => {
       if (args.length === 0) return scope;
-      const data = param ? args.shift() : scope.data;
+      const data = param ? args.shift() : (scope.trace ?? scope.data);
       const named = pairs.map(({ key }, index) => [key, args[index]] as const);
       return new Scope(named.length === 0 ? data : new WithArguments(data, named));
     };
@@ -296,14 +300,14 @@ class Statements {
 
 /** Makes it an error if the list of a loop is absent. A name does that by itself, with better advice. */
 function present(list: Expression): Expression {
-  const evaluate: Evaluate = (run, args, options) => {
-    const data = list.evaluate(run, args, options);
+  const traced: Evaluate<TracedData> = (run, args, options) => {
+    const data = (list.traced ?? list.evaluate)(run, args, options);
     if (data !== undefined && data !== null) return data;
     throw new FunctionError(
       phrase`${plain(list.text)} is absent: add an {{else}} part if the list may be missing`,
     );
   };
-  return { ...list, evaluate };
+  return { ...list, traced };
 }
 
 /** The frame of a program whose context is chosen elsewhere. */

@@ -97,7 +97,7 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
   });
 
   test('a built-in name is an error, also where the template means the built-in function', async () => {
-    expect(await run('\nexports.upper = () => "";', '{{upper "a"}}')).toMatch(
+    expect(await run('\nexports.shout = () => "";', '{{upper "a"}}')).toMatch(
       /^helpers\/h.js:2: .* built-in/,
     );
   });
@@ -205,5 +205,39 @@ describe('as in the guide of Handlebars', () => {
     put('helpers/h.js', code);
     put('templates/t.hbs', text);
     expect(await outcome('t.hbs')).toEqual(expected);
+  });
+});
+
+describe('in a file for nginx, a block helper', () => {
+  const HELPERS = `
+    exports.wrap = function (name, options) { return \`location \${name} { \${options.fn(this)} }\`; };
+    exports.shout = function (options) { return options.fn(this).toUpperCase(); };
+    exports.size = function (options) { return String(options.fn(this).length); };
+    exports.field = function () { return \`a \${this.v};\`; };`;
+  const renderWith = async (text: string, value: string): Promise<string | undefined> => {
+    put('helpers/h.js', HELPERS);
+    put('templates/t.hbs', text);
+    const { template } = await templates.compile(specOf('t.hbs'));
+    return template?.render(renderContext({ syntax: 'nginx', keys: { '/v': value } })).text;
+  };
+
+  test.each([
+    ['{{#wrap "/"}}a {{v}};{{/wrap}}', 'location / { a (b); }'],
+    ['{{#wrap v}}a;{{/wrap}}', 'location (b) { a; }'],
+    ['{{#field}}{{/field}}', 'a (b);'],
+  ])('keeps its own text in %s, but not that of a value', async (text, expected) => {
+    expect(await renderWith(text, '(b)')).toBe(expected);
+    await expect(renderWith(text, 'b; c')).rejects.toThrow('would be read as syntax');
+  });
+
+  test("can't hide a value by changing it", async () => {
+    expect(await renderWith('{{#shout}}a {{v}};{{/shout}}', 'b c')).toBe('A B C;');
+    await expect(renderWith('{{#shout}}a {{v}};{{/shout}}', 'b; c')).rejects.toThrow(
+      'would be read as syntax',
+    );
+  });
+
+  test('sees the real bytes', async () => {
+    expect(await renderWith('a {{#size}}{{v}}{{/size}};', 'b; c')).toBe('a 4;');
   });
 });
