@@ -97,7 +97,7 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
   });
 
   test('a built-in name is an error, also where the template means the built-in function', async () => {
-    expect(await run('\nexports.shout = () => "";', '{{upper "a"}}')).toMatch(
+    expect(await run('\nexports.upper = () => "";', '{{upper "a"}}')).toMatch(
       /^helpers\/h.js:2: .* built-in/,
     );
   });
