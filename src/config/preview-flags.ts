@@ -1,5 +1,6 @@
 import { type FlagSet, type FlagValues, flag, parseFlags, resolveSettings } from '../lib/flags/index.js';
 import { ConfetdError } from '../lib/index.js';
+import { SYNTAXES } from '../lib/syntax/index.js';
 import type { RevisionRange } from '../render/preview/index.js';
 import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
@@ -44,6 +45,10 @@ export const RENDER_FLAGS = {
     default: 'handlebars',
     oneOf: ['handlebars', 'go'],
   }),
+  syntax: flag.string(
+    `with --template: the syntax that no value may become a part of, instead of the one that the name of OUT or IN shows: ${SYNTAXES.join(', ')}`,
+    { oneOf: SYNTAXES },
+  ),
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
   between: flag.string('compare each file at two revisions, as in --between 5 9'),

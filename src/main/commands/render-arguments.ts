@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { confdirOptions, type PreviewCommandLine, type RENDER_FLAGS } from '../../config/index.js';
 import { blockingDisk } from '../../lib/fs/index.js';
 import { ConfetdError } from '../../lib/index.js';
+import { SYNTAXES } from '../../lib/syntax/index.js';
 import { byteText } from '../../lib/text/index.js';
 import {
   envsubstPlaceholder,
@@ -25,7 +26,7 @@ const GO_SYNTAX = /\{\{(-\s|\/\*|\s*end\b|\.\w|[^#{}]*([\s(][.$]\w|\|))/;
  * @throws `usage`, or `template` if standard input isn't Handlebars although it should be.
  */
 export async function loadTemplateArguments(
-  { flags, commandFlags: { template: args, language } }: PreviewCommandLine<typeof RENDER_FLAGS>,
+  { flags, commandFlags: { template: args, language, syntax } }: PreviewCommandLine<typeof RENDER_FLAGS>,
   hostDeps: RenderDeps,
 ): Promise<{ readonly resources: readonly Resource[]; readonly deps: RenderDeps }> {
   const stdinPath = resolve(language === 'go' ? '<stdin>.tmpl' : '<stdin>.hbs');
@@ -37,7 +38,8 @@ export async function loadTemplateArguments(
     return (template?.namedFiles ?? template?.files ?? []).filter((path) => path !== resource.srcPath);
   };
   const options = { ...confdirOptions(flags), stdinPath, umask: process.umask(), includesOf };
-  const resources = await resourcesFromArguments(args, options);
+  const resources = await resourcesFromArguments(args, {
+ ...options, syntax: SYNTAXES.find((name) => name === syntax) });
   const piped = resources.find(({ srcPath }) => srcPath === stdinPath);
   if (piped !== undefined && language !== 'go') {
     const { error } = await templates.compile(piped);

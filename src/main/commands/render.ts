@@ -94,6 +94,8 @@ function rejectConflictingFlags({ commandFlags, args, command }: RenderCommandLi
       'usage',
       '--language is only for --template -: the name of a file selects its language',
     );
+  if (commandFlags.syntax && commandFlags.template.length === 0)
+    throw new ConfetdError('usage', '--syntax is only for --template: in conf.d, write syntax = "…"');
   if (commandFlags.template.length === 0) return;
   if (commandFlags.resource !== '') throw conflict('--template', '--resource');
   if (args[0] !== undefined) throw conflict('--template', `the argument ${args[0]}`);

@@ -10,6 +10,9 @@ export type Keys = object;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+/** `lines` refuses only line breaks, and `none` nothing. */
+export type Syntax = 'nginx' | 'haproxy' | 'haproxy-map' | 'haproxy-list' | 'json' | 'yaml' | 'toml' | 'xml' | 'shell' | 'properties' | 'lines' | 'none';
+
 export interface TemplateText {
   readonly text: string;
   /** Default: `handlebars`. */
@@ -32,6 +35,8 @@ export interface RenderInput {
   readonly env?: Environment;
   /** Replace `{{` and `}}` in a Go template. */
   readonly delimiters?: readonly [left: string, right: string];
+  /** The syntax that no value may become a part of. Default: what the name of `file` shows, as `a.yaml.hbs` does. */
+  readonly syntax?: Syntax;
   /** The directory with your own helpers, such as CONFDIR/helpers. Its `*.js` and `*.cjs` files are run. Default: none. */
   readonly helpers?: string;
   /** For the template of a `for_each`: the key of the item, such as `/sites/shop`. */

@@ -5,8 +5,9 @@ import { basename, dirname, extname, posix, resolve } from 'node:path';
 import { codeOf, messageOf, positionOf } from '../../lib/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock } from '../../lib/node/index.js';
+import { SYNTAXES } from '../../lib/syntax/index.js';
 import { EnvSource, flatten, LocalRevisions, Mirror } from '../../render/backends/index.js';
-import { areDelimiters, BUILT_IN_DEFAULTS } from '../../render/confdir/index.js';
+import { areDelimiters, BUILT_IN_DEFAULTS, syntaxOfTemplate } from '../../render/confdir/index.js';
 import {
   compileWith,
   environmentOf,
@@ -28,6 +29,7 @@ const INPUT_OPTIONS: OptionTypes<api.RenderInput> = {
   keys: 'object',
   env: 'object',
   delimiters: 'object',
+  syntax: 'string',
   helpers: 'string',
   item: 'string',
   onWarning: 'function',
@@ -48,7 +50,9 @@ export const render: typeof api.render = async (options) => {
   const deps = renderDeps(clock, silentLog);
   const engine = await deps.engine(extname(path), disk);
   if (engine === undefined) throw new TypeError(`${path}: name a Handlebars template *.hbs`);
-  const { delimiters } = options;
+  const { delimiters, syntax } = options;
+  if (syntax !== undefined && !SYNTAXES.includes(syntax))
+    throw new TypeError(`syntax must be one of ${SYNTAXES.join(', ')}`);
   if (delimiters !== undefined && (engine.extension === '.hbs' || !areDelimiters(delimiters)))
     throw new TypeError(
       "delimiters are only for Go templates: two texts without spaces, such as ['[[', ']]']",
@@ -62,6 +66,7 @@ export const render: typeof api.render = async (options) => {
       env: environmentOf({ item }, options.env ?? deps.env),
       src: posix.relative(directory, path),
       dest: '',
+      syntax: syntax === undefined ? syntaxOfTemplate(path) : { name: syntax, reason: 'it is set' },
       ...(item && { item }),
       nowMs: clock.wallMs(),
       deadlineMs: clock.monotonicMs() + BUILT_IN_DEFAULTS.renderTimeoutMs,

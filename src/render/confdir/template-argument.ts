@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { realPath, realPaths } from '../../lib/fs/index.js';
 import { ConfetdError, isWithin, messageOf } from '../../lib/index.js';
+import type { Syntax } from '../../lib/syntax/index.js';
 import { listFiles } from './directory.js';
 import { reservedForHelpers } from './helper-files.js';
 import { type LoadOptions, optionsContext } from './load.js';
@@ -20,6 +21,8 @@ export interface ArgumentOptions extends LoadOptions {
   /** The path that stands for standard input. */
   readonly stdinPath: string;
   readonly umask: number;
+  /** From --syntax, for all templates. */
+  readonly syntax?: Syntax | undefined;
   /** The files that a template includes by name. */
   readonly includesOf: (resource: Resource) => Promise<readonly string[]>;
 }
@@ -118,6 +121,7 @@ function resourceFor(
     srcPath,
     helpersDirectory: options.helpersDirectory,
     rejectsMistakes: true,
+    syntax: options.syntax,
   };
   // Who may read a template says nothing about its output.
   if (dest === undefined) return { ...resource, dest: srcPath, sensitive: defaults.sensitive ?? false };

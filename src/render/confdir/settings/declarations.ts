@@ -2,6 +2,7 @@
 // from these declarations. A default that depends on other settings is in the description, and in the code that reads
 // the setting. So are the rules that involve several settings.
 
+import { SYNTAXES } from '../../../lib/syntax/index.js';
 import { setting } from './setting.js';
 import {
   BOOLEAN,
@@ -49,6 +50,10 @@ export const PLAIN_FILE = {
   }),
   delimiters: setting('delimiters', DELIMITERS, {
     description: 'What replaces `{{` and `}}` in a Go template and its includes, such as `["[[", "]]"]`.',
+  }),
+  syntax: setting('syntax', choice(SYNTAXES), {
+    description:
+      'How the file is read. The template fails if a value would become a part of this syntax. `"lines"` refuses only line breaks, and `"none"` nothing. If unset, confetd infers the syntax from the name of the file, its service and its commands.',
   }),
   refuseEmpty: setting('refuse_empty', BOOLEAN, {
     default: false,

@@ -1,6 +1,6 @@
 import { bytesOf } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
-import type { Resource } from '../../confdir/index.js';
+import { type Resource, syntaxOf } from '../../confdir/index.js';
 import { sha256 } from '../../disk/index.js';
 import { hasHistory } from '../../guards/index.js';
 import type { FileVersion, Warning } from '../../model/index.js';
@@ -263,6 +263,7 @@ export class FileRenderer {
       env: inputs.watch(environmentOf(resource, env)),
       src,
       dest,
+      syntax: syntaxOf(resource),
       ...(item === undefined ? {} : { item }),
       isSensitive: sensitivity.isSensitive(resource),
       nowMs,

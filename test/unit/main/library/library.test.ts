@@ -35,6 +35,16 @@ describe('render', () => {
     expect(await render({ text, language: 'go', delimiters: ['[[', ']]'], keys: { a: 1 } })).toBe('{{a}} 1');
   });
 
+  test("the syntax is that of the option, or else of the file's name", async () => {
+    const [text, keys] = ['a: {{a}}', { a: 'b #c' }];
+    const file = join(directoryWith({ 'a.yaml.hbs': text }), 'a.yaml.hbs');
+    await expect(render({ file, keys })).rejects.toThrow("yaml, because of the template's name");
+    await expect(render({ text, keys, syntax: 'yaml' })).rejects.toBeInstanceOf(TemplateError);
+    expect(await render({ text, keys })).toBe('a: b #c');
+    expect(await render({ file, keys, syntax: 'lines' })).toBe('a: b #c');
+    await expect(render({ text, keys, syntax: 'ini' as 'none' })).rejects.toThrow(TypeError);
+  });
+
   test('reports skipped keys', async () => {
     const warnings: string[] = [];
     const text = '{{len (validGets "/*" "port")}}';

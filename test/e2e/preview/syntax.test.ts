@@ -1,0 +1,37 @@
+// Every way to render a file chooses its syntax alike.
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD, inShell } from '../../support/programs.js';
+
+const env = { PW: 'abc #123' };
+const YAML = 'pw: {{getv "/pw"}}\n';
+
+test('a one-shot, a dry run, render and validate refuse the same value, unless syntax says otherwise', async () => {
+  const cwd = scratch();
+  const resource = '[template]\nsrc = "a.tmpl"\ndest = "A.YML"\n';
+  writeFiles(cwd, { 'templates/a.tmpl': YAML, 'conf.d/a.toml': resource });
+  const once = ['--onetime', '--backend', 'env'];
+  for (const args of [once, [...once, '--noop'], ['render', 'env'], ['validate', 'env', '--check-backend']]) {
+    const { code, stdout, stderr } = await runConfetd([...args, '--confdir', '.', '--reveal'], { cwd, env });
+    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining("syntax yaml, because of the file's name")]);
+  }
+  expect(existsSync(join(cwd, 'A.YML'))).toBe(false);
+  writeFiles(cwd, { 'conf.d/a.toml': `${resource}syntax = "lines"\n` });
+  expect((await runConfetd([...once, '--confdir', '.'], { cwd, env })).code).toBe(0);
+  expect(readFileSync(join(cwd, 'A.YML'), 'utf8')).toBe('pw: abc #123\n');
+});
+
+test('--template goes by --syntax, the name of OUT and the name of IN', async () => {
+  const cwd = scratch();
+  writeFiles(cwd, { 'a.yaml.hbs': YAML, 'b.hbs': YAML });
+  const render = (args: string) => run('/bin/sh', ['-c', `${inShell(CONFETD)} render env ${args}`], { cwd, env });
+  const refusal = (reason: string) => ({ code: 1, stderr: expect.stringContaining(`yaml, because ${reason}`) });
+  expect(await render('--template a.yaml.hbs')).toMatchObject(refusal("of the template's name"));
+  expect(await render('--template b.hbs:b.yaml --reveal')).toMatchObject(refusal("of the file's name"));
+  expect(await render('--template - --syntax yaml <b.hbs')).toMatchObject(refusal('it is set'));
+  expect(await render('--template a.yaml.hbs --syntax none')).toMatchObject({ code: 0, stdout: 'pw: abc #123\n' });
+  expect((await render('--syntax yaml')).stderr).toContain('--syntax is only for --template');
+});
