@@ -75,7 +75,7 @@ export const VALIDATE_FLAGS = {
   ),
   'check-dest': flag.boolean('also check that the directory of each dest exists on this host'),
   'check-backend': flag.boolean(
-    'also render with the keys of the backend, run the check commands, and report missing keys',
+    'also render with the keys of the backend, run the check commands, and report missing keys and every tag whose value would become syntax',
   ),
   'state-dir': {
     ...stateDir,

@@ -22,7 +22,7 @@ import {
 } from '../confdir/index.js';
 import { discard, itemKeyOf } from '../desired/index.js';
 import type { RenderFiles } from '../disk/index.js';
-import { describeReason } from '../model/index.js';
+import { describeReason, type Reason } from '../model/index.js';
 import type { Verdict } from './checks.js';
 import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
 import { locateReason } from './locate-error.js';
@@ -123,10 +123,9 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     // What a render has reported needs no warning as well.
     const places = new Set(outputs.flatMap(({ reportedAt }) => reportedAt.map(placeOf)));
     problems = problems.filter((problem) => problem.severity === 'error' || !places.has(placeOf(problem)));
-    for (const output of outputs) {
-      const known = new Set(problems.map(formatProblem));
-      problems.push(...output.problems.filter((problem) => !known.has(formatProblem(problem))));
-    }
+    // Several files may share a template, and several sets of keys a problem.
+    const all = [...problems, ...outputs.flatMap((output) => output.problems)];
+    problems = groupsOf(all, formatProblem).map(([first]) => first);
   }
   return { templates, files, problems };
 }
@@ -317,16 +316,19 @@ function severityOf(finding: Finding): Problem['severity'] {
 }
 
 function renderedFileProblems(
-  { resource, blocked, failure, warnings }: PreviewFile,
+  { resource, blocked, failure, refusals = [], warnings }: PreviewFile,
   skipped: Problem['severity'],
-): readonly Problem[] {
+): readonly ItemProblem[] {
   const { dest, position } = resource;
-  const problems: Problem[] = [];
   // The caller names the item, for all kinds of problems.
-  if (failure?.code === 'TemplateFailed') problems.push(locateReason(failure, failure.detail, resource));
-  else if (failure !== undefined)
-    problems.push(locateReason(failure, describeReason(failure, dest), resource));
-  else if (blocked !== undefined)
+  const locate = (reason: Reason): Problem =>
+    locateReason(reason, reason.code === 'TemplateFailed' ? reason.detail : describeReason(reason, dest), resource);
+  const problems: ItemProblem[] = refusals.map((reason) => ({
+    ...locate(reason),
+    tag: JSON.stringify([resource.srcPath, 'position' in reason && reason.position]),
+  }));
+  if (failure !== undefined && refusals.length === 0) problems.push(locate(failure));
+  else if (failure === undefined && blocked !== undefined)
     problems.push({ severity: severityOf('failed'), ...position, message: describeReason(blocked, dest) });
   for (const { code, message } of warnings) {
     const severity = code === 'KeysSkipped' ? skipped : severityOf('warning');
@@ -413,10 +415,12 @@ export function printValidationResult(
 interface ItemProblem extends Problem {
   /** `fingerprint` is equal for problems that differ only in their item. */
   readonly item?: { readonly key: string; readonly fingerprint: string };
+  /** Identifies the tag of a refused value. Its cure is in the template, so the problem of one item stands for all. */
+  readonly tag?: string;
 }
 
 /** Adds the key and the destination of an item to its problem. The problem of any other file stays as it is. */
-function namingItem(problem: Problem, resource: Resource): ItemProblem {
+function namingItem(problem: ItemProblem, resource: Resource): ItemProblem {
   const key = itemKeyOf(resource);
   if (key === undefined) return problem;
   const { dest } = resource;
@@ -425,7 +429,7 @@ function namingItem(problem: Problem, resource: Resource): ItemProblem {
   return {
     ...problem,
     message: `item ${goQuote(key)}, ${message.startsWith(dest) ? message : `${dest}: ${message}`}`,
-    item: { key, fingerprint: JSON.stringify({ ...problem, message: general }) },
+    item: { key, fingerprint: problem.tag ?? JSON.stringify({ ...problem, message: general }) },
   };
 }
 
@@ -433,10 +437,11 @@ function namingItem(problem: Problem, resource: Resource): ItemProblem {
 export function abridgeItems(problems: readonly ItemProblem[]): readonly Problem[] {
   const groups = groupsOf(problems, (problem) => problem.item?.fingerprint ?? problem);
   return groups.flatMap((group) => {
-    const next = group[MAX_ITEM_LINES];
+    const lines = group[0].tag === undefined ? MAX_ITEM_LINES : 1;
+    const next = group[lines];
     if (next === undefined) return group;
-    const keys = group.slice(MAX_ITEM_LINES).map(({ item }) => goQuote(item?.key ?? ''));
+    const keys = group.slice(lines).map(({ item }) => goQuote(item?.key ?? ''));
     const message = `the same for ${plural(keys.length, 'more item')}: ${truncatedList(keys, MAX_NAMED_ITEMS)} (--output json lists all)`;
-    return [...group.slice(0, MAX_ITEM_LINES), { ...next, message }];
+    return [...group.slice(0, lines), { ...next, message }];
   });
 }

@@ -35,3 +35,32 @@ test('--template goes by --syntax, the name of OUT and the name of IN', async ()
   expect(await render('--template a.yaml.hbs --syntax none')).toMatchObject({ code: 0, stdout: 'pw: abc #123\n' });
   expect((await render('--syntax yaml')).stderr).toContain('--syntax is only for --template');
 });
+
+test('validate names each refused tag once, with its cure, and no value of a sensitive file', async () => {
+  const cwd = scratch();
+  const resource = (name: string, dest: string, more: string): string =>
+    `[template]\nsrc = "${name}"\ndest = "${dest}"\n${more}\n`;
+  writeFiles(cwd, {
+    'templates/a.hbs': '{{#each (gets "/l/*")}}\n- {{value}}\n{{/each}}\n- {{getv "/ok"}}\n- "{{getv "/q"}}"\n',
+    'templates/item.tmpl': 'a: {{getv (getenv "CONFETD_ITEM")}}\nb: "{{getv "/q"}}"\n',
+    'templates/secret.tmpl': 'A={{getv "/s"}}\nB={{getv "/s"}}\n',
+    'conf.d/a.toml': resource('a.hbs', 'a.yaml', 'sensitive = false'),
+    'conf.d/b.toml': resource('a.hbs', 'b.yaml', 'sensitive = false'),
+    'conf.d/item.toml': resource('item.tmpl', '{{name}}.yml', 'sensitive = false\nfor_each = "/l/*"'),
+    'conf.d/secret.toml': resource('secret.tmpl', 's.sh', 'sensitive = true'),
+    'keys.json': JSON.stringify({ l: { x: 'a #b', y: 'c: d', z: '*e' }, ok: 'ok', q: '"', s: 'hunter2^' }),
+  });
+  for (const keys of [
+    ['--mock', 'keys.json'],
+    ['--check-backend', '--backend', 'file=keys.json'],
+  ]) {
+    const { code, stdout } = await runConfetd(['validate', '--confdir', '.', ...keys], { cwd });
+    const cured = stdout.split('\n').filter((line) => line.includes('escape'));
+    expect([code, cured.map((line) => /([\w.]+:\d+):\d+: error/.exec(line)?.[1])], stdout).toEqual([
+      1,
+      ['a.hbs:2', 'a.hbs:5', 'item.tmpl:1', 'item.tmpl:2', 'secret.tmpl:1', 'secret.tmpl:2'],
+    ]);
+    expect(stdout.match(/the same for 2 more items: "\/l\/y", "\/l\/z"/g)).toHaveLength(2);
+    expect(stdout).not.toMatch(/hunter2|\^|also refused/);
+  }
+});

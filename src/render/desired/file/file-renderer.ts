@@ -1,3 +1,4 @@
+import type { ConfetdError } from '../../../lib/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
 import { type Resource, syntaxOf } from '../../confdir/index.js';
@@ -58,6 +59,8 @@ export class FileRenderer {
   readonly lookups = new LookupCache();
   /** Where the last render that didn't fail has found mistakes in a Go template. */
   mistakePositions: RenderResult['mistakePositions'];
+  /** By tag, the error of the first value that the last render has refused there. These errors aren't redacted. */
+  readonly refusals = new Map<string, ConfetdError>();
   #dependencies: Dependencies | undefined;
   /**
    * The lookups of the last render that didn't fail, and its template. A failed render stops early, so these show which
@@ -193,12 +196,16 @@ export class FileRenderer {
     let hasTimedOut = false;
     // Only the last run counts: an earlier one had placeholders for results, and may have taken other branches.
     let lookupsOfRun: Lookup[] = [];
+    this.refusals.clear();
+    const onRefusal: RenderContext['onRefusal'] = ({ tag, error }) => {
+      if (!this.refusals.has(tag)) this.refusals.set(tag, error());
+    };
     const timed: Template = {
       files: template.files,
       render(context) {
         lookupsOfRun = [];
         try {
-          return template.render({ ...context, onLookup: (lookup) => lookupsOfRun.push(lookup) });
+          return template.render({ ...context, onRefusal, onLookup: (lookup) => lookupsOfRun.push(lookup) });
         } finally {
           for (const lookup of lookupsOfRun) inputs.onLookup(lookup);
           hasTimedOut = context.monotonicMs() > context.deadlineMs;
