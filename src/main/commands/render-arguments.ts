@@ -39,7 +39,9 @@ export async function loadTemplateArguments(
   };
   const options = { ...confdirOptions(flags), stdinPath, umask: process.umask(), includesOf };
   const resources = await resourcesFromArguments(args, {
- ...options, syntax: SYNTAXES.find((name) => name === syntax) });
+    ...options,
+    syntax: SYNTAXES.find((name) => name === syntax),
+  });
   const piped = resources.find(({ srcPath }) => srcPath === stdinPath);
   if (piped !== undefined && language !== 'go') {
     const { error } = await templates.compile(piped);

@@ -11,7 +11,19 @@ export type Keys = object;
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** `lines` refuses only line breaks, and `none` nothing. */
-export type Syntax = 'nginx' | 'haproxy' | 'haproxy-map' | 'haproxy-list' | 'json' | 'yaml' | 'toml' | 'xml' | 'shell' | 'properties' | 'lines' | 'none';
+export type Syntax =
+  | 'nginx'
+  | 'haproxy'
+  | 'haproxy-map'
+  | 'haproxy-list'
+  | 'json'
+  | 'yaml'
+  | 'toml'
+  | 'xml'
+  | 'shell'
+  | 'properties'
+  | 'lines'
+  | 'none';
 
 export interface TemplateText {
   readonly text: string;

@@ -49,7 +49,8 @@ const PROGRAM_WORD = new RegExp(
   String.raw`^(?:(?:\./|.*/(?:s?bin|init\.d|rc\.d|services?)/)?${PROGRAM}(?:@[\w.-]+)?(?:\.service)?|.*/${PROGRAM}\.pid)$`,
 );
 /** The words after which `nginx` is an account, a directory or a text. */
-const NO_PROGRAM = /\b(?:chown|chgrp|cd|cp|mv|install|echo|logger)\s[^;&|\n]*|(?:\s-[ug]|\s--user|\bsu)\s+\S+/g;
+const NO_PROGRAM =
+  /\b(?:chown|chgrp|cd|cp|mv|install|echo|logger)\s[^;&|\n]*|(?:\s-[ug]|\s--user|\bsu)\s+\S+/g;
 
 /**
  * Undefined if only the template's text can tell. `seen` is how the service's configuration reads the file, which
@@ -69,7 +70,10 @@ export function syntaxOf(resource: Resource, seen?: Syntax): FileSyntax | undefi
 }
 
 /** The syntax that a name such as `a.yaml.hbs` states. */
-export function syntaxOfTemplate(path: string, names = [...EXTENSIONS, ...MAIN_FILES]): FileSyntax | undefined {
+export function syntaxOfTemplate(
+  path: string,
+  names = [...EXTENSIONS, ...MAIN_FILES],
+): FileSyntax | undefined {
   return byName(names, `/${basename(path).replace(TEMPLATE_EXTENSION, '')}`, "the template's name");
 }
 

@@ -322,7 +322,11 @@ function renderedFileProblems(
   const { dest, position } = resource;
   // The caller names the item, for all kinds of problems.
   const locate = (reason: Reason): Problem =>
-    locateReason(reason, reason.code === 'TemplateFailed' ? reason.detail : describeReason(reason, dest), resource);
+    locateReason(
+      reason,
+      reason.code === 'TemplateFailed' ? reason.detail : describeReason(reason, dest),
+      resource,
+    );
   const problems: ItemProblem[] = refusals.map((reason) => ({
     ...locate(reason),
     tag: JSON.stringify([resource.srcPath, 'position' in reason && reason.position]),

@@ -1,7 +1,8 @@
 import type { ConfetdError } from '../../../lib/index.js';
+import type { Syntax } from '../../../lib/syntax/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
-import { type Resource, syntaxOf } from '../../confdir/index.js';
+import { needsServiceForSyntax, type Resource, syntaxOf } from '../../confdir/index.js';
 import { sha256 } from '../../disk/index.js';
 import { hasHistory } from '../../guards/index.js';
 import type { FileVersion, Warning } from '../../model/index.js';
@@ -21,6 +22,7 @@ import type { DesiredDeps } from '../deps.js';
 import { Inputs } from '../inputs.js';
 import { MirrorView } from '../keys/view.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
+import type { SeenSyntax } from './seen-syntax.js';
 import { markOverwrites, type ValidatedKeys } from './skipped.js';
 
 export const LOOKUP_TIMEOUT_MS = 5_000;
@@ -47,6 +49,7 @@ export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' |
   readonly sensitivity: Pick<Sensitivity, 'redactError' | 'isSensitive'>;
   /** Shared by all files. */
   readonly lastAnswers: LastAnswers;
+  readonly seenSyntax?: SeenSyntax;
   /** Ends lookups. */
   readonly stopping: AbortSignal;
   /** Called with the duration of each run of a template, including its lookups. */
@@ -68,6 +71,8 @@ export class FileRenderer {
    */
   #complete: { readonly lookups: Dependencies; readonly template: Template } | undefined;
   #inputs = new Inputs();
+  /** How the service has read the file at the last render, if nothing else shows its syntax. */
+  #seenSyntax: Syntax | undefined;
   /** What the last successful render has seen as the revision and the time. See {@link render}. */
   #stamp: Stamp | undefined;
   #lacksKey = false;
@@ -153,6 +158,9 @@ export class FileRenderer {
   ): Promise<Rendered> {
     // Don't repeat a render that has timed out: it blocks the thread, and would delay all other files by the whole timeout.
     if (this.#timeout !== undefined) throw this.#timeout.error;
+    this.#seenSyntax = needsServiceForSyntax(input.resource)
+      ? await this.#deps.seenSyntax?.(input.resource, input.keys)
+      : undefined;
     const expectsChange = this.#areLookupsExpired;
     this.#areLookupsExpired = false;
     if (hasKeyChange || expectsChange) this.lookups.clear();
@@ -270,7 +278,7 @@ export class FileRenderer {
       env: inputs.watch(environmentOf(resource, env)),
       src,
       dest,
-      syntax: syntaxOf(resource),
+      syntax: syntaxOf(resource, this.#seenSyntax),
       ...(item === undefined ? {} : { item }),
       isSensitive: sensitivity.isSensitive(resource),
       nowMs,

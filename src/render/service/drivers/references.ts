@@ -1,6 +1,7 @@
 // Whether the paths in a configuration lead to the files whose instance confetd has only assumed.
 import { basename, dirname, normalize } from 'node:path';
 import { messageOf, SliceBudget } from '../../../lib/index.js';
+import type { Syntax } from '../../../lib/syntax/index.js';
 import type { OperatingSystem } from '../os/operating-system.js';
 import type { FileChange } from '../types.js';
 import type { FileRole, FileUses } from './driver.js';
@@ -19,6 +20,8 @@ export interface Reference {
   readonly covers?: 'entries' | 'tree' | undefined;
   /** The role of the files that a leading variable can stand for. By default, any. */
   readonly role?: string | undefined;
+  /** How HAProxy reads the file. */
+  readonly syntax?: Syntax | undefined;
 }
 
 export interface References {

@@ -84,7 +84,9 @@ test("the template's name comes last", async () => {
   });
   expect(syntaxOf(await resourceOf('/a', '', 'nginx.conf.tmpl'))?.name).toBe('nginx');
   expect(syntaxOf(await resourceOf('/a.conf', NGINX, 'b.yaml.hbs'))?.name).toBe('nginx');
-  expect(syntaxOf(await resourceOf('/etc/supervisor/conf.d/nginx.conf', '', 'nginx.conf.tmpl'))).toBeUndefined();
+  expect(
+    syntaxOf(await resourceOf('/etc/supervisor/conf.d/nginx.conf', '', 'nginx.conf.tmpl')),
+  ).toBeUndefined();
 });
 
 test('a .env file is marked, because --env-file may read it', async () => {
@@ -103,5 +105,7 @@ test('the service is asked only about files whose names leave it open', async ()
 });
 
 test('an unknown syntax is an error that lists the known ones', async () => {
-  expect(await problems(template('syntax = "ini"'))).toEqual([expect.stringMatching(/^4:\d+ error .*haproxy-map/)]);
+  expect(await problems(template('syntax = "ini"'))).toEqual([
+    expect.stringMatching(/^4:\d+ error .*haproxy-map/),
+  ]);
 });

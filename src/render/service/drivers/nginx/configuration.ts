@@ -29,7 +29,9 @@ export interface NginxConfiguration {
   readonly statements: readonly NginxStatement[];
   /** The paths that were read, in order. */
   readonly paths: ReadonlySet<string>;
-  /** The changed files among them, and whether each was read outside of all blocks, as the main file is. */
+  /** The paths and patterns that `include` names, whether or not they match a file. */
+  readonly includes: ReadonlySet<string>;
+  /** The changed files among `paths`, and whether each was read outside of all blocks, as the main file is. */
   readonly included: ReadonlyMap<string, { readonly isTopLevel: boolean }>;
   /** The directives that name a file without including it. */
   readonly references: readonly Directive[];
@@ -88,6 +90,7 @@ class Reader {
   readonly #overlay: Overlay;
   readonly #entersBlocks: boolean;
   readonly #paths = new Set<string>();
+  readonly #includes = new Set<string>();
   readonly #included = new Map<string, { readonly isTopLevel: boolean }>();
   readonly #references: Directive[] = [];
   readonly #logs = new Set<string>();
@@ -113,6 +116,7 @@ class Reader {
       directory: dirname(this.#main),
       statements,
       paths: this.#paths,
+      includes: this.#includes,
       included: this.#included,
       references: this.#references,
       logs: this.#logs,
@@ -188,6 +192,7 @@ class Reader {
 
   async #include(argument: string, position: Position): Promise<void> {
     const path = resolveFrom(dirname(this.#main), argument);
+    this.#includes.add(path);
     if (!hasWildcard(path)) return this.#addFile({ ...position, path }, !STOCK_FILE.test(path));
     try {
       for (const match of await this.#snapshot.expand(path)) {

@@ -69,7 +69,7 @@ export class Snapshot {
   readonly #statuses = new Map<string, FileStatus | undefined>();
   readonly #matches = new Map<string, readonly string[]>();
   readonly #parsed = new Map<string, ReadFile>();
-  /** By location: see `#locate`. */
+  /** By location: see `locate`. */
   readonly #dests = new Map<string, string>();
   readonly #destIds = new Set<string>();
   /** By the location of a directory, the entries that the change creates in it. */
@@ -95,7 +95,7 @@ export class Snapshot {
   }
 
   async addDestination(dest: string): Promise<void> {
-    const location = await this.#locate(dest);
+    const location = await this.locate(dest);
     this.#dests.set(location, dest);
     const status = await this.#status(dest);
     if (status !== undefined) this.#destIds.add(status.id);
@@ -111,7 +111,7 @@ export class Snapshot {
     if (this.#dests.size === 0) return undefined;
     const status = await this.#status(path);
     if (status !== undefined && !this.#destIds.has(status.id)) return undefined;
-    return this.#dests.get(await this.#locate(path));
+    return this.#dests.get(await this.locate(path));
   }
 
   /** Resolves with undefined if there is no such file. */
@@ -185,17 +185,17 @@ export class Snapshot {
    * Identifies the directory entry that a path leads to, as the ID of its nearest existing directory and the names below
    * that. Unlike the ID of a file, it is the same before and after a swap, and differs between hard links.
    */
-  async #locate(path: string, links = 0): Promise<string> {
+  async locate(path: string, links = 0): Promise<string> {
     await this.step();
     const target = await this.#os.files.linkTarget(path);
     if (target === undefined) return `${await this.#directoryId(dirname(path), links)}/${basename(path)}`;
     if (links >= MAX_LINKS) throw new Error('too many links');
-    return this.#locate(resolveFrom(dirname(path), target), links + 1);
+    return this.locate(resolveFrom(dirname(path), target), links + 1);
   }
 
   async #directoryId(path: string, links = 0): Promise<string> {
     const status = await this.#status(path);
-    return status?.id ?? (path === dirname(path) ? 'root' : this.#locate(path, links));
+    return status?.id ?? (path === dirname(path) ? 'root' : this.locate(path, links));
   }
 }
 

@@ -1,10 +1,11 @@
 // What nginx does with the changed files that it doesn't include: pages, scripts, data, or configuration that is left out.
 import { basename } from 'node:path';
+import { compileGlob } from '../../../../lib/index.js';
 import type { FileChange } from '../../types.js';
-import type { FileRole, FileUses } from '../driver.js';
+import type { FileRole, FileUses, SyntaxLookup } from '../driver.js';
 import { possiblePaths, type Reference, type References } from '../references.js';
 import type { NginxConfiguration, NginxStatement } from './configuration.js';
-import { resolveFrom, type Snapshot } from './files.js';
+import { hasWildcard, resolveFrom, type Snapshot } from './files.js';
 import type { NginxInvocation } from './instance.js';
 import { findKeyPairs, namedPaths } from './key-pairs.js';
 import type { Selection } from './syntax.js';
@@ -105,6 +106,21 @@ export async function findPossiblyUnused(
   const linked = new Set<string | undefined>();
   for (const path of paths) linked.add(await snapshot.destinationAt(path));
   return others.filter((dest) => !linked.has(dest));
+}
+
+/** Compares locations too, because links give a file several paths. */
+export async function findSyntaxes(
+  { includes, paths }: NginxConfiguration,
+  snapshot: Snapshot,
+): Promise<SyntaxLookup> {
+  const locate = (path: string): Promise<string> => snapshot.locate(path).catch(() => path);
+  const located = new Set<string>();
+  for (const path of [...includes, ...paths]) located.add(path).add(await locate(path));
+  const globs = [...located]
+    .filter(hasWildcard)
+    .map((pattern) => compileGlob(pattern.replaceAll('[!', '[^')));
+  const isIncluded = (path: string): boolean => located.has(path) || globs.some((glob) => glob.matches(path));
+  return async (dest) => (isIncluded(dest) || isIncluded(await locate(dest)) ? 'nginx' : undefined);
 }
 
 /** Whether a role is that of certificates, passwords or other files that are neither configuration nor scripts. */

@@ -80,16 +80,18 @@ export async function findReferences(
   const siblings = findSiblings(after);
   const budget = new SliceBudget(LINES_PER_SLICE);
   const references: Reference[] = after.flatMap(({ name, isAssumed }) =>
-    isAssumed ? [] : { path: `${invocation.root}${name}` },
+    isAssumed ? [] : { path: `${invocation.root}${name}`, syntax: 'haproxy' },
   );
   const lists = new Set<string>();
 
   const add = (keyword: string, name: string): void => {
     const isCertificate = keyword.endsWith('crt');
     const covers = BEFORE_DIRECTORY.test(keyword) ? 'entries' : undefined;
+    const syntax =
+      keyword === '-f' ? 'haproxy-list' : /^map(?:_|$)/.test(keyword) ? 'haproxy-map' : undefined;
     for (const own of possiblePaths(name, [...directories, ...bases])) {
       const path = own.startsWith('$') ? own : `${invocation.root}${own}`;
-      references.push({ path, covers, role: isCertificate ? 'certificate' : undefined });
+      references.push({ path, covers, syntax, role: isCertificate ? 'certificate' : undefined });
       if (keyword === 'crt-list') lists.add(path);
       for (const suffix of isCertificate ? suffixes : [])
         references.push({ path: siblings.pathOf(path, suffix) });

@@ -1,0 +1,20 @@
+import type { Syntax } from '../../../lib/syntax/index.js';
+import type { Mirror } from '../../backends/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { Services } from '../../service/index.js';
+
+/** Returns the syntax in which the configuration of a file's service reads it; undefined if it isn't seen to. */
+export type SeenSyntax = (resource: Resource, keys: Mirror) => Promise<Syntax | undefined>;
+
+/** Reads a service's configuration once for each copy of the keys, because thousands of files may be rendered from it. */
+export function seenSyntaxOf(services: Services): SeenSyntax {
+  const read = (resource: Resource) =>
+    resource.service && services(resource.service).configuration?.findSyntaxes?.();
+  const byKeys = new WeakMap<Mirror, Map<string | undefined, ReturnType<typeof read>>>();
+  return async (resource, keys) => {
+    const id = resource.service?.id;
+    const byService = byKeys.get(keys) ?? new Map<typeof id, ReturnType<typeof read>>();
+    byKeys.set(keys, byService.set(id, byService.get(id) ?? read(resource)));
+    return (await byService.get(id))?.(resource.dest);
+  };
+}
