@@ -72,7 +72,7 @@ export function syntaxOf(resource: Resource, seen?: Syntax): FileSyntax | undefi
 /** The syntax that a name such as `a.yaml.hbs` states. */
 export function syntaxOfTemplate(
   path: string,
-  names = [...EXTENSIONS, ...MAIN_FILES],
+  names: Names = [...EXTENSIONS, ...MAIN_FILES],
 ): FileSyntax | undefined {
   return byName(names, `/${basename(path).replace(TEMPLATE_EXTENSION, '')}`, "the template's name");
 }

@@ -69,7 +69,7 @@ test('validate names each refused tag once, with its cure, and no value of a sen
     const cured = stdout.split('\n').filter((line) => line.includes('escape'));
     expect([code, cured.map((line) => /([\w.]+:\d+):\d+: error/.exec(line)?.[1])], stdout).toEqual([
       1,
-      ['a.hbs:2', 'a.hbs:5', 'item.tmpl:1', 'item.tmpl:2', 'secret.tmpl:1', 'secret.tmpl:2'],
+      ['a.hbs:2', 'a.hbs:5', 'secret.tmpl:1', 'secret.tmpl:2', 'item.tmpl:1', 'item.tmpl:2'],
     ]);
     expect(stdout.match(/the same for 2 more items: "\/l\/y", "\/l\/z"/g)).toHaveLength(2);
     expect(stdout).not.toMatch(/hunter2|\^|also refused/);

@@ -205,8 +205,8 @@ export class FileRenderer {
     // Only the last run counts: an earlier one had placeholders for results, and may have taken other branches.
     let lookupsOfRun: Lookup[] = [];
     this.refusals.clear();
-    const onRefusal: RenderContext['onRefusal'] = ({ tag, error }) => {
-      if (!this.refusals.has(tag)) this.refusals.set(tag, error());
+    const onRefusal: RenderContext['onRefusal'] = (value) => {
+      if (!this.refusals.has(value.tag)) this.refusals.set(value.tag, value.error());
     };
     const timed: Template = {
       files: template.files,
