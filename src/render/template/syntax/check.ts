@@ -50,17 +50,22 @@ export function checkValues(
   // A key may hold a whole file.
   const isWholeFile = allowsSnippets && /^[\s\0]*$/.test(skeleton) && !/\0[ \t]+\0/.test(skeleton);
   const refusals: Refusal[] = [];
+  let [lineStart, lineEnd] = [0, -1];
   for (const { at, offset, place = CODE } of values) {
     const mark = parts[at] as Mark;
     if (mark.kind === 'raw') continue;
-    const left = skeleton.slice(Math.max(0, offset - CONTEXT_LENGTH), offset);
-    const before = left.slice(left.lastIndexOf('\n') + 1);
-    const after = /^[^\r\n]*/.exec(skeleton.slice(offset + 1, offset + CONTEXT_LENGTH))?.[0] ?? '';
+    if (offset > lineEnd) {
+      lineStart = skeleton.lastIndexOf('\n', offset) + 1;
+      lineEnd = (skeleton.indexOf('\n', offset) + 1 || skeleton.length + 1) - 1;
+      if (skeleton[lineEnd - 1] === '\r') lineEnd--;
+    }
+    const before = skeleton.slice(Math.max(lineStart, offset - CONTEXT_LENGTH), offset);
+    const after = skeleton.slice(offset + 1, Math.min(lineEnd, offset + CONTEXT_LENGTH));
     const spot = { text: mark.text, before, after, indent: mark.indent };
     const isStatement =
       (isWholeFile || place.takesStatements === true) &&
       /^[ \t]*\0*[ \t]*$/.test(before + after) &&
-      !/\\\r?\n[ \t\0]*$/.test(left);
+      !/\\\r?\n$/.test(skeleton.slice(Math.max(0, lineStart - 3), lineStart));
     if (isStatement && allowsSnippets && mark.kind !== 'escape' && mark.kind !== 'mixed') continue;
     const found = mark.kind === 'escape' ? unescapable(place, spot) : syntaxIn(place, spot, mark.kind);
     if (found !== undefined) refusals.push({ mark, place, spot, found, isStatement });

@@ -42,6 +42,10 @@ export class Marks {
     return this.#all.length === 0;
   }
 
+  isHarmless(text: string): boolean {
+    return this.#harmless.test(text);
+  }
+
   /** Returns the marked text for a value. */
   value(text: string, kind: Mark['kind'] = 'value', source = text): string {
     if (kind !== 'escape' && this.#harmless.test(text)) return text;

@@ -100,7 +100,9 @@ function composing(compose: (call: Call, marked: (at: number) => string) => stri
     const { run, args, traces, result } = call;
     return new Traced(
       result,
-      compose(call, (at) => run.marks.of(toText(run, args[at]), traces[at])),
+      compose(call, (at) =>
+        run.marks.of(typeof args[at] === 'string' ? args[at] : toText(run, args[at]), traces[at]),
+      ),
     );
   };
 }
@@ -112,6 +114,11 @@ const print = composing(
 const printf = composing(({ run, args: [format, ...args], traces, result }, marked) => {
   const { marks, language, maxSize } = run;
   if (traces[0] === undefined) return marks.value(result as string, 'mixed');
+  // Formatting again is slow, and changes nothing if no argument has a placeholder.
+  const isPlain = (arg: Value, at: number): boolean =>
+    isScalar(arg) || (typeof arg === 'string' && marks.isHarmless(arg) && !traces[at + 1]);
+  if (traces[0].isOwn && args.every(isPlain) && !/%[^a-z]*[cq]|\0/.test(format as string))
+    return result as string;
   return sprintf(
     traces[0].isOwn ? marks.own(format as string) : marked(0),
     args,
