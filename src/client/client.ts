@@ -259,11 +259,14 @@ export class Client {
     return await connection.unary(RenderService.refresh, { timeoutMs }, options);
   }
 
-  /** Asks the daemon at the current endpoint which of its templates would reject a value. Never retried. */
-  async renderValidate(key: Buffer, value: Buffer, timeoutMs: number): Promise<readonly RejectedValue[]> {
-    const { RenderService } = await import('../proto/generated/render.js');
+  /** Asks the daemon at the current endpoint which of its templates would reject a change. Never retried. */
+  async renderValidate(keys: readonly ProposedKey[], timeoutMs: number): Promise<readonly RejectedValue[]> {
+    const { RenderService, RenderValidateRequest } = await import('../proto/generated/render.js');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
-    return (await connection.unary(RenderService.validate, { key, value }, { timeoutMs })).rejections;
+    const [only, ...others] = keys;
+    const single = only?.value && others.length === 0 && { key: only.key, value: only.value };
+    const request = RenderValidateRequest.fromPartial(single || { keys: [...keys] });
+    return (await connection.unary(RenderService.validate, request, { timeoutMs })).rejections;
   }
 
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */

@@ -8,7 +8,7 @@ import {
   RenderWhyResponse,
 } from '../proto/generated/render.js';
 import type { BriefStatus, FileSelection } from '../proto/index.js';
-import type { Source, SourcePosition } from './backends/index.js';
+import type { ProposedKey, Source, SourcePosition } from './backends/index.js';
 import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem } from './confdir/index.js';
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
 import { Renderer, type RendererSettings } from './daemon.js';
@@ -191,18 +191,18 @@ export class RendererSession {
   }
 
   /**
-   * Says which templates would reject a value for a key of the store. A value that seems valid costs no render. Any other is
-   * judged with the configuration on disk and the present keys, and passes if those aren't known.
+   * Says which templates would reject a change of the store's keys. A change that seems valid waits for nothing. Any other
+   * is judged again with the configuration on disk and the present keys, and passes if those aren't known.
    */
-  async validate(key: string, value: string): ReturnType<Renderer['rejections']> {
-    if (!this.renderer.seemsInvalid(key, value)) return [];
+  async validate(change: readonly ProposedKey[]): ReturnType<Renderer['rejections']> {
+    if ((await this.renderer.rejections(change)).length === 0) return [];
     const position = await this.#deps.storePosition();
     if (position === undefined) return [];
     const loadedAt = await withDeadline(this.#deps.clock, LOAD_WAIT_MS, this.#closing.signal, (signal) =>
       this.#reloader.catchUpWithDisk(signal),
     );
     if (loadedAt === undefined) return [];
-    return await this.renderer.rejections(key, value, Math.max(position.revision, loadedAt));
+    return await this.renderer.rejections(change, Math.max(position.revision, loadedAt));
   }
 
   async status(): Promise<RenderStatusResponse> {

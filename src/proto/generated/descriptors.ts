@@ -80,6 +80,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.RenderValidateRequest": [
     {"name":"key","number":1,"type":"bytes"},
     {"name":"value","number":2,"type":"bytes"},
+    {"name":"keys","number":3,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},
   ],
   "confetdpb.RenderValidateResponse": [
     {"name":"rejections","number":1,"type":"message","typeName":"confetdpb.RejectedValue","repeated":true},
@@ -88,6 +89,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"dest","number":1,"type":"string"},
     {"name":"template","number":2,"type":"string"},
     {"name":"problem","number":3,"type":"string"},
+    {"name":"key","number":4,"type":"string"},
   ],
   "confetdpb.RenderPreviewRequest": [
     {"name":"keys","number":1,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},

@@ -177,10 +177,12 @@ export enum Exit_Type {
 export interface RenderValidateRequest {
   key: Buffer;
   value: Buffer;
+  /** A change of several keys, instead of `key` and `value`. */
+  keys: ProposedKey[];
 }
 
 export interface RenderValidateResponse {
-  /** The first few that the caller may see. Empty if any validation accepts the value, or if the daemon can't tell. */
+  /** The first few that the caller may see. Empty if the daemon can't tell. A value needs only one of its key's types. */
   rejections: RejectedValue[];
 }
 
@@ -188,8 +190,10 @@ export interface RejectedValue {
   dest: string;
   /** The resource's `src`. */
   template: string;
-  /** What was expected. It never quotes the value. */
+  /** What was expected, or which character would be read as syntax. It never quotes the value. */
   problem: string;
+  /** The key whose value lacks its type; empty for a value that would be read as syntax. */
+  key: string;
 }
 
 export interface RenderPreviewRequest {
@@ -270,7 +274,10 @@ export enum PreviewedFile_Effect {
   REMOVED = 3,
   BLOCKED = 4,
   FAILED = 5,
-  /** UNCHANGED - The file is listed because of `skipped` or `warnings`, or because it already has its new render. */
+  /**
+   * UNCHANGED - The file is listed because of `skipped` or `warnings`, because it already has its new render, or because of a
+   * `problem` that the proposed keys don't cause.
+   */
   UNCHANGED = 6,
 }
 
@@ -1702,7 +1709,7 @@ export const Exit: MessageFns<Exit> = {
 };
 
 function createBaseRenderValidateRequest(): RenderValidateRequest {
-  return { key: EMPTY, value: EMPTY };
+  return { key: EMPTY, value: EMPTY, keys: [] };
 }
 
 export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
@@ -1712,6 +1719,9 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
     }
     if (message.value.length !== 0) {
       writer.uint32(18).bytes(message.value);
+    }
+    for (const v of message.keys) {
+      ProposedKey.encode(v!, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1741,6 +1751,12 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
             message.value = reader.bytes();
             continue;
           }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.keys.push(ProposedKey.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1758,6 +1774,7 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
     const message = createBaseRenderValidateRequest();
     message.key = object.key ?? EMPTY;
     message.value = object.value ?? EMPTY;
+    message.keys = object.keys?.map((e) => ProposedKey.fromPartial(e)) || [];
     return message;
   },
 };
@@ -1814,7 +1831,7 @@ export const RenderValidateResponse: MessageFns<RenderValidateResponse> = {
 };
 
 function createBaseRejectedValue(): RejectedValue {
-  return { dest: "", template: "", problem: "" };
+  return { dest: "", template: "", problem: "", key: "" };
 }
 
 export const RejectedValue: MessageFns<RejectedValue> = {
@@ -1827,6 +1844,9 @@ export const RejectedValue: MessageFns<RejectedValue> = {
     }
     if (message.problem !== "") {
       writer.uint32(26).string(message.problem);
+    }
+    if (message.key !== "") {
+      writer.uint32(34).string(message.key);
     }
     return writer;
   },
@@ -1862,6 +1882,12 @@ export const RejectedValue: MessageFns<RejectedValue> = {
             message.problem = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.key = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1880,6 +1906,7 @@ export const RejectedValue: MessageFns<RejectedValue> = {
     message.dest = object.dest ?? "";
     message.template = object.template ?? "";
     message.problem = object.problem ?? "";
+    message.key = object.key ?? "";
     return message;
   },
 };
@@ -7014,7 +7041,7 @@ export const RenderService = {
     responseSerialize: (value: RenderWhyResponse): Buffer => RenderWhyResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderWhyResponse => RenderWhyResponse.decode(value),
   },
-  /** Whether the validating functions of the templates would reject a value for a key. Stores nothing. */
+  /** Whether the templates would reject a value, for its type or because it would be read as syntax. Stores nothing. */
   validate: {
     path: "/confetdpb.Render/Validate" as const,
     requestStream: false as const,
@@ -7074,7 +7101,7 @@ export interface RenderServer extends UntypedServiceImplementation {
   retry: handleUnaryCall<RenderRetryRequest, RenderRetryResponse>;
   /** What a file is made from, and which change caused its last render. */
   why: handleUnaryCall<RenderWhyRequest, RenderWhyResponse>;
-  /** Whether the validating functions of the templates would reject a value for a key. Stores nothing. */
+  /** Whether the templates would reject a value, for its type or because it would be read as syntax. Stores nothing. */
   validate: handleUnaryCall<RenderValidateRequest, RenderValidateResponse>;
   /**
    * How the files would change if keys had other values, or how an earlier change has changed them. Writes nothing, and

@@ -40,6 +40,7 @@ export { withStoreChanges } from './layered/stack.js';
 export { LocalRevisions } from './local-revisions.js';
 export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
 export { itemsOfList } from './numbered-entries.js';
+export { type ProposedKey, updatesOf } from './proposed-keys.js';
 export {
   type BackendSpec,
   layersOf,

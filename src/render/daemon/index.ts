@@ -11,7 +11,7 @@ export { FileControls } from './controls.js';
 export { scheduleKeysTimeout } from './keys-timeout.js';
 export { currentRange, type DaemonParts } from './parts.js';
 export { PeriodicWork } from './periodic-work.js';
-export { findRejections, type Rejection, seemsInvalid } from './rejections.js';
+export { findRejections, type Rejection } from './rejections.js';
 export { ServiceChecks } from './service-checks.js';
 export { Timers } from './timers.js';
 export { waitForFiles } from './wait.js';

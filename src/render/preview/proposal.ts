@@ -7,14 +7,16 @@ import {
   cleanKey,
   combinedSubtrees,
   inSubtrees,
-  type KeyUpdate,
+  type ProposedKey,
   type Snapshot,
   type Subtree,
   SubtreeSet,
+  updatesOf,
   withStoreChanges,
 } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import {
+  findOwnRefusal,
   mayContain,
   nearMisses,
   readSetOf,
@@ -29,11 +31,7 @@ import { byDest, type ChangePreview, type Previewer, type PreviewFile } from './
 import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
 import { findUnrelatedFailures } from './unrelated-failures.js';
 
-/** A key with its proposed value, which is undefined if the key would be deleted. */
-export interface ProposedKey {
-  readonly key: string;
-  readonly value: string | undefined;
-}
+export type { ProposedKey };
 
 /** Bounds for the size of a response. */
 export const MAX_FILES = 50;
@@ -238,13 +236,7 @@ export function unreadNames(names: readonly string[], files: readonly PreviewFil
 }
 
 export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snapshot {
-  const changes = keys.map(
-    ({ key, value }): KeyUpdate =>
-      value === undefined
-        ? { type: 'delete', key, modRevision: 0 }
-        : { type: 'put', pair: { key, value, modRevision: 0 } },
-  );
-  return withStoreChanges(snapshot, changes);
+  return withStoreChanges(snapshot, updatesOf(keys));
 }
 
 /**
@@ -285,7 +277,16 @@ export function compareFiles(
   };
   const { failure, blocked, content } = after ?? {};
   const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, { dest }) });
-  if (failure !== undefined) return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };
+  if (failure !== undefined) {
+    const trial = after?.trial?.();
+    if (failure.code !== 'TemplateFailed' || !trial?.refused.length || before?.content !== undefined)
+      return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };
+    // The file's own error is about its first refused value, which may be somebody else's.
+    const detail = findOwnRefusal(before?.trial?.(), trial, written, sensitive);
+    return detail === undefined
+      ? { ...withProblem(failure), effect: Effect.UNCHANGED, diff: '' }
+      : { ...withProblem({ ...failure, detail }), effect: Effect.FAILED, diff: '' };
+  }
   const overwritesEdit = replaced?.hasEdit === true;
   const isSame =
     before?.content === undefined ? content === undefined : content?.equals(before.content) === true;

@@ -74,7 +74,7 @@ export function variableAdvice(variable: Phrase | undefined): Phrase {
 }
 
 /** Returns the keys whose value a function such as `json` has rejected, or else the key of the current loop. */
-function possibleCauses(keys: KeyView, { input, pair, tag }: FailureSite): readonly string[] {
+export function possibleCauses(keys: KeyView, { input, pair, tag }: FailureSite): readonly string[] {
   // The function may have got the value without its final line break.
   let sources =
     input === undefined

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { FileSyntax } from '../../lib/syntax/index.js';
 import { byteLength, truncatedList } from '../../lib/text/index.js';
-import { isStoredPair, withKeys } from './error-keys.js';
+import { isStoredPair, possibleCauses, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
 import { describeUnanswered, LookupTracker } from './lookups.js';
 import { MemoryBudget } from './memory-budget.js';
@@ -112,13 +112,14 @@ export abstract class RenderRun implements FunctionContext {
       const { origin, source, text: value } = refusal.mark;
       const tag = tags.get(origin.position) ?? this.tagAt(origin.position);
       tags.set(origin.position, tag);
+      const site = { input: source, pair: origin.pair, tag: tag.code };
       const error = (): ConfetdError => {
         const described = this.#translateError(
           tag.error(describeRefusal(refusal, this.#syntax, this.language)),
         );
-        return withKeys(described, this, { input: source, pair: origin.pair, tag: tag.code }) as ConfetdError;
+        return withKeys(described, this, site) as ConfetdError;
       };
-      return { tag: tag.position, text: value, error };
+      return { tag: tag.position, text: value, keys: () => possibleCauses(this.keys, site), error };
     });
     if (refused[0] === undefined) return text;
     for (const value of refused) this.#context.onRefusal?.(value);

@@ -163,6 +163,8 @@ export interface RefusedValue {
   readonly tag: string;
   /** It may be a secret. */
   readonly text: string;
+  /** Returns the keys that it may come from, without the prefix. Searches all keys that the render has read. */
+  keys(): readonly string[];
   error(): ConfetdError;
 }
 

@@ -64,12 +64,11 @@ export interface RenderControl {
   /** Returns a revision that includes every change of the source before this call. Rejects if it can't be read in time. */
   refresh(timeoutMs: number): Promise<RenderRefreshResponse>;
   /**
-   * The validations of templates that would reject a value for a key; none if any accepts it. Both are byte strings.
-   * `newFile` is set for a file that the key would create.
+   * Why templates would reject a change, whose keys and values are byte strings. A key without a value is deleted.
+   * `newFile` is set for a file that the change would create.
    */
   validate(
-    key: string,
-    value: string,
+    change: readonly { readonly key: string; readonly value: string | undefined }[],
   ): Promise<readonly (RejectedValue & { readonly newFile?: ContentOrigin })[]>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;

@@ -189,11 +189,20 @@ export function renderMethods(
     }),
     validate: authorizer.method({
       permission: 'user',
-      run: async ({ key, value }, principal, caller) => {
-        if (!authorizer.mayWrite(principal, [key])) throw etcdError('permissionDenied');
-        const name = byteText(key);
-        // No template sees a longer key, so none rejects its value.
-        const rejections = name.length > MAX_NAME_LENGTH ? [] : await render.validate(name, byteText(value));
+      run: async (request, principal, caller) => {
+        const keys = request.keys.length > 0 ? request.keys : [request];
+        if (
+          !authorizer.mayWrite(
+            principal,
+            keys.map(({ key }) => key),
+          )
+        )
+          throw etcdError('permissionDenied');
+        const change = keys
+          .map(({ key, value }) => ({ key: byteText(key), value: value && byteText(value) }))
+          // No template sees a longer key, so none rejects its value.
+          .filter(({ key }) => key.length <= MAX_NAME_LENGTH);
+        const rejections = change.length === 0 ? [] : await render.validate(change);
         if (rejections.length === 0) return { rejections: [] };
         const [viewer, { files }] = await Promise.all([identify(principal, caller), render.origins()]);
         // A type is a part of its template, and may be computed from whatever that reads.

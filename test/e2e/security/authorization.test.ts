@@ -126,6 +126,7 @@ const REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   '/render/validate': [
     { ...KEY, value: b64('x') },
     { key: b64('/web/a'), value: b64('ault/key') },
+    { keys: [{ key: b64('/web/a'), value: b64('1') }, KEY] },
   ],
   '/render/check': [
     { keys: [{ ...KEY, value: b64('x') }] },

@@ -134,6 +134,34 @@ test.skipIf(CHROMIUM === undefined)('the page shows a skipped key, and refuses t
   await daemon.stop();
 });
 
+test.skipIf(CHROMIUM === undefined)(
+  "a value that would be syntax isn't saved, but one of two is repaired",
+  async () => {
+    const cwd = scratch();
+    writeFiles(cwd, {
+      'conf.d/a.toml': '[template]\nsrc = "a.hbs"\ndest = "a.conf"\nkeys = ["/names"]\n',
+      'templates/a.hbs': '{{#each (gets "/names/*")}}name {{value}};{{/each}}',
+    });
+    const daemon = await Daemon.start({ cwd, args: ['--demo', '--confdir', '.'] });
+    for (const key of ['/names/a', '/names/b']) await put(daemon, key, 'one\ntwo');
+    await using opened = await openPage(await linkOf(daemon));
+    const { page } = opened;
+    await page.goto(`${daemon.url}/ui#keys=/names/b`);
+    await button(page, 'Edit').click();
+    await valueField(page).fill('three\nfour');
+    await page.getByText("can't be rendered", { exact: true }).waitFor({ timeout: 60_000 });
+    await button(page, 'Save').click();
+    await button(page, 'Save anyway').waitFor();
+    expect((await daemon.confetctl('get', '--print-value-only', '/names/b')).stdout).toBe('one\ntwo\n');
+
+    await valueField(page).fill('three');
+    await page.getByRole('heading', { name: 'No file changes' }).waitFor();
+    await button(page, 'Save').click();
+    await page.locator('pre.value').filter({ hasText: 'three' }).waitFor();
+    await daemon.stop();
+  },
+);
+
 describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('working with keys', () => {
   let daemon: Daemon;
   let nginxConf: string;

@@ -3,6 +3,7 @@
 import type { Client } from '../../../client/index.js';
 import { messageOf } from '../../../lib/index.js';
 import type { GoJsonObject } from '../../../lib/text/index.js';
+import type { ProposedKey } from '../../../proto/generated/render.js';
 import type { Strictness } from '../../../success/index.js';
 import { ExitError, exitCodeOf, failure } from '../../exit-error.js';
 import type { Output } from '../../output/printer.js';
@@ -13,13 +14,7 @@ import type { RangeSelector } from '../invocation/arguments.js';
 import type { Invocation } from '../invocation/command.js';
 import { withReport } from '../invocation/report.js';
 import { warnOfMissingSlash } from '../keys/other-spelling.js';
-import type {
-  PlannedChange,
-  PlannedPut,
-  ReadPrevious,
-  RequestedChange,
-  WaitForChange,
-} from '../wait/change.js';
+import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
 import type { WaitResult } from '../wait/report.js';
 import type { Proposal } from './review.js';
 import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.js';
@@ -30,8 +25,8 @@ export interface Change<Reviewed extends Proposal> extends PlannedChange {
   readonly isMeantToLast?: boolean;
   /** Set if the keys were typed one by one, so that a leading slash may have been forgotten. */
   readonly hasTypedKeys?: boolean;
-  /** A put that a wait or a drain refuses if the templates reject its value. */
-  readonly validated?: PlannedPut | undefined;
+  /** Returns the keys of a change that a wait or a drain refuses if the templates reject one of its values. */
+  readonly validated?: (() => Promise<readonly ProposedKey[]>) | undefined;
   /** Fields that the JSON document has even if the review or the write fails. */
   readonly defaultJson?: GoJsonObject;
   /** Says what to show and check before the write; undefined for nothing. */
@@ -73,7 +68,7 @@ export async function submitChange<Reviewed extends Proposal>(
       await checkListSyncs(invocation, flags, change);
       if (change.validated !== undefined) {
         const { refuseInvalidValue } = await import('./invalid-value.js');
-        await refuseInvalidValue(client, change.validated, flags.timeout);
+        await refuseInvalidValue(client, await change.validated(), flags.timeout);
       }
     } catch (error) {
       throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);

@@ -12,6 +12,7 @@ import {
   type Lookup,
   LookupCache,
   MissingLookups,
+  type RefusedValue,
   type RenderContext,
   type RenderResult,
   renderWithLookups,
@@ -24,6 +25,7 @@ import { MirrorView } from '../keys/view.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { SeenSyntax } from './seen-syntax.js';
 import { markOverwrites, type ValidatedKeys } from './skipped.js';
+import type { Trial } from './trial.js';
 
 export const LOOKUP_TIMEOUT_MS = 5_000;
 /** The longest pause before a lookup that DNS hasn't answered is repeated. */
@@ -98,16 +100,6 @@ export class FileRenderer {
     return this.#dependencies;
   }
 
-  /** What the last render looked up. If it failed, also what its template looked up when it last ran to its end. */
-  get recentLookups(): ReadonlySet<Dependencies> {
-    return new Set([this.#dependencies, this.#complete?.lookups].filter((lookups) => lookups !== undefined));
-  }
-
-  /** Whether its template has ever run to its end. */
-  get hasCompleted(): boolean {
-    return this.#complete !== undefined;
-  }
-
   /** The keys that the last render has left out; none if it failed. */
   get skipped(): ValidatedKeys['skipped'] {
     return this.#skipped;
@@ -158,9 +150,8 @@ export class FileRenderer {
   ): Promise<Rendered> {
     // Don't repeat a render that has timed out: it blocks the thread, and would delay all other files by the whole timeout.
     if (this.#timeout !== undefined) throw this.#timeout.error;
-    this.#seenSyntax = needsServiceForSyntax(input.resource)
-      ? await this.#deps.seenSyntax?.(input.resource, input.keys)
-      : undefined;
+    if (needsServiceForSyntax(input.resource)) await this.learnSyntax(input);
+    else this.#seenSyntax = undefined;
     const expectsChange = this.#areLookupsExpired;
     this.#areLookupsExpired = false;
     if (hasKeyChange || expectsChange) this.lookups.clear();
@@ -179,17 +170,27 @@ export class FileRenderer {
     return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
   }
 
-  /** Returns what {@link recentLookups} would be after a render with other keys. Changes nothing, and asks no DNS. */
-  tryKeys(input: RenderInput): ReadonlySet<Dependencies> {
-    if (this.hasTimedOut) return this.recentLookups;
+  /** Finds out how the service reads the file. Each render does so itself, but {@link tryKeys} doesn't. */
+  async learnSyntax({ resource, keys }: Omit<RenderInput, 'template'>): Promise<void> {
+    if (needsServiceForSyntax(resource)) this.#seenSyntax = await this.#deps.seenSyntax?.(resource, keys);
+  }
+
+  /** Runs the template with other keys. Changes nothing, and asks no DNS. */
+  tryKeys(input: RenderInput): Trial {
     const { resource, template, keys } = input;
+    const complete = this.#complete?.template === template ? [this.#complete.lookups] : [];
+    const refused: RefusedValue[] = [];
+    const trial = { refused, prefix: resource.prefix };
+    if (this.hasTimedOut)
+      return { ...trial, hasFailed: true, lookups: [this.#dependencies ?? [], complete].flat() };
     const view = new MirrorView(keys, resource);
     try {
-      template.render(this.#contextOf(input, view, this.#deps.clock.wallMs(), new Inputs()));
+      const context = this.#contextOf(input, view, this.#deps.clock.wallMs(), new Inputs());
+      template.render({ ...context, onRefusal: (value) => refused.push(value) });
+      return { ...trial, hasFailed: false, lookups: [view.dependencies] };
     } catch {
-      if (this.#complete?.template === template) return new Set([view.dependencies, this.#complete.lookups]);
+      return { ...trial, hasFailed: true, lookups: [view.dependencies, ...complete] };
     }
-    return new Set([view.dependencies]);
   }
 
   /** Renders with the given revision and time. */

@@ -35,13 +35,18 @@ export class Sensitivity {
 
   /** Finds out whether a file is sensitive now. Must be called for each file of conf.d, and again before each render. */
   async assess(resource: Resource): Promise<void> {
-    const { dest, workspace } = resource;
-    const isSensitive = declaredAs(resource) ?? !(await this.#isWorldReadable(dest, workspace));
+    const { dest } = resource;
+    const isSensitive = await this.wouldBeSensitive(resource);
     const groups = isSensitive ? sharingGroups(resource) : [];
     this.forget(dest);
     this.#assessed.set(dest, { isSensitive, groups });
     if (resource.item !== undefined) this.#assessedParents.add(resource.item.of);
     for (const group of groups) this.#counts.set(group, (this.#counts.get(group) ?? 0) + 1);
+  }
+
+  /** What {@link assess} would find, also for a file that doesn't exist yet. */
+  async wouldBeSensitive(resource: Resource): Promise<boolean> {
+    return declaredAs(resource) ?? !(await this.#isWorldReadable(resource.dest, resource.workspace));
   }
 
   /** Whether a file has secrets, and every account could read it if it were created, because it has no `mode`. */

@@ -71,7 +71,7 @@ const render: RenderControl = {
     [
       ...[...Object.keys(FILES), '/etc/removed'].map((dest) => ({ dest })),
       ...['/web/new', '/db/new'].map((key) => ({ dest: `/etc${key}`, newFile: { subtrees: [key] } })),
-    ].map((file) => ({ ...file, template: 't', problem: 'p' })),
+    ].map((file) => ({ ...file, template: 't', key: '', problem: 'p' })),
   accept: async (dest = 'all') => ({ dests: [dest], effect: '' }),
   retry: async (dest = 'all') => [dest],
   async check({ mayRead, requester }) {
@@ -136,7 +136,7 @@ describe('in a cluster with users', () => {
 
   test('a user who may write a key learns which of the files that they may see reject a value', async () => {
     const validate = (key: string) =>
-      methods.validate({ key: Buffer.from(key), value: Buffer.from('x') }, as('web'));
+      methods.validate({ key: Buffer.from(key), value: Buffer.from('x'), keys: [] }, as('web'));
     expect(await validate('/web/a')).toMatchObject({
       rejections: [{ dest: '/etc/web' }, { dest: '/etc/web/new' }],
     });
@@ -295,7 +295,7 @@ describe('in a cluster with users', () => {
       { diff: '', check: { result: FileCheck_Result.FAILED, detail: expect.stringContaining(grant) } },
     ]);
     const { rejections } = await methods.validate(
-      { key: Buffer.from('/web/a'), value: Buffer.from('x') },
+      { key: Buffer.from('/web/a'), value: Buffer.from('x'), keys: [] },
       as('server'),
     );
     expect(rejections).toHaveLength(2);
@@ -331,7 +331,9 @@ describe('in a cluster with users', () => {
     expect(() => wait(Array(1_000).fill(key.subarray(0, 501)))).toThrow('500000 in all');
     expect(() => methods.preview(proposal, as('web'))).toThrow('more than 2000 bytes');
     await expect(async () => methods.check(proposal, as('web'))).rejects.toThrow('more than 2000 bytes');
-    expect(await methods.validate({ key, value: Buffer.from('x') }, as('web'))).toEqual({ rejections: [] });
+    expect(await methods.validate({ key, value: Buffer.from('x'), keys: [] }, as('web'))).toEqual({
+      rejections: [],
+    });
   });
 
   test('a check requires permission to write exactly its keys, however many, and covers readable files only', async () => {

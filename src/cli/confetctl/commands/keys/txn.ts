@@ -4,14 +4,16 @@ import {
   Compare_CompareTarget as CompareTarget,
   type RequestOp,
   Compare_CompareResult as Result,
+  type TxnRequest,
   type TxnResponse,
 } from '../../../../proto/generated/etcd_rpc.js';
+import type { ProposedKey } from '../../../../proto/generated/render.js';
 import { EXIT, ExitError } from '../../../exit-error.js';
 import { txnJson } from '../../../output/json.js';
 import { previousIn, submitChange } from '../../change/submit.js';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
 import type { RangeSelector } from '../../invocation/arguments.js';
-import { badArguments, command } from '../../invocation/command.js';
+import { badArguments, command, type Invocation } from '../../invocation/command.js';
 import { readLines } from '../../invocation/lines.js';
 import { goUnquote, parseTokens, tokenize } from '../../invocation/tokenize.js';
 import type { RequestedChange } from '../../wait/change.js';
@@ -25,12 +27,14 @@ export const txn = command({
     'Reads three parts from standard input, each ended by an empty line: comparisons, requests to run if all are true, ' +
     'and requests to run otherwise. For example:\n' +
     '  val("/web/active") = "blue"\n\n  put /web/active green\n\n  get /web/active\n\n' +
-    'Comparisons: ver, create, mod, val, lease; with =, !=, <, >. Requests: get, put, del, with their flags.',
+    'Comparisons: ver, create, mod, val, lease; with =, !=, <, >. Requests: get, put, del, with their flags.\n\n' +
+    "With --wait, nothing is stored if validGets or validGetv rejects a value, or a file's reader would take a part of one for syntax.",
   flags: {
     interactive: flag.boolean('prompt for each part', { short: 'i' }),
+    check: flag.boolean('with --check=false, --wait stores even an invalid value', { default: true }),
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags, origins) {
+  async run(invocation, { check, ...flags }, origins) {
     if (invocation.args.length !== 0) throw badArguments('txn command does not accept argument');
     validateWaitFlags(flags, origins);
     const printer = await invocation.printer();
@@ -48,6 +52,10 @@ export const txn = command({
       puts: ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? request.value : [])),
       readPrevious: previousIn(invocation, rangesOf(ops)),
       hasTypedKeys: true,
+      // Without the permission to read the deleted keys, the change can't be judged.
+      validated: check
+        ? () => proposedKeys(invocation, { compare, success, failure }).catch(() => [])
+        : undefined,
       async store(client) {
         const response = await client.txn({ compare, success, failure });
         const change = changeOf(response.succeeded ? success : failure, response);
@@ -56,6 +64,23 @@ export const txn = command({
     });
   },
 });
+
+/** What a transaction would write and delete if it ran now. */
+async function proposedKeys(
+  invocation: Invocation,
+  { compare, success, failure }: TxnRequest,
+): Promise<readonly ProposedKey[]> {
+  const client = await invocation.client();
+  const ops = compare.length === 0 || (await client.txn({ compare })).succeeded ? success : failure;
+  const deletions = ops.filter(({ request }) => request?.$case === 'requestDeleteRange');
+  const deleted = deletions.length === 0 ? [] : await previousIn(invocation, rangesOf(deletions))(0);
+  return [
+    ...deleted.map(({ key }) => ({ key, value: undefined })),
+    ...ops.flatMap(({ request }) =>
+      request?.$case === 'requestPut' && !request.value.ignoreValue ? request.value : [],
+    ),
+  ];
+}
 
 /** The keys that requests write or delete. */
 function rangesOf(ops: readonly RequestOp[]): readonly RangeSelector[] {

@@ -5,13 +5,13 @@ const put = { key: Buffer.from('/web/a'), value: Buffer.from('x') };
 
 /** A client whose daemon rejects the value after some time. */
 const answeringAfter = (delayMs: number) => ({
-  async renderValidate(_key: Buffer, _value: Buffer, timeoutMs: number) {
+  async renderValidate(_keys: unknown, timeoutMs: number) {
     if (timeoutMs < delayMs) throw new Error('timed out');
-    return [{ dest: '/a', template: 'a.hbs', problem: 'its value must be IP:PORT' }];
+    return [{ dest: '/a', key: '/web/a', template: 'a.hbs', problem: 'its value must be IP:PORT' }];
   },
 });
 
 test('a short --timeout lets no invalid value pass, but a renderer that hangs does', async () => {
-  await expect(refuseInvalidValue(answeringAfter(2_500), put, 1_000)).rejects.toThrow('IP:PORT');
-  await expect(refuseInvalidValue(answeringAfter(60_000), put, 300_000)).resolves.toBeUndefined();
+  await expect(refuseInvalidValue(answeringAfter(2_500), [put], 1_000)).rejects.toThrow('IP:PORT');
+  await expect(refuseInvalidValue(answeringAfter(60_000), [put], 300_000)).resolves.toBeUndefined();
 });

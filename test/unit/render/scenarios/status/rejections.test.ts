@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/index.js';
+import { FileRenderer } from '../../../../../src/render/desired/file/file-renderer.js';
 import { FileSet } from '../../../../../src/render/desired/file/file-set.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { readOnlyDisk } from '../../template/support.js';
@@ -22,8 +23,7 @@ async function setUp(templates: Record<string, string>, keys = {}, more: Partial
   await rig.start(...resources);
   const { renderer, source } = rig;
   const rejecting = async (key: string, value: string): Promise<string> => {
-    if (!renderer.seemsInvalid(key, value)) return '';
-    const rejections = await renderer.rejections(key, value, source.revision);
+    const rejections = await renderer.rejections([{ key, value }], source.revision);
     return [...new Set(rejections.map(({ template }) => template))].join();
   };
   return { rig, write, resources, rejecting };
@@ -79,8 +79,6 @@ test.each([
     expect(await rejecting(`/apps/${app}/note`, 'x')).toBe('');
     await rig.put({ [`/apps/${app}/web/a`]: '10.0.0.1:80' });
   }
-  // What the other entries accept needs no render.
-  expect(rig.renderer.seemsInvalid('/apps/third/web/a', '10.0.0.1:80')).toBe(false);
 });
 
 test.each([
@@ -92,27 +90,26 @@ test.each([
     FOR_EACH,
     '/apps/a/b',
   ],
-])('%s does not stand in for a new one', async (_, template, more, key) => {
+])('%s does not hide the type of a new one', async (_, template, more, key) => {
   const keys = { [key]: '10.0.0.1:80', '/first': '', '/second': '' };
   const { rig, rejecting } = await setUp({ a: template }, keys, more);
   expect(await rejecting('/apps/first/web/a', '10.0.0.1')).toBe('a.hbs');
   await rig.put({ '/apps/first/web/a': '10.0.0.1:80' });
   expect(await rejecting('/apps/second/web/a', '10.0.0.1')).toBe('a.hbs');
-  expect(rig.renderer.seemsInvalid('/apps/second/web/a', '10.0.0.1:80')).toBe(false);
+  expect(await rejecting('/apps/second/web/a', '10.0.0.1:80')).toBe('');
 });
 
 test.each([
-  ['skipped directories', APPS, {}, 'a b', 300, 101],
+  ['skipped directories', APPS, {}, 'a b', 300],
   // Each of these may read any key, so each search finds them all.
-  ['items whose template is broken', '{{if}', FOR_EACH, 'a', 20, 1],
-])('the searches for readers are few among %s', async (_, template, more, name, length, maxSearches) => {
+  ['items whose template is broken', '{{if}', FOR_EACH, 'a', 20],
+])('the searches for readers are few among %s', async (_, template, more, name, length) => {
   const keys = Array.from({ length }, (_, index) => [`/apps/${name}${index}/web/a`, '10.0.0.1:80']);
-  const { rig, rejecting } = await setUp({ a: template }, Object.fromEntries(keys), more);
+  const { rig } = await setUp({ a: template }, Object.fromEntries(keys), more);
   const search = vi.spyOn(FileSet.prototype, 'candidates');
   onTestFinished(() => search.mockRestore());
-  expect(rig.renderer.seemsInvalid('/apps/new/web/a', '10.0.0.1:80')).toBe(true);
-  expect(search.mock.calls.length).toBeLessThanOrEqual(maxSearches);
-  expect(await rejecting('/apps/new/web/a', '10.0.0.1:80')).toBe('');
+  expect(await rig.renderer.rejections([{ key: '/apps/new/web/a', value: '10.0.0.1:80' }])).toEqual([]);
+  expect(search).toHaveBeenCalledTimes(1);
 });
 
 test('a new directory is not refused for the type of another one', async () => {
@@ -149,4 +146,70 @@ test('a reload that hangs delays the verdict only briefly, and the edits behind 
   const verdicts = Promise.all([rejecting('/web/b', '10.0.0.2'), rejecting('/web/b', 'x')]);
   rig.clock.advance(2_000);
   expect(await verdicts).toEqual(['', 'a.hbs']);
+});
+
+const LIST = '{{range gets "/web/*"}}server {{.Value}};{{end}}';
+const BAD = { '/web/a': '1\n2', '/web/b': '3\n4' };
+
+test.each([
+  ['a bad value', LIST, {}, { '/web/c': '5\n6' }, true],
+  ['a bad name', '{{range ls "/web"}}server {{.}};{{end}}', {}, { '/web/c\nd': '1' }, true],
+  ['a computed value', 'a {{base64Decode (getv "/a" "")}};', {}, { '/a': 'YQpi' }, true],
+  ['a further bad value', LIST, BAD, { '/web/c': '5\n6' }, true],
+  ['a copy of a bad value', LIST, BAD, { '/web/c': '1\n2' }, true],
+  ['a bad value in the place of another', LIST, BAD, { '/web/a': '5\n6' }, true],
+  ['a repair beside a new bad value', LIST, BAD, { '/web/a': '1', '/web/c': '5\n6' }, true],
+  ['a switch that breaks a working file', `{{if exists "/on"}}${LIST}{{end}}`, BAD, { '/on': '' }, true],
+  ['a good value beside bad ones', LIST, BAD, { '/web/c': '5' }, false],
+  ['the repair of one of two values', LIST, BAD, { '/web/b': '3' }, false],
+  ['the repair of a part of a printed list', 'a {{getvs "/web/*"}};', BAD, { '/web/b': '3' }, false],
+  ['a deletion', LIST, BAD, { '/web/a': undefined }, false],
+  ['a missing key that has hidden bad values', `{{getv "/a"}}${LIST}`, BAD, { '/a': '1' }, false],
+  [
+    'an entry that prints a bad value once more',
+    '{{range ls "/web"}}a {{getv "/web/a"}};{{end}}',
+    BAD,
+    { '/web/c': '5' },
+    false,
+  ],
+  [
+    'a bad value that the same change hides',
+    `{{if exists "/other"}}${LIST}{{end}}`,
+    {},
+    { ...BAD, '/other': undefined },
+    false,
+  ],
+])('whether a change is refused for its syntax: %s', async (_, template, keys, change, isRefused) => {
+  const { rig } = await setUp({ a: template }, keys);
+  const rejections = await rig.renderer.rejections(
+    Object.entries<string | undefined>(change).map(([key, value]) => ({ key, value })),
+  );
+  expect(rejections.map(({ problem }) => problem)).toEqual(
+    isRefused ? [expect.stringContaining('would be read as syntax')] : [],
+  );
+});
+
+test("a new item is refused for its own value, but not for somebody else's", async () => {
+  const template = 'a {{getv "/web/a"}} {{getv (printf "%s/a" (getenv "CONFETD_ITEM"))}};';
+  const { rejecting } = await setUp({ a: template }, BAD, FOR_EACH);
+  expect(await rejecting('/apps/new/a', '5\n6')).toBe('a.hbs');
+  expect(await rejecting('/apps/new/a', '5')).toBe('');
+});
+
+test('a bad value is traced to its key below a prefix', async () => {
+  const { rejecting } = await setUp(
+    { a: LIST },
+    { '/lb/web/a': '1\n2' },
+    { prefix: '/lb', subtrees: ['/lb'] },
+  );
+  expect(await rejecting('/lb/web/b', '3\n4')).toBe('a.hbs');
+});
+
+test('only the files that read a key are rendered', async () => {
+  const keys = Object.fromEntries(['a', 'b', 'c'].map((app) => [`/apps/${app}/web/a`, '10.0.0.1:80']));
+  const { rig } = await setUp({ a: ITEM }, keys, FOR_EACH);
+  const render = vi.spyOn(FileRenderer.prototype, 'tryKeys');
+  onTestFinished(() => render.mockRestore());
+  await rig.renderer.rejections([{ key: '/apps/b/web/a', value: '10.0.0.2:80' }]);
+  expect(render).toHaveBeenCalledTimes(1);
 });

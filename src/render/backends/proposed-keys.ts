@@ -1,0 +1,15 @@
+import type { KeyUpdate } from './source.js';
+
+/** A key with its proposed value, which is undefined if the key would be deleted. */
+export interface ProposedKey {
+  readonly key: string;
+  readonly value: string | undefined;
+}
+
+export function updatesOf(keys: readonly ProposedKey[]): readonly KeyUpdate[] {
+  return keys.map(({ key, value }) =>
+    value === undefined
+      ? { type: 'delete', key, modRevision: 0 }
+      : { type: 'put', pair: { key, value, modRevision: 0 } },
+  );
+}

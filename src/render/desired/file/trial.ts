@@ -1,0 +1,58 @@
+// Decides whether a change is to blame for a value that would be read as syntax. Somebody else's bad value must refuse
+// no change, or a file with two of them could never be repaired.
+import type { Dependencies, RefusedValue } from '../../template/index.js';
+
+/** The result of running a file's template with keys that may not be stored. */
+export interface Trial {
+  /** What the template has looked up. If it has failed, also what it looked up when it last ran to its end. */
+  readonly lookups: readonly Dependencies[];
+  readonly hasFailed: boolean;
+  readonly refused: readonly RefusedValue[];
+  readonly prefix: string;
+}
+
+/** How many values are traced to their keys. Each costs a search through all keys of the file. */
+const MAX_TRACED = 100;
+
+/**
+ * Returns the error of a value that the `written` keys bring into a file, or with which they break a file that worked.
+ * `before` is undefined for a new file. The error of a sensitive file shows nothing of the value.
+ */
+export function findOwnRefusal(
+  before: Trial | undefined,
+  { refused, prefix }: Trial,
+  written: readonly string[],
+  isSensitive: boolean,
+): string | undefined {
+  if (written.length === 0) return undefined;
+  const old = before?.refused ?? [];
+  const tagsWithMore = new Set(added(old, refused, ({ tag }) => tag).map(({ tag }) => tag));
+  const own = added(old, refused, ({ tag, text }) => `${tag} ${text}`)
+    .slice(0, MAX_TRACED)
+    .find((value) => {
+      const keys = value.keys();
+      // A text without a key may be computed from several, and then changes with each, as during a repair.
+      return keys.length === 0
+        ? tagsWithMore.has(value.tag)
+        : keys.some((key) => written.includes(prefix + key));
+    });
+  const blamed = own ?? (before?.hasFailed === false ? refused[0] : undefined);
+  const error = blamed?.error();
+  return error && (isSensitive ? (error.summary ?? blamed?.tag) : error.message);
+}
+
+/** The values of `after` that are left when each value of `before` has cancelled one with the same ID. */
+function added(
+  before: readonly RefusedValue[],
+  after: readonly RefusedValue[],
+  idOf: (value: RefusedValue) => string,
+): readonly RefusedValue[] {
+  const counts = new Map<string, number>();
+  const count = (value: RefusedValue, step: number): number => {
+    const sum = (counts.get(idOf(value)) ?? 0) + step;
+    counts.set(idOf(value), sum);
+    return sum;
+  };
+  for (const value of before) count(value, 1);
+  return after.filter((value) => count(value, -1) < 0);
+}
