@@ -1,5 +1,5 @@
 // Chooses the syntax in which a rendered file is read, so that no value can become a part of it.
-import { basename } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { commandText } from '../../lib/subprocess/index.js';
 import type { FileSyntax, Syntax } from '../../lib/syntax/index.js';
 import { FRAGMENT_ROLE, MAIN_ROLE } from './recipes/types.js';
@@ -64,9 +64,14 @@ export function syntaxOf(resource: Resource, seen?: Syntax): FileSyntax | undefi
   // A template that is only printed has its own path as the destination.
   const dest = resource.dest === srcPath ? '' : resource.dest;
   const names = DROP_IN_DIRECTORY.test(dest) ? EXTENSIONS : [...EXTENSIONS, ...MAIN_FILES];
-  const ofProgram = syntaxOfProgram(resource, dest);
-  if (ofProgram !== undefined && SITE.test(dest)) return ofProgram;
-  return byName(names, dest, "the file's name") ?? ofProgram ?? syntaxOfTemplate(src, names);
+  const ownPath = withoutItemName({ ...resource, dest });
+  return (
+    (SITE.test(dest) ? undefined : byName(names, ownPath, "the file's name")) ??
+    syntaxOfProgram(resource, ownPath) ??
+    byName(names, dest, "the file's name") ??
+    syntaxOfProgram(resource, dest) ??
+    syntaxOfTemplate(src, names)
+  );
 }
 
 /** The syntax that a name such as `a.yaml.hbs` states. */
@@ -79,20 +84,25 @@ export function syntaxOfTemplate(
 
 /** Whether only the configuration of nginx or HAProxy shows how it reads the file. */
 export function needsServiceForSyntax(resource: Resource): boolean {
-  const { service, dest, item, syntax, outputFormat } = resource;
-  if (service?.driver === undefined || (syntax ?? outputFormat ?? statedRole(resource)) !== undefined)
-    return false;
-  if (match(OWN_FILES[service.driver], dest) !== undefined) return false;
-  // Whoever names a key must not get to choose the syntax, as by an item `a.json` that nginx includes.
-  if (item !== undefined && dest.endsWith(item.name)) return true;
-  return !DATA_FILE.test(dest) && match(EXTENSIONS, dest) === undefined;
+  const { service, syntax, outputFormat } = resource;
+  if (service?.driver === undefined || (syntax ?? outputFormat) !== undefined) return false;
+  const dest = withoutItemName(resource);
+  if (statedRole(resource, dest) !== undefined || DATA_FILE.test(dest)) return false;
+  // HAProxy's own files end in `.cfg`, so a `.conf` may well be a map or a list.
+  if (service.driver === 'haproxy' && dest.endsWith('.conf')) return true;
+  return match([...OWN_FILES[service.driver], ...EXTENSIONS], dest) === undefined;
+}
+
+/** Whoever names a key must not get to choose the syntax, as by an item `a.pem` that nginx includes. */
+function withoutItemName({ dest, item }: Resource): string {
+  return item === undefined ? dest : join(dirname(dest), basename(dest).replace(item.name, 'item'));
 }
 
 function syntaxOfProgram(resource: Resource, dest: string): FileSyntax | undefined {
   const found = programOf(resource, dest);
   if (found === undefined) return undefined;
   const program = found.name.toLowerCase() === 'haproxy' ? 'haproxy' : 'nginx';
-  const role = statedRole(resource);
+  const role = statedRole(resource, dest);
   if (role === MAIN_ROLE || role === FRAGMENT_ROLE) return { name: program, reason: found.reason };
   if (role !== undefined) {
     const name = program === 'haproxy' ? HAPROXY_ROLES[role] : undefined;
@@ -103,8 +113,8 @@ function syntaxOfProgram(resource: Resource, dest: string): FileSyntax | undefin
 }
 
 /** The role that the resource states, or that the recipe gives to the file's name. */
-function statedRole(resource: Resource): string | undefined {
-  const { role } = inRole(resource, []);
+function statedRole(resource: Resource, dest: string): string | undefined {
+  const { role } = inRole({ ...resource, dest }, []);
   return role === FRAGMENT_ROLE ? resource.role : role;
 }
 

@@ -203,7 +203,7 @@ describe('keys', () => {
     '%s: %s has the documented type',
     async (table, key, { type }) => {
       const messages = await loadProblems(table, { [key]: '1979-05-27' });
-      const choices = type.match(/`"\w+"`/g)?.map((choice) => choice.slice(1, -1));
+      const choices = type.match(/`"[\w-]+"`/g)?.map((choice) => choice.slice(1, -1));
       if (choices === undefined) expect(messages).toMatch(EXPECTED[type] ?? /^$/);
       else expect(messages).toContain(`expected ${choices.join(' or ')}`);
     },

@@ -100,8 +100,19 @@ test('the service is asked only about files whose names leave it open', async ()
   for (const dest of ['/srv/a.conf', '/srv/a.pem', '/srv/a.json', '/srv/htpasswd'])
     expect(needsServiceForSyntax(await resourceOf(dest, NGINX))).toBe(false);
   expect(needsServiceForSyntax(await resourceOf('/srv/upstreams', `${NGINX}\nsyntax = "none"`))).toBe(false);
-  const parent = await resourceOf('/srv/{{name}}', `${NGINX}\nfor_each = "/sites/*"`);
-  expect(needsServiceForSyntax(instantiate(parent, '/sites/a.json') as Resource)).toBe(true);
+  expect(needsServiceForSyntax(await resourceOf('/srv/blocked.conf', HAPROXY))).toBe(true);
+});
+
+test("the name of an item can't take a file out of its service's syntax", async () => {
+  const itemOf = async (dest: string, name: string): Promise<Resource> =>
+    instantiate(await resourceOf(dest, `${NGINX}\nfor_each = "/sites/*"`), `/sites/${name}`) as Resource;
+  for (const name of ['a.pem', 'a.json', 'htpasswd']) {
+    for (const dest of ['/srv/sites-live/{{name}}', '/srv/{{name}}.conf'])
+      expect(syntaxOf(await itemOf(dest, name))?.name).toBe('nginx');
+    expect(needsServiceForSyntax(await itemOf('/srv/{{name}}', name))).toBe(true);
+  }
+  expect(syntaxOf(await itemOf('/srv/{{name}}', 'a.json'))?.name).toBe('json');
+  expect(needsServiceForSyntax(await itemOf('/srv/{{name}}.pem', 'a'))).toBe(false);
 });
 
 test('an unknown syntax is an error that lists the known ones', async () => {
