@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { host, keys, type Language, renderExample } from '../../../docs/generator/examples.js';
+import { SYNTAXES } from '../../../src/lib/syntax/index.js';
 import type { RenderSetup } from '../../unit/render/template/support.js';
 import { readPage } from './template-page.js';
 
@@ -31,5 +32,7 @@ export function renderSetup(info: string): RenderSetup {
   if (key === 'missing_key' && value === 'zero') return { ...setup, missingKey: 'zero' };
   if (key === 'prefix' && value !== undefined) return { ...setup, prefix: value };
   if (key === 'keys' && value !== undefined) return { ...setup, subtrees: [value] };
+  const name = SYNTAXES.find((syntax) => syntax === value);
+  if (key === 'syntax' && name !== undefined) return { ...setup, syntax: { name, reason: 'it is set' } };
   throw new Error(`${info} is nothing that an example can set`);
 }

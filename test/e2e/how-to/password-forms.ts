@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { renderExample } from '../../../docs/generator/examples.js';
+import type { Syntax } from '../../../src/lib/syntax/index.js';
 
 export interface PasswordForm {
   readonly program: string;
@@ -40,15 +41,24 @@ export function formsOf(name: string): readonly PasswordForm[] {
   return forms;
 }
 
-export function renderForm(template: string, password: string): Promise<string> {
-  return renderExample('hbs', template, { keys: { '/P': password } }, {});
+/** The syntax and the start of the line, for the places in which confetd knows them. */
+const CONTEXTS: Readonly<Record<string, readonly [Syntax, string]>> = {
+  '`proxy_set_header`': ['nginx', 'proxy_set_header Secret '],
+  '`insecure-password`': ['haproxy', 'user ann insecure-password '],
+  '`set-header`': ['haproxy', 'http-request set-header Secret '],
+};
+
+export async function renderForm({ place, template }: PasswordForm, password: string): Promise<string> {
+  const [syntax, start] = CONTEXTS[place] ?? ['lines', ''];
+  const line = await renderExample('hbs', start + template, { keys: { '/P': password }, syntax }, {});
+  return line.slice(start.length);
 }
 
 export async function expectPasswordsArrive(form: PasswordForm, trial: PasswordTrial): Promise<void> {
   for (const whole of PASSWORDS) {
     const password = form.excluded.reduce((rest, text) => rest.replaceAll(text, ''), whole);
-    expect(await trial(await renderForm(form.template, password), password), password).toBe(true);
+    expect(await trial(await renderForm(form, password), password), password).toBe(true);
   }
   // The trial has to notice a changed password.
-  expect(await trial(await renderForm(form.template, 'one'), 'other')).toBe(false);
+  expect(await trial(await renderForm(form, 'one'), 'other')).toBe(false);
 }

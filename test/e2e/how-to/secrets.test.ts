@@ -132,8 +132,8 @@ const TRIALS: Readonly<Record<string, PasswordTrial>> = {
 };
 
 describe('the table of passwords', () => {
-  test.each(FORMS)('has a valid template for $place of $program', async ({ template }) => {
-    expect(await renderForm(template, 'abc')).toMatch(/^(["']?)abc\1$/);
+  test.each(FORMS)('has a valid template for $place of $program', async (form) => {
+    expect(await renderForm(form, 'abc')).toMatch(/^(["']?)abc\1$/);
   });
 
   test.each([
@@ -141,8 +141,8 @@ describe('the table of passwords', () => {
     ['`.pgpass`', String.raw`a\\b\:c d'e`],
     ['a URL', 'a%5Cb%3Ac%20d%27e'],
   ])('escapes a password for %s', async (place, expected) => {
-    const template = FORMS.find((form) => form.place === place)?.template ?? '';
-    expect(await renderForm(template, String.raw`a\b:c d'e`)).toBe(expected);
+    const form = FORMS.find((one) => one.place === place);
+    expect(form && (await renderForm(form, String.raw`a\b:c d'e`))).toBe(expected);
   });
 
   test

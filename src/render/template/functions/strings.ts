@@ -173,7 +173,7 @@ export const stringFunctions = [
   /**
    * `escape VALUE`: Encodes the value for [the place where its tag stands](templates.md#values-stay-values), with or
    * without quotes around the tag, so that the file's reader gets exactly the value.
-   * @example escape "shop"
+   * @example {{escape "shop"}}
    */
   define('escape', ['any'], 'string', (context, value) => {
     if (isList(value) || isMap(value))

@@ -1,5 +1,5 @@
 import type { Disk, DiskFile } from '../../../../src/lib/io/disk.js';
-import type { Syntax } from '../../../../src/lib/syntax/index.js';
+import type { FileSyntax, Syntax } from '../../../../src/lib/syntax/index.js';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import { MirrorView } from '../../../../src/render/desired/keys/view.js';
 import { HandlebarsEngine } from '../../../../src/render/template/engines/handlebars/engine.js';
@@ -62,7 +62,7 @@ export interface RenderSetup {
   readonly missingKey?: 'error' | 'zero';
   readonly item?: { readonly key: string; readonly name: string };
   readonly maxBytes?: number;
-  readonly syntax?: Syntax;
+  readonly syntax?: Syntax | FileSyntax;
   readonly lookupCache?: LookupCache;
   /** Successive readings of the clock in milliseconds; the last one repeats. The deadline is at 1000. */
   readonly clock?: readonly number[];
@@ -82,7 +82,8 @@ export function renderContext(setup: RenderSetup): RenderContext & { readonly ke
     env: setup.env ?? {},
     src: 't.hbs',
     dest: '/out/t',
-    syntax: setup.syntax && { name: setup.syntax, reason: 'the test says so' },
+    syntax:
+      typeof setup.syntax === 'string' ? { name: setup.syntax, reason: 'the test says so' } : setup.syntax,
     nowMs: Date.UTC(2015, 0, 23, 13, 34, 56, 93),
     deadlineMs: 1000,
     maxBytes: setup.maxBytes ?? 1_000_000,
