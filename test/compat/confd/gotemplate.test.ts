@@ -26,6 +26,18 @@ interface Golden extends RenderResult {
   readonly tmpl: string;
 }
 
+/** The templates whose result changes with `lines`, the default syntax. docs/reference/compatibility/confd.md names them. */
+async function refusedByDefault(cases: readonly Golden[], setup: RenderSetup): Promise<string[]> {
+  const refused: string[] = [];
+  for (const { tmpl } of cases) {
+    const unchecked = await renderTemplate(tmpl, setup, 'x.tmpl');
+    const checked = await renderTemplate(tmpl, { ...setup, syntax: 'lines' }, 'x.tmpl');
+    if (checked.err?.includes('would be read as syntax')) refused.push(tmpl);
+    else expect(checked, tmpl).toEqual(unchecked);
+  }
+  return refused;
+}
+
 describe('output recorded from confd', () => {
   const keys = flatten(parse(fixture('confd-data.yaml')));
   const setup: RenderSetup = { keys, env: { GOLD_X: 'gx', GOLD_EMPTY: '' }, lookupCache: recordedLookups() };
@@ -41,6 +53,10 @@ describe('output recorded from confd', () => {
     },
   );
 
+  test('none is refused by default', async () => {
+    expect(await refusedByDefault(parseJsonLines(fixture('confd.jsonl')), setup)).toEqual([]);
+  });
+
   test("the tutorial's nginx example", async () => {
     const docker = {
       '/docker/node/n01': '192.168.100.111',
@@ -51,7 +67,7 @@ describe('output recorded from confd', () => {
     };
     const { out } = await renderTemplate(
       fixture('tutorial-nginx.tmpl'),
-      { keys: docker, prefix: '/docker', subtrees: ['/docker/node', '/docker/service'] },
+      { keys: docker, prefix: '/docker', subtrees: ['/docker/node', '/docker/service'], syntax: 'nginx' },
       '/confdir/templates/nginx.tmpl',
     );
     expect(out).toBe(fixture('tutorial-nginx.conf'));
@@ -84,6 +100,12 @@ describe('output recorded from the fork of confd and from consul-template', () =
       );
     },
   );
+
+  test('only a value with two lines is refused by default', async () => {
+    expect(await refusedByDefault(parseJsonLines(fixture('peers.jsonl')), setup)).toEqual([
+      `{{squote "it's"}} {{squote (getv "/multi")}}`,
+    ]);
+  });
 });
 
 test("files with .tmpl and the other extensions of confd's users are Go templates", async () => {
@@ -141,5 +163,12 @@ describe("output recorded from Go's text/template", () => {
         mismatches.push({ tmpl, go: out ?? err, ours: actual.out ?? actual.err });
     }
     expect(mismatches).toEqual([]);
+  });
+
+  test.skipIf(customCorpus !== undefined)('only a NUL from %c is refused by default', async () => {
+    const refused = await refusedByDefault(cases, setup);
+    expect(refused.map((tmpl) => /^\{\{\$v := 0\}\}\{\{printf .*\|(%[^|]*c)\|/.exec(tmpl)?.[1])).toEqual(
+      '%c|%+c|%-8c|%08c|%#c|% c|%.2c|%8.3c|%+08.2c|%-#9.1c|% 06c|%.0c|%#.3c|%+#c'.split('|'),
+    );
   });
 });

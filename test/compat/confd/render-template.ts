@@ -11,12 +11,15 @@ export interface RenderResult {
 /** What confetd appends to Go's errors. */
 const ADVICE = / \((did you mean|hint:|while processing) .*\)$/;
 
-/** Renders a Go template, and returns its output or Go's part of its error. `file` is the path that errors name. */
+/**
+ * Renders a Go template, and returns its output or Go's part of its error. `file` is the path that errors name.
+ * As in Go, no value is refused, unless the setup names a syntax.
+ */
 export async function renderTemplate(tmpl: string, setup: RenderSetup, file: string): Promise<RenderResult> {
   const engine = new GoTemplateEngine(readOnlyDisk({ [file]: tmpl }));
   try {
     const template = await engine.compile(file, '/confdir/templates');
-    return { out: template.render(renderContext(setup)).text, err: null };
+    return { out: template.render(renderContext({ syntax: 'none', ...setup })).text, err: null };
   } catch (error) {
     return { out: null, err: messageOf(error).replace(ADVICE, '') };
   }

@@ -29,6 +29,6 @@ const DIFFERENCES = new Map([
 test.each(recorded.map(({ tmpl, out }) => [tmpl, out] as const))('%s', async (tmpl, sprig) => {
   const out = DIFFERENCES.has(tmpl) ? DIFFERENCES.get(tmpl) : sprig;
   expect(out !== sprig).toBe(DIFFERENCES.has(tmpl));
-  const actual = await renderTemplate(tmpl, {}, 'g.tmpl');
+  const actual = await renderTemplate(tmpl, { syntax: 'lines' }, 'g.tmpl');
   expect(actual).toEqual({ out, err: out === null ? expect.stringContaining('executing "g.tmpl"') : null });
 });

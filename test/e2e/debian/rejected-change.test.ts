@@ -23,7 +23,7 @@ frontend web
   http-request return status 200 content-type text/plain string {{getv "/haproxy/text" "one"}}
 `,
   'conf.d/site.toml': resource('site', SITE, 'service = "nginx"'),
-  'templates/site.tmpl': `limit_req_zone {{getv "/site/variable" "$binary_remote_addr"}} zone=requests:1m rate=100r/s;
+  'templates/site.tmpl': `limit_req_zone {{getv "/site/variable" "$binary_remote_addr" | raw}} zone=requests:1m rate=100r/s;
 server { listen 127.0.0.1:8081; return 200 {{getv "/site/text" "one"}}; }
 server { listen 127.0.0.1:8082; root /etc; auth_basic users; auth_basic_user_file ${USERS}; }
 `,

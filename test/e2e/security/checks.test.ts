@@ -73,7 +73,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     const tls = '/etc/nginx/confetd-test';
     const cwd = directoryWith({
       ...TEMPLATES,
-      'templates/main': `events {}\nhttp { include mime.types; {{getv "/line" ""}}\n${tlsServer(tls)} }\n`,
+      'templates/main': `events {}\nhttp { include mime.types; {{getv "/line" "" | raw}}\n${tlsServer(tls)} }\n`,
       'conf.d/nginx.toml':
         resource('main', '/etc/nginx/nginx.conf', 'service = "nginx"') +
         resource('crt', `${tls}/site.crt`, 'service = "nginx"\nsensitive = false') +

@@ -66,10 +66,10 @@ http {
     writeFiles(directory, {
       'nginx.conf': config(''),
       'templates/nginx.tmpl': config(
-        `{{getv "/secret/line" ""}} add_header X-Host {{getenv "HOST_SECRET"}}; keepalive_timeout {{atoi (getv "/secret/seconds" "1")}}; include ${directory}/*.part;`,
+        `{{getv "/secret/line" "" | raw}} add_header X-Host {{getenv "HOST_SECRET"}}; keepalive_timeout {{atoi (getv "/secret/seconds" "1")}}; include ${directory}/*.part;`,
       ),
       'templates/public.tmpl': '{{getv "/public/line" ""}}\n',
-      'templates/app.hbs': '{"password": {{getv "/app/password" "1"}} }\n',
+      'templates/app.hbs': '{"password": {{{getv "/app/password" "1"}}} }\n',
       'conf.d/all.toml': `[[template]]
 src = "nginx.tmpl"
 dest = "${file}"

@@ -9,7 +9,7 @@ test.skipIf(peer('nginx') === undefined)(
   '--check refuses a valid file that a reload would reject',
   async () => {
     const { daemon } = await startManagedProxy(NGINX, {
-      sites: (port) => `limit_req_zone {{getv "/main/zone" "$host zone=one:1m"}} rate=1r/s;
+      sites: (port) => `limit_req_zone {{getv "/main/zone" "$host zone=one:1m" | raw}} rate=1r/s;
 server { listen 127.0.0.1:${port}; return 200; }`,
     });
     const put = (zone: string) => daemon.confetctl('put', '--check', '--wait', '/main/zone', zone);

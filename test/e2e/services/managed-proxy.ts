@@ -27,7 +27,7 @@ export async function startManagedProxy(
   const service = kind.service(directory);
   const template = kind.config(sites(port, directory));
   writeFiles(directory, {
-    [kind.file]: template.replace(/\{\{.*?"([^"]*)"\}\}(\{\{end\}\})?/g, '$1'),
+    [kind.file]: template.replace(/\{\{.*?"([^"]*)"(?: \| raw)?\}\}(\{\{end\}\})?/g, '$1'),
     ...resourceFiles(directory, kind.file, template, ['/main'], `service = ${service}\n${settings}`),
     ...files?.(directory, service),
   });

@@ -153,7 +153,13 @@ describe.skipIf(peer('nginx') === undefined)('an nginx whose resource states no 
       'error.log': 'an old line\n',
       'nginx.pid': '',
       'run/.keep': '',
-      ...resourceFiles(cwd, 'nginx.conf', config('{{getenv "TOP"}}', '{{getenv "TEXT"}}'), ['/'], service),
+      ...resourceFiles(
+        cwd,
+        'nginx.conf',
+        config('{{getenv "TOP"}}', '{{getenv "TEXT" | raw}}'),
+        ['/'],
+        service,
+      ),
     });
     const master = new Child(
       peer('nginx') ?? 'nginx',

@@ -17,9 +17,9 @@ export interface SitesOptions {
 
 export const serviceOf = (directory: string): string => `service = ${NGINX.service(directory)}`;
 
-/** The resource and the template of the fragment `name`.site, which is rendered from the key /`name`. */
+/** The resource and the template of the fragment `name`.site, which is rendered from the key /`name`. A quote in its value breaks the file. */
 export function siteFiles(directory: string, name: string, settings = serviceOf(directory)) {
-  const template = site(name, `{{getv "/${name}" "0"}}`);
+  const template = site(name, `{{getv "/${name}" "0" | raw}}`);
   return resourceFiles(directory, `${name}.site`, template, [`/${name}`], settings);
 }
 

@@ -9,7 +9,7 @@ import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
 describe.skipIf(peer('nginx') === undefined)('with an nginx that others reload too', () => {
   test("the workers of another's reload are no proof of a change that nginx rejects", async () => {
     const nginx = await startManagedProxy(NGINX, {
-      sites: (port) => `limit_req_zone {{getv "/main/key" "$host"}} zone=one:1m rate=1r/s;
+      sites: (port) => `limit_req_zone {{getv "/main/key" "$host" | raw}} zone=one:1m rate=1r/s;
 include slow.map; server { listen 127.0.0.1:${port}; return 200 "main"; }`,
       files: () => ({ 'slow.map': '' }),
     });

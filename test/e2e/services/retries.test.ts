@@ -260,7 +260,9 @@ describe.each([
       const other = createServer().listen(port, '127.0.0.1');
       onTestFinished(() => void other.close());
       await once(other, 'listening');
-      const proxy = await startManagedProxy(kind, { sites: (own) => sites(own, '{{getv "/main/line" ""}}') });
+      const proxy = await startManagedProxy(kind, {
+        sites: (own) => sites(own, '{{getv "/main/line" "" | raw}}'),
+      });
       // confetd resolves no host names.
       const address = `${isHidden ? 'localhost' : '127.0.0.1'}:${port}`;
       const line = kind === NGINX ? `listen ${address};` : `bind ipv4@${address}`;

@@ -36,7 +36,7 @@ export class Host {
 
   /** Writes the template of the sites, with `version` in a comment. */
   editTemplate(version: number): void {
-    const site = 'location = /{{base .Key}} { return 200 "{{.Value}}"; }';
+    const site = 'location = /{{base .Key}} { return 200 "{{.Value | raw}}"; }';
     writeFiles(this.member.cwd, {
       'templates/site.tmpl': `# version ${version}\n{{range gets "/sites/*"}}${site}{{end}}\n`,
     });

@@ -136,8 +136,13 @@ describe('include', () => {
       'SERVER 1; # A',
     );
     expect(await render('{{include "server.hbs" (get "/s/a")}}', { files, keys })).toBe('server 1; # a');
-    expect(await renderError('{{include "lines"}}', { files })).toContain('line break');
-    expect(await render('{{{include "lines"}}}', { files })).toBe('one\ntwo\n');
+  });
+
+  test("passes the other template's line breaks, but not those of its values", async () => {
+    for (const source of ['{{include "lines"}}', '{{{include "lines"}}}'])
+      expect(await render(source, { files })).toBe('one\ntwo\n');
+    const setup = { files, keys: { '/s/a': '1\n2' } };
+    expect(await renderError('{{include "server" (get "/s/a")}}', setup)).toContain('line break');
   });
 
   test('needs a name that is known at compile time, inside the directory', async () => {

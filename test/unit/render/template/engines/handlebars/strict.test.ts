@@ -183,7 +183,7 @@ describe('print', () => {
     for (const code of [0, 10, 11, 12, 13, 0x85, 0x2028, 0x2029]) {
       expect(
         await renderError('{{getv "/x"}}', { keys: { '/x': `a${String.fromCharCode(code)}b` } }),
-      ).toContain('line break');
+      ).toContain('would be read as syntax in a line');
     }
     expect(await render('{{getv "/x"}}', { keys: { '/x': 'a\tb é 😀' } })).toBe('a\tb é 😀');
   });
@@ -238,7 +238,7 @@ describe('print', () => {
     });
 
     test('is not one that the template adds', async () => {
-      expect(await renderError('{{println pw}}', { keys })).toContain('line break');
+      expect(await render('{{println pw}}', { keys })).toBe('s3\n');
       expect(await render('{{quote (print pw @nl)}}', { keys })).toBe('"s3\\n"');
     });
 
