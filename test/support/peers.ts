@@ -43,6 +43,7 @@ const INSTALL = {
   dh: 'apt-get install debhelper',
   shellcheck: 'apt-get install shellcheck',
   jq: 'apt-get install jq',
+  java: 'apt-get install default-jdk-headless',
   dig: 'apt-get install bind9-dnsutils',
   'systemd-analyze': 'apt-get install systemd',
 } as const;
@@ -191,7 +192,7 @@ export function confd(): string | undefined {
 }
 
 /** The Python that Debian's packages belong to, if it has this module; undefined, with a printed reason, if not. */
-export function pythonWith(module: 'etcd' | 'etcd3'): string | undefined {
+export function pythonWith(module: 'etcd' | 'etcd3' | 'xml' | 'yaml'): string | undefined {
   const python = '/usr/bin/python3';
   if (spawnSync(python, ['-c', `import ${module}`]).status === 0) return python;
   return missing(`python-${module} is not installed (apt-get install python3-${module})`);

@@ -128,5 +128,6 @@ export function marshalYaml(context: FunctionContext, value: Value): string {
     lineWidth: 0,
   });
   context.reserve(text.length);
-  return text.trim();
+  // Only the final line break: `trim` would also remove a text's no-break spaces.
+  return text.slice(0, -1);
 }

@@ -77,10 +77,17 @@ export function checkValues(
 function syntaxIn(place: Place, spot: Spot, kind: Mark['kind']): string | undefined {
   // The line break that `echo` adds does no harm where the template's line ends anyway.
   const endsLine = spot.text.includes('\n') && spot.after.trim() === '';
-  const tested = endsLine ? { ...spot, text: spot.text.replace(/\r?\n *$/, '') } : spot;
+  const tested = endsLine
+    ? {
+        ...spot,
+        text: spot.text.replace(new RegExp(`${place.keepsCr ? '' : '\r?'}\n {0,${spot.indent}}$`), ''),
+      }
+    : spot;
   const encoded = place.encoders?.[kind as Encoder];
   if (encoded !== undefined && !followsBackslash(spot)) return findSyntax(encoded, tested);
-  return tested.text === '' && spot.text !== '' ? undefined : findSyntax(place.refuses, tested);
+  return tested.text === '' && !/[:?-]$/.test(spot.before) && spot.text !== ''
+    ? undefined
+    : findSyntax(place.refuses, tested);
 }
 
 function unescapable(place: Place, spot: Spot): string | undefined {

@@ -5,6 +5,7 @@ import {
   COMMENT,
   findSyntax,
   type Grammar,
+  lastSpace,
   ONE_LINE,
   otherEscape,
   type Place,
@@ -18,7 +19,7 @@ import {
 
 /** The words before an argument that HAProxy reads as a log format, in which `%` begins a sample and `%%` is a `%`. */
 const BEFORE_FORMAT =
-  /(?:^| )(?:(?:set-header|add-header|hdr|replace-(?:pathq?|uri)) \S+|replace-(?:header|value) \S+ \S+|set-(?:pathq?|query|uri|method)|lf-string|(?:error-)?log-format(?:-sd)?|unique-id-format|use_backend)$|^http-.* redirect (?:.* )?(?:location|prefix|scheme)$/;
+  /(?:^| )(?:(?:set-header|add-header|hdr|replace-(?:pathq?|uri)) \S+|replace-(?:header|value) \S+ \S+|set-(?:pathq?|query|uri|method)|lf-string|(?:uri|body|send)-lf|set-var-fmt\(\S+|(?:error-)?log-format(?:-sd)?|unique-id-format|use_backend)$|^http-.* redirect (?:.* )?(?:location|prefix|scheme)$/;
 /** In the other arguments of an HTTP rule, `%` is known to be literal only in a `string` and in the condition. */
 const BEFORE_UNKNOWN =
   /^http-(?:request|response|after-response) (?!(?:.* )?(?:string$|(?:if|unless)(?: |$)))/;
@@ -43,7 +44,7 @@ function placeOf(quote: string, reading: Reading): Place {
       const code = /["'\\]/.test(char) ? `\\${char}` : hexEscape(char);
       return quote === "'" ? `'${code}'` : code;
     });
-  const cannotHold = [/\0/, breaksHeader, ...(reading === 'format' ? [] : inWord)];
+  const cannotHold = [/\0/, breaksHeader(), ...(reading === 'format' ? [] : inWord)];
   if (quote !== '') {
     const refuses = [quote === '"' ? /["$]|\\(?=[ #'\\tnrx]|$)/ : /'/, ...ONE_LINE, ...inWord];
     const escapeQuoted = (spot: Spot): string =>
@@ -55,7 +56,7 @@ function placeOf(quote: string, reading: Reading): Place {
     ...ONE_LINE,
     (spot) => findSyntax(inWord, { ...spot, text: spot.text.replaceAll('%%', '') }),
   ]);
-  const inDouble = [/\$/, otherEscape('"tnr'), inEncoded];
+  const inDouble = [/\$/, otherEscape('"tnr'), inEncoded, breaksHeader(otherEscape('"t'))];
   return {
     name: 'outside of quotes',
     refuses: [/["'#]|\\(?=[ \\tnrx]|$)/, ...ONE_LINE, splitsWord, ...inWord],
@@ -71,12 +72,11 @@ function placeOf(quote: string, reading: Reading): Place {
   };
 }
 
-function readingOf(words: readonly string[], index: number, offset: number): Reading {
-  if (/\w\([^)]*$/.test(words[index]?.slice(0, offset) ?? '')) return 'call';
-  const before = words
-    .slice(0, index)
-    .map((word) => word.replaceAll(' ', '_') || '_')
-    .join(' ');
+/** HAProxy rejects a line with more words. */
+const MAX_WORDS = 64;
+
+function readingAfter(words: readonly string[]): Reading {
+  const before = words.map((word) => word.replaceAll(' ', '_') || '_').join(' ');
   if (BEFORE_FORMAT.test(before)) return 'format';
   return BEFORE_UNKNOWN.test(before) ? 'unknown' : 'literal';
 }
@@ -87,14 +87,23 @@ function lex(text: string, assign: Assign): void {
     const start = text.lastIndexOf('\n', first) + 1;
     const end = text.indexOf('\n', first) + 1 || text.length + 1;
     const line = text.slice(start, end - 1);
-    const { words, quotes } = tokenize(line);
+    // The template's own `\x00` isn't a value.
+    const { words, quotes } = tokenize(line.replaceAll('\\x00', '\\x01'));
     let at = -1;
+    let quotesBefore = 0;
     for (const [index, word] of words.entries()) {
-      for (const { index: offset } of word.matchAll(/\0/g)) {
+      if (!word.includes('\0')) continue;
+      const ofWord = index < MAX_WORDS ? readingAfter(words.slice(0, index)) : 'unknown';
+      const hasCalls = /^[\w.,\0-]+\(|%\[/.test(word);
+      let reading = ofWord;
+      for (const [token] of word.matchAll(/[\0()]/g)) {
+        if (token !== '\0') {
+          reading = hasCalls && token === '(' ? 'call' : ofWord;
+          continue;
+        }
         at = line.indexOf('\0', at + 1);
-        const count = quotes.findLastIndex((position) => position < at) + 1;
-        const quote = count % 2 === 0 ? '' : line.charAt(quotes[count - 1] ?? 0);
-        const reading = readingOf(words, index, offset);
+        while ((quotes[quotesBefore] ?? at) < at) quotesBefore++;
+        const quote = quotesBefore % 2 === 0 ? '' : line.charAt(quotes[quotesBefore - 1] ?? 0);
         places[quote + reading] ??= placeOf(quote, reading);
         assign(start + at + 1, places[quote + reading] as Place);
       }
@@ -106,26 +115,28 @@ function lex(text: string, assign: Assign): void {
 
 export const haproxy: Grammar = { harmless: WORD_OR_ADDRESS, lex };
 
-/** Finds what HAProxy drops from the start of a line or of a map's value, and in a line's first column also `#`. */
-const dropped: Test = ({ text, before }) =>
-  (/^[ \t\0]*$/.test(before) ? /^[ \t#]/ : /^\s*\S+[ \t]+$/.test(before) ? /^[ \t]/ : /(?!)/).exec(text)?.[0];
+/** Finds the start of a value that HAProxy drops or takes for a comment, if the text before it matches `start`. */
+function dropped(start: RegExp, syntax: RegExp): Test {
+  return ({ text, before }) => (start.test(before) ? syntax.exec(text)?.[0] : undefined);
+}
+const START_OF_LINE = dropped(/^[ \t\0]*$/, /^[ \t#]/);
 
 export const haproxyMap: Grammar = {
   harmless: WORD_OR_ADDRESS,
   lex: patternLexer(
-    { name: "in a map's value", refuses: [...ONE_LINE, dropped] },
+    {
+      name: "in a map's value",
+      refuses: [...ONE_LINE, dropped(/^\s*\S+[ \t][ \t\0]*$/, /^[ \t]/), lastSpace(/^[ \t\0]*$/)],
+    },
     /^[ \t]*(?:(#.*)|(\S+))/gm,
     COMMENT,
-    { name: "in a map's key", refuses: [/[ \t]/, ...ONE_LINE, dropped], takesStatements: true },
+    { name: "in a map's key", refuses: [/[ \t]/, ...ONE_LINE, START_OF_LINE], takesStatements: true },
   ),
 };
 
 const PATTERN: Place = {
   name: 'in a list of patterns',
-  refuses: [
-    ...ONE_LINE,
-    (spot) => (/^[ \t\0]*$/.test(spot.before) ? findSyntax([dropped], spot) : undefined),
-  ],
+  refuses: [...ONE_LINE, START_OF_LINE],
   takesStatements: true,
 };
 export const haproxyList: Grammar = {

@@ -13,7 +13,7 @@ import {
   unicodeEscape,
 } from './place.js';
 
-export const DOUBLE_QUOTED = String.raw`"(?:\\[^]|[^"\\])*"`;
+export const DOUBLE_QUOTED = String.raw`"[^"\\]*(?:\\[^][^"\\]*)*"`;
 /** Any other value without quotes may be invalid. */
 export const SCALAR = /^(?:0|[1-9]\d*|true|false)?$/;
 
@@ -22,10 +22,13 @@ export function jsonString({ text }: Spot): string {
   return JSON.stringify(text).replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, unicodeEscape);
 }
 
+/** `js` writes some characters with five or six digits, of which the readers take four. */
+export const LONG_ESCAPE = /\\u[1-9A-F][\dA-F]{4}/;
+
 export const STRING: Place = {
   name: 'between double quotes',
   refuses: [/["\\]/, ...ONE_LINE],
-  encoders: { js: [otherEscape('"u'), /\\u1[\dA-F]{4}/] },
+  encoders: { js: [otherEscape('"u'), LONG_ESCAPE, CONTROL] },
   escape: (spot) => jsonString(spot).slice(1, -1),
   cannotHold: [NOT_UTF8],
 };

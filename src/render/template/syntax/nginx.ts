@@ -34,12 +34,12 @@ function quoted(quote: RegExp, isLua: boolean): Place {
     name: isLua ? 'in a string of Lua' : 'between quotes',
     refuses: [quote, ...ONE_LINE, ...(isLua ? [/\\/] : [DECODED, variable])],
     escape: escaped,
-    cannotHold: isLua ? [UNWRITABLE] : [UNWRITABLE, variable, breaksHeader],
+    cannotHold: isLua ? [UNWRITABLE] : [UNWRITABLE, variable, breaksHeader()],
   };
 }
 
 const [DOUBLE, SINGLE] = [quoted(/"/, false), quoted(/'/, false)];
-const QUOTE = [CONTROL, otherEscape('"trn'), variable];
+const QUOTE = [CONTROL, otherEscape('"trn'), variable, breaksHeader(otherEscape('"t'))];
 const BARE = [
   /[;{]|(?<=\s)["'#}]|\\(?=\s)/,
   ({ text, before }) => (/[^\s;{}]/.test(before.slice(-1)) ? undefined : /^["'#}]/.exec(text)?.[0]),
@@ -66,7 +66,7 @@ const ARGUMENT: Place = {
   },
   escape: (spot) =>
     findSyntax([...BARE, /\s|\)|^$/], spot) === undefined ? spot.text : `"${escaped(spot)}"`,
-  cannotHold: [UNWRITABLE, variable, breaksHeader],
+  cannotHold: [UNWRITABLE, variable, breaksHeader()],
 };
 
 const LUA: Place = {

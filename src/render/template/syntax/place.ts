@@ -27,6 +27,8 @@ export interface Place {
   readonly cannotHold?: readonly Test[];
   /** Set for a part of a word that can only be quoted as a whole: the place that the value would have then. */
   readonly ifQuoted?: Place;
+  /** Whether the reader takes the CR of a line break for a part of the value. */
+  readonly keepsCr?: boolean;
   /** Whether a statement may begin here. */
   readonly takesStatements?: boolean;
 }
@@ -55,8 +57,8 @@ export const WORD = /^(?:[\w/]+(?:[.:-][\w/]+)*)?$/;
 export const WORD_OR_ADDRESS = /^(?:[\w/]+(?:[.:-][\w/]+)*|\[[\da-f:]+\]:\d+|[\da-f:]*)$/;
 
 export const BREAK = /[\r\n]/;
-/** Control characters besides a tab and a line break, and what some readers take for a line break. */
-export const CONTROL = /[^\t\n\r\x20-\x7e\xa0-\u2027\u202a-\uffff]|\r(?!\n)/;
+/** Control characters besides a tab and a line break, noncharacters, and what some readers take for a line break. */
+export const CONTROL = /[^\t\n\r\x20-\x7e\xa0-\u2027\u202a-\ufffd]|\r(?!\n)/;
 export const NOT_UTF8 = /\p{Cs}/u;
 export const ONE_LINE = [BREAK, CONTROL];
 
@@ -65,8 +67,17 @@ export const COMMENT: Place = { name: 'in a comment', refuses: ONE_LINE };
 export const CODE: Place = { name: 'in this place', refuses: [/[^\w./:-]|--/] };
 
 /** A line break would begin another header of a request or response, even if the file has it as an escape. */
-export const breaksHeader: Test = ({ text, before }) =>
-  /header|\b(?:hdr|redirect|rewrite|return 30\d)\b/.test(before) ? BREAK.exec(text)?.[0] : undefined;
+export function breaksHeader(lineBreak: Test = BREAK): Test {
+  return (spot) =>
+    /[_.-]headers?\b|\b(?:hdr|redirect|rewrite|return 30\d)\b/.test(spot.before)
+      ? findSyntax([lineBreak], spot)
+      : undefined;
+}
+
+/** Finds the white space at a value's end, where the text after it matches `end`. */
+export function lastSpace(end: RegExp): Test {
+  return ({ text, after }) => (end.test(after) ? /[ \t]/.exec(text.slice(-1))?.[0] : undefined);
+}
 
 /** Finds an escape whose letter isn't in `known`, which is the content of a character class. */
 export function otherEscape(known: string): Test {

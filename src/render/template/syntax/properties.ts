@@ -1,4 +1,5 @@
 // Java's properties files.
+import { LONG_ESCAPE } from './json.js';
 import {
   type Assign,
   COMMENT,
@@ -33,13 +34,13 @@ const NAME: Place = {
 const VALUE: Place = {
   name: 'in a value',
   refuses: [/\\/, dropped, ...ONE_LINE],
-  encoders: { js: [otherEscape('"\'u'), dropped, /\\u1[\dA-F]{4}/] },
+  encoders: { js: [otherEscape('"\'u'), dropped, LONG_ESCAPE] },
   escape: (spot) => escaped(spot, /\\|^[ =:]/g),
   cannotHold: [NOT_UTF8],
 };
 
 /** A comment, or a name and the rest of its logical line. */
-const ENTRY = /^([ \t\f]*)(?:([#!].*)|((?:\\\r?\n[ \t\f]*|\\.|[^\s=:\\])*)(?:\\\r?\n|\\.|.)*)/gm;
+const ENTRY = /^([ \t\f]*)(?:([#!].*)|((?:\\\r?\n[ \t\f]*|\\.|[^\s=:\\]+)*)(?:\\\r?\n|\\.|[^\\\r\n]+)*)/gm;
 
 function lex(text: string, assign: Assign): void {
   for (const { 0: entry, 1: space = '', 2: comment, 3: name = '', index } of text.matchAll(ENTRY)) {

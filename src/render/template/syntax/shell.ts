@@ -12,12 +12,9 @@ import {
 } from './place.js';
 
 const NUL = [/\0/];
-/** In an assignment, the words after a space would run as a command. */
+/** A space may separate arguments. In an assignment, the words after it would run as a command. */
 const splitsWord: Test = ({ text, before, after }) =>
-  text.includes(' ') &&
-  !(/\S\s+$/.test(before) && !/=\S*\s+$|\bexport\s/.test(before) && /^(?:[\s;)]|$)/.test(after))
-    ? ' '
-    : undefined;
+  /[^\s(]/.test(before.slice(-1)) || /^[^\s;)]/.test(after) ? / /.exec(text)?.[0] : undefined;
 const IN_DOUBLE = [/[$`]/, otherEscape('"')];
 
 const WORD: Place = {
@@ -31,6 +28,7 @@ const WORD: Place = {
   },
   escape: ({ text }) => shellQuote(text),
   cannotHold: NUL,
+  keepsCr: true,
 };
 const COMMAND: Place = { ...WORD, takesStatements: true };
 const DOUBLE: Place = {
@@ -46,15 +44,22 @@ const SINGLE: Place = {
   cannotHold: NUL,
 };
 
-function hereDocument(last: RegExp, isLiteral: boolean, dropsTabs: boolean): Place {
-  const cannotHold: Test[] = [
-    /\0/,
-    // Another value on the line may complete the word that ends the document.
-    ({ text, before, after }) =>
-      last.exec(before + text + after)?.[0] ??
-      ((before + after).includes('\0') ? /\n/.exec(text)?.[0] : undefined),
-    ...(dropsTabs ? [/^\t/m] : []),
-  ];
+/** The quotes in a default, as in `${PORT:-80}`, and in backticks follow rules of their own. */
+const NESTED: Place = { ...CODE, refuses: WORD.refuses };
+
+function hereDocument(lastLine: string, isLiteral: boolean, dropsTabs: boolean): Place {
+  // Another value on the line may begin or complete the line that ends the document.
+  const ends: Test = ({ text, before, after }) => {
+    const near = before.slice(Math.max(0, before.lastIndexOf('\0'))) + text + after.replace(/\0.*/, '\0');
+    return near
+      .split('\n')
+      .find((line) => {
+        const known = line.replace(dropsTabs ? /\0\t*|^\t+/g : /\0/g, '');
+        return line.includes('\0') ? known !== '' && lastLine.includes(known) : known === lastLine;
+      })
+      ?.replaceAll('\0', '');
+  };
+  const cannotHold = [/\0/, ends, ...(dropsTabs ? [/(?<![^\n])\t/] : [])];
   const name = 'in a here-document';
   if (isLiteral) return { name, refuses: [CONTROL, ...cannotHold], cannotHold };
   const refuses = [/[$`]|\\(?=[\\\n]|$)/, CONTROL, ...cannotHold];
@@ -63,11 +68,17 @@ function hereDocument(last: RegExp, isLiteral: boolean, dropsTabs: boolean): Pla
 
 /** Expansions and escapes, in which a value would be a part of the code. */
 const EXPANSION = String.raw`\\[^]|\$\(\(.*?\)\)|\$\{[^}]*\}|\$\0|\x60[^\x60]*\x60`;
+const IN_DOCUMENT = new RegExp(String.raw`${EXPANSION}|\$\((?:[^()]|\([^()]*\))*\)+`, 'g');
 const QUOTED_TOKEN = new RegExp(String.raw`${EXPANSION}|\$\(|"`, 'g');
 const TOKEN = new RegExp(
-  String.raw`${EXPANSION}|\$?\(|[)"\n]|\$'(?:\\[^]|[^'\\])*'|'[^']*'|(?<=^|[\s;&|(])#.*|(?<!<)<<(-?)[ \t]*(["'\\]?)([\w-]+)["']?|(?<=^|[\s;(])(?:case(?=\s.*\sin\b)|esac\b)`,
+  String.raw`${EXPANSION}|\(\(.*?\)\)|\$?\(|[)"\n]|\$'(?:\\[^]|[^'\\])*'|'[^']*'|(?<=^|[\s;&|(])#.*|(?<!<)<<(-?)[ \t]*(["'\\]?)([\w.!@%-]+)["']?|(?<=^|[\s;(])(?:case(?=\s.*\sin\b)|esac\b)`,
   'gm',
 );
+
+function placeOf(token: string): Place {
+  if (/^(?:\$\{\w+:?[-=+?]|`|\$\((?!\())/.test(token)) return NESTED;
+  return token[0] === '#' ? COMMENT : token[0] === "'" ? SINGLE : CODE;
+}
 
 function lex(text: string, assign: Assign): void {
   const open: string[] = [];
@@ -88,18 +99,16 @@ function lex(text: string, assign: Assign): void {
     if (token === ')' || token === 'esac' || (token === '"' && isQuoted)) open.pop();
     else if (/^(?:\$?\(|"|case)$/.test(token)) open.push(token);
     else if (token.startsWith('<<')) documents.push(match);
-    else if (token !== '\n') assign(at, token[0] === '#' ? COMMENT : token[0] === "'" ? SINGLE : CODE);
+    else if (token !== '\n') assign(at, placeOf(token));
     else
-      for (const [, dash, quote, word] of documents.splice(0)) {
-        const last = new RegExp(`^${dash && '\\t*'}${word}$`, 'm');
+      for (const [, dash, quote, word = ''] of documents.splice(0)) {
+        const last = new RegExp(`^${dash && '\\t*'}${word.replaceAll('.', '\\.')}$`, 'm');
         const end = last.exec(text.slice(at));
-        const place = hereDocument(last, quote !== '', dash !== '');
+        const place = hereDocument(word, quote !== '', dash !== '');
         const body = text.slice(at, end === null ? undefined : at + end.index);
-        for (const { index, 0: code } of quote === ''
-          ? body.matchAll(new RegExp(String.raw`${EXPANSION}|\$\(.*\)`, 'g'))
-          : []) {
+        for (const { index, 0: code } of quote === '' ? body.matchAll(IN_DOCUMENT) : []) {
           assign(at + index, place);
-          assign(at + index + code.length, CODE);
+          assign(at + index + code.length, placeOf(code));
         }
         at += body.length + (end?.[0].length ?? 0);
         assign(at, place);

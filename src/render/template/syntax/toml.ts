@@ -44,13 +44,15 @@ const ENCODERS = {
 const ONE_VALUE =
   /^(?:true|false|[+-]?(?:inf|nan|(?:0|[1-9](?:_?\d)*)(?:\.\d+)?(?:[eE][+-]?\d+)?)|0x[\da-fA-F]+|0o[0-7]+|0b[01]+|\d{4}-\d\d-\d\d(?:[T ][\d:.]+(?:Z|[+-][\d:]+)?)?|\d\d:\d\d:[\d.]+|"[^"\\]*"|'[^']*')$/;
 
+const STRINGS = new RegExp(`${DOUBLE_QUOTED}?`, 'g');
+
 const VALUE: Place = {
   name: 'outside of quotes',
   refuses: [notOneValue((spot) => ONE_VALUE.test(spot.text) || asList(spot) !== undefined), ...ONE_LINE],
   // TOML writes a map in another way than JSON, and has no null.
   encoders: {
     ...ENCODERS,
-    toJson: [...QUOTED, ({ text }) => /\{|null/.exec(text.replace(/"(?:\\.|[^"\\])*"/g, ''))?.[0]],
+    toJson: [...QUOTED, ({ text }) => /\{|null/.exec(text.replace(STRINGS, ''))?.[0]],
   },
   ...QUOTES_WHOLE,
 };
@@ -76,7 +78,7 @@ const STATEMENT: Place = {
 };
 
 const TOKEN = new RegExp(
-  String.raw`#.*|"""(?:\\[^]|[^\\])*?"{3,5}|'''[^]*?'{3,5}|${DOUBLE_QUOTED}|'[^'\n]*'|[[\]{}=,\n]|$`,
+  String.raw`#.*|"""(?:\\[^]|[^"\\]+|"(?!""))*"{0,5}|'''[^]*?'{3,5}|${DOUBLE_QUOTED}|'[^'\n]*'|[[\]{}=,\n]|$`,
   'g',
 );
 

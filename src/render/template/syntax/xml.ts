@@ -44,7 +44,7 @@ const CDATA: Place = {
 
 function lex(text: string, assign: Assign): void {
   for (const { 0: markup, index } of text.matchAll(
-    /<!--.*?-->|<!\[CDATA\[.*?\]\]>|<(?:"[^"]*"|'[^']*'|[^>"'])*>/gs,
+    /<!--.*?-->|<!\[CDATA\[.*?\]\]>|<(?:"[^"]*"|'[^']*'|[^<>"']+)*>?/gs,
   )) {
     assign(index, TEXT);
     const section = markup.startsWith('<!--') ? IN_COMMENT : markup.startsWith('<![') ? CDATA : undefined;

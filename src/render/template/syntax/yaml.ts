@@ -7,9 +7,11 @@ import {
   COMMENT,
   CONTROL,
   type Grammar,
+  lastSpace,
   NOT_UTF8,
   ONE_LINE,
   type Place,
+  type Spot,
   type Test,
   withinQuotes,
 } from './place.js';
@@ -22,32 +24,36 @@ const SINGLE: Place = {
   ifQuoted: STRING,
 };
 
+const SINGLE_QUOTED = "(?:'[^']*')+";
+const QUOTED = new RegExp(`^(?:${DOUBLE_QUOTED}|${SINGLE_QUOTED})$`);
+
 /** A map or a list must begin a line, and its further lines must be indented like its first. */
 const misplacedYaml: Test = ({ text, before, indent }) => {
   const column = /^[ -]*/.exec(before)?.[0].length ?? 0;
-  if (/^[|>]/.test(text)) return indent >= column ? undefined : '\n';
+  if (/^[|>]/.test(text)) return indent >= column + Number(column < before.length) ? undefined : '\n';
   if (column === before.length) return indent === column ? undefined : /\n/.exec(text)?.[0];
-  return /^- |:\s|\n/.exec(text.replace(/^"(?:\\.|[^"\\])*"$|^'[^']*'$/, ''))?.[0].charAt(0);
+  return /^- |:\s|\n/.exec(text.replace(QUOTED, ''))?.[0].charAt(0);
 };
 
-const INDICATOR = /^(?:[-?:](?=[\s\0])|---|\.\.\.|[\s,[\]{}#&*!|>'"%@`])/;
+const INDICATOR = /^(?:[-?:](?=[\s\0])|[\s\0,[\]{}#&*!|>'"%@`])/;
 
 /** `part` says what of a scalar without quotes the value is. */
 function plain(part: 'whole' | 'start' | 'rest', isInFlow: boolean): Place {
-  const syntax: Test = (spot) => {
+  const syntax = (spot: Spot): string | undefined => {
     const { text, before, after } = spot;
     if (part === 'whole' && (text === '{}' || asList(spot) !== undefined)) return undefined;
     const next = after.charAt(0) || ' ';
     const indicator = part === 'rest' ? null : INDICATOR.exec(text + next);
+    const marker = before === '' ? /^(?:---|\.\.\.)/.exec(text + after) : null;
     // Another value may begin or end with a space. An empty value joins the characters around it.
     const around = (part === 'rest' ? before.slice(-1) || ' ' : '') + text + next;
-    const inFlow = isInFlow ? /[,[\]{}?]|:$/.exec(text) : null;
-    const emptyItem = text === '' && /(?:^|\s)[-?]\s$/.test(before + next) ? [''] : null;
-    return (indicator ?? /:(?=[\s\0])|(?<=[\s\0])#|\t/.exec(around) ?? inFlow ?? emptyItem)?.[0];
+    const inFlow = isInFlow ? (part === 'rest' ? /[,[\]{}?]|:$/ : /[,[\]{}?]|^:|:$/).exec(text) : null;
+    // After the template's `-`, a space begins an item. At the start of a line, a space is indentation.
+    const firstSpace =
+      /(?:^|\s)[-?]$|^\s*$/.test(before) && part === 'rest' ? /^[ \0]/.exec(text || next) : null;
+    return (indicator ?? marker ?? /:(?=[\s\0])|(?<=[\s\0])#|\t/.exec(around) ?? inFlow ?? firstSpace)?.[0];
   };
-  const lostSpace: Test = ({ text, after }) =>
-    /^\s*(?:[#:,\]}]|$)/.test(after) ? /\s$/.exec(text)?.[0] : undefined;
-  const refuses = [...ONE_LINE, syntax, lostSpace];
+  const refuses = [...ONE_LINE, syntax, lastSpace(/^\s*(?:[#:,\]}]|$)/)];
   const name = 'outside of quotes';
   if (part !== 'whole')
     return { name, refuses, ifQuoted: STRING, takesStatements: part === 'start' && !isInFlow };
@@ -59,7 +65,9 @@ function plain(part: 'whole' | 'start' | 'rest', isInFlow: boolean): Place {
       toJson: [CONTROL],
       squote: ONE_LINE,
       shquote: [withinQuotes(SINGLE.refuses)],
-      toYaml: isInFlow ? [BREAK, syntax] : [misplacedYaml],
+      toYaml: isInFlow
+        ? [CONTROL, BREAK, (spot) => (QUOTED.test(spot.text) ? undefined : syntax(spot))]
+        : [CONTROL, misplacedYaml],
     },
     escape: jsonString,
     cannotHold: [NOT_UTF8],
@@ -69,21 +77,23 @@ function plain(part: 'whole' | 'start' | 'rest', isInFlow: boolean): Place {
 
 /** The content of `|` or `>`. White space at its start, where `isFirst` is set, would count as its indentation. */
 function block(indentation: number, isFolded: boolean, isFirst: boolean): Place {
-  const name = 'in a block of text';
-  const cannotHold = [CONTROL, /\r/, ...(isFirst ? [/^\s/] : [])];
+  // After an empty value, the next one is first. A folded block doesn't fold a line that is indented further.
+  const indents: Test = ({ text, before, after }) =>
+    isFirst || (isFolded && before.trim() === '') ? /^[ \t\n\0]/.exec(text || after)?.[0] : undefined;
   const outdented: Test = ({ text, indent }) => (indent < indentation ? /\n/.exec(text)?.[0] : undefined);
+  const cannotHold = [CONTROL, NOT_UTF8, isFolded ? BREAK : /\r/, indents];
   return {
-    name,
-    refuses: [CONTROL, outdented, ...(isFirst ? [/^\s/] : [])],
+    name: 'in a block of text',
+    refuses: [...cannotHold, outdented],
     escape: ({ text, indent }) => text.replaceAll('\n', `\n${' '.repeat(Math.max(0, indentation - indent))}`),
-    cannotHold: [...cannotHold, NOT_UTF8, ...(isFolded ? [BREAK] : [])],
+    cannotHold,
   };
 }
 
 const [IN_BLOCK, IN_FLOW] = [false, true].map((isInFlow) => {
   const char = isInFlow ? String.raw`[^\s,[\]{}` : String.raw`[^\s`;
   return {
-    scalar: new RegExp(String.raw`(?:${char}:]|:(?=${char}])|[ \t]+(?=${char}#]))+`, 'y'),
+    scalar: new RegExp(String.raw`(?:${char}:]+|:(?=${char}])|[ \t]+(?=${char}#]))+`, 'y'),
     places: {
       whole: plain('whole', isInFlow),
       start: plain('start', isInFlow),
@@ -98,7 +108,7 @@ interface Context {
 
 const SPACE = /\s*/y;
 const TOKEN = new RegExp(
-  String.raw`#.*|${DOUBLE_QUOTED}|'(?:''|[^'])*'|[&*!][^\s,[\]{}]*|[|>]\S*|(?:[-?:]|^---|^\.\.\.)(?!\S)|[,[\]{}]`,
+  String.raw`#.*|${DOUBLE_QUOTED}|${SINGLE_QUOTED}|[&*!][^\s,[\]{}]*|[|>]\S*|(?:[-?:]|^---|^\.\.\.)(?!\S)|[,[\]{}]`,
   'my',
 );
 const TOKENS: Readonly<Record<string, Place>> = { '#': COMMENT, '"': STRING, "'": SINGLE };
