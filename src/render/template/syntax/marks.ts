@@ -49,6 +49,11 @@ export class Marks {
   /** Returns the marked text for a value. */
   value(text: string, kind: Mark['kind'] = 'value', source = text): string {
     if (kind !== 'escape' && this.#harmless.test(text)) return text;
+    return this.placeholder(text, kind, source);
+  }
+
+  /** Like {@link value}, but also for a harmless text. */
+  placeholder(text: string, kind: Mark['kind'] = 'value', source = text): string {
     return this.add({ text, origin: this.#origin(), kind, source, indent: 0, isIncluded: false });
   }
 

@@ -37,6 +37,22 @@ export function compileBody(
   return { step, variables: scope.size };
 }
 
+/**
+ * Whether a tag touches other tags, with which it fills a line. Even a harmless value needs a placeholder there, or it
+ * would pass for the template's text, and the others for arguments instead of snippets.
+ */
+function sharesLineWithTags(nodes: Statements, at: number): boolean {
+  let [first, last] = [at, at];
+  while (nodes[first - 1]?.type === 'action') first--;
+  while (nodes[last + 1]?.type === 'action') last++;
+  const [before, after] = [nodes[first - 1], nodes[last + 1]];
+  return (
+    first < last &&
+    (before?.type !== 'text' || /(?:^|\n)[ \t]*$/.test(before.text)) &&
+    (after?.type !== 'text' || /^[ \t\r]*(?:\n|$)/.test(after.text))
+  );
+}
+
 class StatementCompiler {
   readonly #scope: VariableScope;
   readonly #call: CallTemplate;
@@ -49,7 +65,7 @@ class StatementCompiler {
   }
 
   list(nodes: Statements): CompiledStatement {
-    const steps = nodes.map((statement) => this.#statement(statement));
+    const steps = nodes.map((statement, at) => this.#statement(statement, sharesLineWithTags(nodes, at)));
     const [only] = steps;
     if (only === undefined) return () => NEXT;
     if (steps.length === 1) return only;
@@ -79,7 +95,7 @@ class StatementCompiler {
     return step;
   }
 
-  #statement(node: StatementNode): CompiledStatement {
+  #statement(node: StatementNode, keepsPlaceholder: boolean): CompiledStatement {
     switch (node.type) {
       case 'text': {
         const { text } = node;
@@ -102,7 +118,9 @@ class StatementCompiler {
           if (prints) {
             if (value === undefined) reportNoValue(run, node.pipe);
             run.node = node;
-            run.write(run.print(printValue(run, realValue(value)), value, value === undefined));
+            const marked = run.print(printValue(run, realValue(value)), value, value === undefined);
+            const isPlain = keepsPlaceholder && typeof value === 'string' && !marked.includes('\0');
+            run.write(isPlain ? run.marks.placeholder(marked) : marked);
           }
           return NEXT;
         };

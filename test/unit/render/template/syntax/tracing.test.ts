@@ -106,6 +106,8 @@ describe('a snippet', () => {
   test.each([
     ['nginx', 'x {\n  {{V}}\n}', true],
     ['nginx', '{{V}}{{V}}\n{{V}}', true],
+    ['nginx', 'x;\n{{getv "/word"}}{{V}}{{getv "/word"}}\n', true],
+    ['nginx', 'x;\nword{{V}}\n', false],
     ['nginx', 'x;\n{{indent 2 V}}', true],
     ['nginx', 'x;\n{{replace V "a" "z" -1}}', true],
     ['nginx', 'server_name\n  {{V}}\n;', false],
@@ -118,7 +120,9 @@ describe('a snippet', () => {
     ['json', '{{V}}\n', true],
     ['lines', '# x\n{{V}}', true],
   ] as const)('in %s %j is raw in Go: %s', async (syntax, template, isRaw) => {
-    expect((await outcome('go', syntax, template, snippet)) !== REFUSED).toBe(isRaw);
+    expect((await outcome('go', syntax, template, snippet, { keys: { '/word': 'a' } })) !== REFUSED).toBe(
+      isRaw,
+    );
   });
 
   test('needs three braces in Handlebars', async () => {
