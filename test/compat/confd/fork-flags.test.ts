@@ -70,7 +70,7 @@ describe("the validation flags of confd's active fork", () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/site.tmpl':
-        '{"key": "{{getenv "CONFETD_ITEM"}}", "name": "{{getenv "CONFETD_NAME"}}", "port": {{getv (printf "%s/port" (getenv "CONFETD_ITEM"))}}}\n',
+        '{"key": "{{getenv "CONFETD_ITEM"}}", "name": "{{getenv "CONFETD_NAME"}}", "port": {{getv (printf "%s/port" (getenv "CONFETD_ITEM")) | raw}}}\n',
       'conf.d/site.toml': `[template]\nsrc = "site.tmpl"\ndest = "${directory}/{{name}}.json"\nfor_each = "/sites/*"\nkeys = ["/sites/{{name}}"]\noutput_format = "json"\n`,
       'good.json': '{"sites": {"a": {"port": 80}, "b": {"port": 81}}}',
       'lacking.json': '{"sites": {"a": {"port": 80}, "b": {"host": "x"}}}',

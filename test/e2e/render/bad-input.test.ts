@@ -283,7 +283,7 @@ async function putBytes(endpoint: string): Promise<void> {
 function bytesDirectory(directory: string): void {
   writeFiles(directory, {
     'templates/good.tmpl': '{{getv "/a"}}',
-    'templates/k.tmpl': '{{range gets "/k/*"}}{{base .Key}}={{.Value}};{{end}}',
+    'templates/k.tmpl': '{{range gets "/k/*"}}{{base .Key}}={{.Value | raw}};{{end}}',
     'templates/k.hbs': '{{#gets "/k/*"}}{{base key}}={{{value}}};{{/gets}}',
     'templates/each.tmpl': '{{getenv "CONFETD_NAME"}}',
     'conf.d/each.toml': `[template]\nsrc = "each.tmpl"\ndest = "${directory}/each-{{name}}"\nfor_each = "/k/*"\n`,

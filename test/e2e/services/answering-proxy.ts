@@ -87,7 +87,9 @@ export async function startAnsweringProxy(
     ...setup,
     sites: (port, directory) => {
       killAfterTest(directory);
-      return siteOf(kind, `127.0.0.1:${port}`, '{{getv "/main/text" "old"}}') + (more?.(directory) ?? '');
+      return (
+        siteOf(kind, `127.0.0.1:${port}`, '{{getv "/main/text" "old" | raw}}') + (more?.(directory) ?? '')
+      );
     },
   });
   const { daemon, directory, port } = proxy;
