@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keys, type Language } from '../../../docs/generator/examples.js';
+import { syntaxOfTemplate } from '../../../src/render/confdir/index.js';
 import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
 import { LOOKUP_TIMEOUT_MS } from '../../../src/render/desired/file/file-renderer.js';
 import { peer } from '../../support/peers.js';
@@ -122,7 +123,8 @@ describe('the complete example files', () => {
   });
 
   test.each(complete)('%s renders as expected', async (name, expected) => {
-    expect(await render(languageOf(name), source(name), renderSetup(''))).toBe(expected);
+    const setup = { ...renderSetup(''), syntax: syntaxOfTemplate(name) };
+    expect(await render(languageOf(name), source(name), setup)).toBe(expected);
   });
 
   test.each(complete.map(([name]) => name).filter((name) => name.endsWith('.hbs')))(
@@ -138,7 +140,7 @@ describe('the complete example files', () => {
     'a shell that sources app.env gets the values in the store',
     async () => {
       const path = join(directory, 'app.env');
-      await writeFile(path, await render('hbs', source('app.env.hbs'), renderSetup('')));
+      await writeFile(path, await render('hbs', source('app.env.hbs'), { keys, syntax: 'shell' }));
       const names = Object.keys(keys).filter((key) => key.startsWith('/app/'));
       const script = names.map((key) => `printf '%s\\0' "$APP_${key.slice(5).toUpperCase()}"`).join(';');
       const { stdout } = await run('/bin/sh', ['-c', `. ${path}; ${script}`], { env: {} });
