@@ -111,6 +111,7 @@ export function describeRefusal(refusal: Refusal, syntax: FileSyntax, language: 
 
 function nameOf(found: string): string {
   if (/^\r?\n|^\r$/.test(found)) return 'a line break';
+  if (found === '') return 'a bare word';
   if (found === ' ') return 'a space';
   if (/^[!-~]+$/.test(found)) return found.includes('"') ? `'${found}'` : `"${found}"`;
   return `the character U+${(found.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
@@ -128,5 +129,7 @@ function cureOf({ mark, place, spot, isStatement }: Refusal, syntax: FileSyntax,
       : write;
   if (place.ifQuoted !== undefined && unescapable(place.ifQuoted, value) === undefined)
     return `put double quotes around the whole value in the template, and ${write}`;
+  if (syntax.name === 'lines' && isEncoded)
+    return `if ${mark.kind} suits the file, set syntax to the file's format, such as "shell", or write ${raw}`;
   return `no escape can hold it there, so change the value or, if it is meant as syntax, write ${raw}`;
 }

@@ -46,7 +46,7 @@ export function asList({ text, before, after }: Spot): string | undefined {
 export function notOneValue(isValue: (spot: Spot) => boolean): Test {
   return (spot) => {
     if (!isJoined(spot) ? isValue(spot) : /^\d+$/.test(spot.text)) return undefined;
-    return /[^\w\s]/.exec(spot.text)?.[0] ?? spot.text.charAt(0);
+    return /[^\w\s]/.exec(spot.text)?.[0] ?? '';
   };
 }
 

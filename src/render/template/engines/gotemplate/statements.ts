@@ -38,19 +38,21 @@ export function compileBody(
 }
 
 /**
- * Whether a tag touches other tags, with which it fills a line. Even a harmless value needs a placeholder there, or it
- * would pass for the template's text, and the others for arguments instead of snippets.
+ * Finds the tags that touch other tags, with which they fill a line. Even a harmless value needs a placeholder there, or
+ * it would pass for the template's text, and the others for arguments instead of snippets.
  */
-function sharesLineWithTags(nodes: Statements, at: number): boolean {
-  let [first, last] = [at, at];
-  while (nodes[first - 1]?.type === 'action') first--;
-  while (nodes[last + 1]?.type === 'action') last++;
-  const [before, after] = [nodes[first - 1], nodes[last + 1]];
-  return (
-    first < last &&
-    (before?.type !== 'text' || /(?:^|\n)[ \t]*$/.test(before.text)) &&
-    (after?.type !== 'text' || /^[ \t\r]*(?:\n|$)/.test(after.text))
-  );
+function tagsThatFillLines(nodes: Statements): ReadonlySet<StatementNode> {
+  const tags = new Set<StatementNode>();
+  for (let start = 0, end = 0; start < nodes.length; start = ++end) {
+    while (nodes[end]?.type === 'action') end++;
+    const [before, after] = [nodes[start - 1], nodes[end]];
+    const fillsLine =
+      end - start > 1 &&
+      (before?.type !== 'text' || /(?:^|\n)[ \t]*$/.test(before.text)) &&
+      (after?.type !== 'text' || /^[ \t\r]*(?:\n|$)/.test(after.text));
+    if (fillsLine) for (const tag of nodes.slice(start, end)) tags.add(tag);
+  }
+  return tags;
 }
 
 class StatementCompiler {
@@ -65,7 +67,8 @@ class StatementCompiler {
   }
 
   list(nodes: Statements): CompiledStatement {
-    const steps = nodes.map((statement, at) => this.#statement(statement, sharesLineWithTags(nodes, at)));
+    const touching = tagsThatFillLines(nodes);
+    const steps = nodes.map((statement) => this.#statement(statement, touching.has(statement)));
     const [only] = steps;
     if (only === undefined) return () => NEXT;
     if (steps.length === 1) return only;

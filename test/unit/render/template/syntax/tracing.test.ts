@@ -168,6 +168,13 @@ describe('the error', () => {
     expect((await errorOf(source, value)).message).toContain(part);
   });
 
+  test.each([
+    ['json', '[{{app.v}}]', 'eighty', 'the value has a bare word'],
+    ['lines', 'A={{shquote app.v}}', 'a\nb', "set syntax to the file's format"],
+  ])('in %s %j with %j says %s', async (name, source, value, part) => {
+    expect((await errorOf(source, value, { syntax: { name, reason: '' } })).message).toContain(part);
+  });
+
   test('for a .env file names a cure for each reader', async () => {
     const { message } = await errorOf('A={{app.v}}', 'a b', {
       syntax: { name: 'shell', reason: '', isEnvFile: true },
