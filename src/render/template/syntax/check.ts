@@ -66,8 +66,11 @@ export function checkValues(
       (isWholeFile || place.takesStatements === true) &&
       /^[ \t]*\0*[ \t]*$/.test(before + after) &&
       !/\\\r?\n$/.test(skeleton.slice(Math.max(0, lineStart - 3), lineStart));
-    if (isStatement && allowsSnippets && mark.kind !== 'escape' && mark.kind !== 'mixed') continue;
-    const found = mark.kind === 'escape' ? unescapable(place, spot) : syntaxIn(place, spot, mark.kind);
+    const isSnippet = isStatement && allowsSnippets && mark.kind !== 'escape';
+    if (isSnippet && mark.kind !== 'mixed') continue;
+    // Statements that the template has built around values pass if these values do.
+    const tested = isSnippet ? { ...spot, text: mark.source } : spot;
+    const found = mark.kind === 'escape' ? unescapable(place, spot) : syntaxIn(place, tested, mark.kind);
     if (found !== undefined) refusals.push({ mark, place, spot, found, isStatement });
     else if (mark.kind === 'escape') texts[at] = place.escape?.(spot) ?? mark.text;
   }
@@ -117,12 +120,20 @@ function nameOf(found: string): string {
   return `the character U+${(found.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
 }
 
-function cureOf({ mark, place, spot, isStatement }: Refusal, syntax: FileSyntax, language: string): string {
+function cureOf(
+  { mark, place, spot, found, isStatement }: Refusal,
+  syntax: FileSyntax,
+  language: string,
+): string {
   const [escaped, raw] = language === 'go' ? ['{{… | escape}}', '{{… | raw}}'] : ['{{escape …}}', '{{{…}}}'];
+  if (mark.kind === 'mixed' && (isStatement || !mark.source.includes(found)))
+    return `move the template's own text out of the tag or, if all of it is meant as syntax, write ${raw}`;
   if (isStatement && mark.kind !== 'escape') return `if the value is meant as whole lines, write ${raw}`;
   const isEncoded = mark.kind !== 'value' && mark.kind !== 'mixed' && mark.kind !== 'escape';
   const value = isEncoded ? { ...spot, text: mark.source } : spot;
-  const write = `write ${escaped}${isEncoded ? ` instead of ${mark.kind}` : ''}`;
+  const write = mark.isArgument
+    ? "write (escape …) around each value, but not around the template's text"
+    : `write ${escaped}${isEncoded ? ` instead of ${mark.kind}` : ''}`;
   if (unescapable(place, value) === undefined)
     return syntax.isEnvFile
       ? `if a shell reads the file, ${write}; if --env-file does, set syntax = "lines"`

@@ -19,12 +19,14 @@ export interface Mark {
    * to be encoded for its place.
    */
   readonly kind: 'value' | 'raw' | 'mixed' | 'escape' | Encoder;
-  /** The value before it was encoded or changed, by which its key is found. */
+  /** The value before it was encoded or changed, by which its key is found. For `mixed`, it has all values. */
   readonly source: string;
   /** See `Spot`. */
   readonly indent: number;
   /** Whether a tag of an included template has printed it. A raw tag around the `include` doesn't make it raw. */
   readonly isIncluded: boolean;
+  /** Whether a function such as `printf` or `join` has made it a part of a longer text. */
+  readonly isArgument: boolean;
 }
 
 /** The values of one render. */
@@ -53,8 +55,8 @@ export class Marks {
   }
 
   /** Like {@link value}, but also for a harmless text. */
-  placeholder(text: string, kind: Mark['kind'] = 'value', source = text): string {
-    return this.add({ text, origin: this.#origin(), kind, source, indent: 0, isIncluded: false });
+  placeholder(text: string, kind: Mark['kind'] = 'value', source = text, isArgument = false): string {
+    return this.add({ text, origin: this.#origin(), kind, source, indent: 0, isIncluded: false, isArgument });
   }
 
   /** Returns the marked text for the template's own text, or for a raw value. */
@@ -64,7 +66,8 @@ export class Marks {
 
   /** Returns the marked text of an operand. `text` is its text, or that without its final line break. */
   of(text: string, operand: unknown): string {
-    if (!(operand instanceof Traced)) return this.value(text);
+    if (!(operand instanceof Traced))
+      return this.isHarmless(text) ? text : this.placeholder(text, 'value', text, true);
     const { value, shadow, isOwn } = operand;
     if (isOwn) return this.own(text);
     if (typeof value !== 'string') return this.value(text);
@@ -75,7 +78,8 @@ export class Marks {
   changed(mark: Mark, text: string): string {
     const isIntact = ['raw', 'mixed', 'escape'].includes(mark.kind) || text.trim() === mark.text.trim();
     if (mark.kind !== 'escape' && this.#harmless.test(text)) return text;
-    return this.add({ ...mark, text, kind: isIntact ? mark.kind : 'value' });
+    const source = mark.kind === 'mixed' && !mark.text.includes(text) ? text : mark.source;
+    return this.add({ ...mark, text, source, kind: isIntact ? mark.kind : 'value' });
   }
 
   add(mark: Mark): string {

@@ -191,6 +191,48 @@ const eachCharacter = derived(0, ({ run, invoke }, marked) =>
   run.marks.transform(marked, (text) => invoke([text]) as string),
 );
 
+const split: Tracer = ({ run, args, traces, result }) => {
+  if (traces[0] === undefined) return result;
+  if (areOwn(args, traces)) return asOwn(run, result);
+  const { marks } = run;
+  const items = [''];
+  for (const part of marks.split(marks.of(args[0] as string, traces[0])))
+    for (const [at, text] of (typeof part === 'string' ? part : part.text).split(args[1] as string).entries())
+      items.push(
+        (at === 0 ? items.pop() : '') + (typeof part === 'string' ? text : marks.changed(part, text)),
+      );
+  // The items differ where a separator lies across two parts.
+  const shadows = (result as readonly string[]).map((item, at) => {
+    const marked = items[at] ?? '';
+    return new Traced(item, marks.fill(marked) === item ? marked : marks.value(item, 'mixed'));
+  });
+  return new Traced(result, shadows as unknown as Value);
+};
+
+/** For a function that builds its result from the characters of its arguments from `first` on, in an unknown way. */
+const mixing =
+  (first: number): Tracer =>
+  ({ run, args, traces, result }) => {
+    const { marks } = run;
+    rejectEscapes(run, traces);
+    if (!traces.slice(first).some(Boolean)) return result;
+    const parts = args.flatMap((arg, at) =>
+      at >= first && typeof arg === 'string' ? marks.split(marks.of(arg, traces[at])) : [],
+    );
+    // Names, paths, indentation and a replacement's `$1` make no statement around a value.
+    const own = parts
+      .filter((part) => typeof part === 'string')
+      .join('')
+      .replace(/\$(?:\w+|\{\w+\})/g, '');
+    if (/^(?:[\w./:-]*|\s*)$/.test(own)) return result;
+    const values = parts.flatMap((part) => (typeof part === 'string' ? [] : part.text));
+    const text = result as string;
+    return new Traced(
+      text,
+      values.length === 0 ? marks.own(text) : marks.value(text, 'mixed', values.join(' ')),
+    );
+  };
+
 const encoding = (encoder: Encoder | 'escape'): Tracer =>
   composing(({ run, args: [source], traces, result }) => {
     rejectEscapes(run, traces);
@@ -254,6 +296,9 @@ const TRACERS: ReadonlyMap<string, Tracer> = new Map(
     'trim trimPrefix trimSuffix': substring(0),
     trunc: substring(1),
     'toUpper toLower upper lower nospace': eachCharacter,
+    split,
+    'title base dir repeat snakecase kebabcase camelcase': mixing(0),
+    'regexFind regexReplaceAll': mixing(1),
     raw: composing(({ run }, marked) => run.marks.raw(marked(0))),
     escape: encoding('escape'),
     quote: encoding('quote'),

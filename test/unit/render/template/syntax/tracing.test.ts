@@ -22,6 +22,7 @@ const BOTH = [
   '{{replace (print "a " V "!") "!" ";" 1}}',
   '{{trimSuffix (print "a " V ";,") ","}}',
   '{{toLower (printf "A %s;" V)}}',
+  '{{last (split (printf "x,a %s;" V) ",")}}',
   'a {{V}}{{default ";" ""}}',
   'a {{V}}{{getv "/none" ";"}}',
   'a {{V}}{{ternary ";" "" true}}',
@@ -110,6 +111,8 @@ describe('a snippet', () => {
     ['nginx', 'x;\nword{{V}}\n', false],
     ['nginx', 'x;\n{{indent 2 V}}', true],
     ['nginx', 'x;\n{{replace V "a" "z" -1}}', true],
+    ['nginx', 'x;\n{{regexReplaceAll "(?m)^(.*)$" V "  $1"}}', true],
+    ['nginx', 'x;\n{{base64Decode (replace (base64Encode V) "-" "+" -1)}}', true],
     ['nginx', 'server_name\n  {{V}}\n;', false],
     ['nginx', 'x; {{V}}', false],
     ['shell', 'run \\\n  {{V}}', false],
@@ -123,6 +126,18 @@ describe('a snippet', () => {
     expect((await outcome('go', syntax, template, snippet, { keys: { '/word': 'a' } })) !== REFUSED).toBe(
       isRaw,
     );
+  });
+
+  test.each([
+    '{{printf "a %s;" V | repeat 1}}',
+    '{{base (printf "x/a %s;" V)}}',
+    '{{regexFind "a.*" (printf "x a %s;" V)}}',
+    '{{regexReplaceAll "(.+)" V "a $1;"}}',
+    '{{range split (printf "a %s;" V) "|"}}{{.}}{{end}}',
+  ])("isn't what %s makes of a value and the template's text", async (template) => {
+    for (const value of ['b', '*.b'])
+      expect(await outcome('go', 'nginx', template, value)).toBe(`a ${value};`);
+    expect(await outcome('go', 'nginx', template, 'b; c')).toBe(REFUSED);
   });
 
   test('needs three braces in Handlebars', async () => {
@@ -161,6 +176,12 @@ describe('the error', () => {
     ['a {{app.v}};', '$a', 'if it is meant as syntax, write {{{…}}}'],
     ['{{app.v}}', 'a;', 'if the value is meant as whole lines, write {{{…}}}'],
     ['a "{{quote app.v}}";', 'a', 'write {{escape …}} instead of quote'],
+    [
+      '{{printf "a %s;" app.v}}',
+      ';',
+      "write (escape …) around each value, but not around the template's text",
+    ],
+    ['{{title (printf "a %s;" app.v)}}', 'b;', "move the template's own text out of the tag"],
     ['a {{escape app.v}};', '$a', `has "$", which escape can't write`],
     ['{{#with (json app.v)}}a {{b}};{{/with}}', '{"b": "\\"a"}', '(while processing "/app/v")'],
     ['a {{app.v}};\nb {{app.v}};', ';', '; values are also refused at t.hbs:2:5'],
