@@ -122,6 +122,7 @@ describe('a snippet', () => {
     ['xml', '<a>\n{{V}}\n</a>', false],
     ['json', '{{V}}\n', true],
     ['lines', '# x\n{{V}}', true],
+    ['lines', '\ufeff{{V}}\r\nx', true],
   ] as const)('in %s %j is raw in Go: %s', async (syntax, template, isRaw) => {
     expect((await outcome('go', syntax, template, snippet, { keys: { '/word': 'a' } })) !== REFUSED).toBe(
       isRaw,
