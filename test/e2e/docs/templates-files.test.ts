@@ -123,7 +123,7 @@ describe('the complete example files', () => {
   });
 
   test.each(complete)('%s renders as expected', async (name, expected) => {
-    const setup = { ...renderSetup(''), syntax: syntaxOfTemplate(name) };
+    const setup = { ...renderSetup(''), syntax: syntaxOfTemplate(name) ?? ('lines' as const) };
     expect(await render(languageOf(name), source(name), setup)).toBe(expected);
   });
 

@@ -51,17 +51,17 @@ describe.skipIf(peer('nginx') === undefined)('a value that would be syntax', () 
         expect(await write(key, value)).toMatch(/the value has .* would be read as syntax.*exit 1$/s);
         expect(await get(key)).toBe('');
       }
-    expect(await run(['put', '--drain=127.0.0.1:1', '/a', BAD])).toMatch(
-      /nothing was stored: "\/a" would be invalid/,
+    expect(await run(['put', '--drain=127.0.0.1:1', '/list/a', BAD])).toMatch(
+      /nothing was stored: "\/list\/a" would be invalid/,
     );
     // Only the requests that would run count.
     const txn = (expected: string) =>
       run(
         ['txn', '--wait'],
-        `val("/a") = "${expected}"\n\nput /a ${JSON.stringify(BAD)}\nput /b 2\n\nput /b 3\n\n`,
+        `val("/a") = "${expected}"\n\nput /list/a ${JSON.stringify(BAD)}\nput /b 2\n\nput /b 3\n\n`,
       );
     await sites.put('a', '1');
-    expect(await txn('1')).toMatch(/nothing was stored: a value would be invalid\n.*"\/a"/);
+    expect(await txn('1')).toMatch(/nothing was stored: a value would be invalid\n.*"\/list\/a"/);
     expect(await txn('other')).toMatch(/exit 0$/);
     expect([await sites.serves('a'), await sites.serves('b')]).toEqual(['1', '3']);
 
