@@ -1,5 +1,5 @@
-# Three members, for any namespace. Clients use http://confetd:2379. See docs/how-to/containers.md.
-# There are no certificates: every pod that reaches the ports 2379 or 2380 can change all keys.
+# Three members, for any namespace. Clients use https://confetd:2379. See docs/how-to/containers.md.
+# The ports 2379 and 2380 require a certificate. The pods wait for the Secret confetd-members, which that guide creates.
 apiVersion: v1
 kind: Service
 metadata: { name: confetd }
@@ -67,14 +67,30 @@ spec:
             - { name: DOMAIN, value: 'confetd-members.$(NAMESPACE).svc' }
             # The volume itself belongs to root.
             - { name: ETCD_DATA_DIR, value: /var/lib/confetd/data }
-            - { name: ETCD_LISTEN_CLIENT_URLS, value: 'http://0.0.0.0:2379' }
-            - { name: ETCD_LISTEN_PEER_URLS, value: 'http://0.0.0.0:2380' }
-            # For the probes: a new member opens its client port only when there is a majority.
+            # Port 2382 is for the web page, through `kubectl port-forward`. Other pods can't reach it.
+            - { name: ETCD_LISTEN_CLIENT_URLS, value: 'https://0.0.0.0:2379,http://127.0.0.1:2382' }
+            - { name: ETCD_LISTEN_PEER_URLS, value: 'https://0.0.0.0:2380' }
+            # For the probes and for metrics, which need no certificate.
             - { name: ETCD_LISTEN_METRICS_URLS, value: 'http://0.0.0.0:2381' }
-            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: 'http://$(ETCD_NAME).$(DOMAIN):2379' }
-            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: 'http://$(ETCD_NAME).$(DOMAIN):2380' }
+            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: 'https://$(ETCD_NAME).$(DOMAIN):2379' }
+            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: 'https://$(ETCD_NAME).$(DOMAIN):2380' }
             - name: ETCD_INITIAL_CLUSTER
-              value: confetd-0=http://confetd-0.$(DOMAIN):2380,confetd-1=http://confetd-1.$(DOMAIN):2380,confetd-2=http://confetd-2.$(DOMAIN):2380
+              value: confetd-0=https://confetd-0.$(DOMAIN):2380,confetd-1=https://confetd-1.$(DOMAIN):2380,confetd-2=https://confetd-2.$(DOMAIN):2380
+            - { name: ETCD_TRUSTED_CA_FILE, value: /etc/confetd/certs/ca.crt }
+            - { name: ETCD_CERT_FILE, value: /etc/confetd/certs/server.crt }
+            - { name: ETCD_KEY_FILE, value: /etc/confetd/certs/server.key }
+            - { name: ETCD_CLIENT_CERT_AUTH, value: 'true' }
+            - { name: ETCD_PEER_TRUSTED_CA_FILE, value: /etc/confetd/certs/ca.crt }
+            - { name: ETCD_PEER_CERT_FILE, value: /etc/confetd/certs/peer.crt }
+            - { name: ETCD_PEER_KEY_FILE, value: /etc/confetd/certs/peer.key }
+            - { name: ETCD_PEER_CLIENT_CERT_AUTH, value: 'true' }
+            # Clients have certificates of the same CA, but must not act as members.
+            - { name: ETCD_PEER_CERT_ALLOWED_CN, value: confetd-peer }
+            # For confetctl in `kubectl exec`.
+            - { name: ETCDCTL_ENDPOINTS, value: 'https://localhost:2379' }
+            - { name: ETCDCTL_CACERT, value: /etc/confetd/certs/ca.crt }
+            - { name: ETCDCTL_CERT, value: /etc/confetd/certs/client.crt }
+            - { name: ETCDCTL_KEY, value: /etc/confetd/certs/client.key }
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
@@ -90,7 +106,10 @@ spec:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
-          volumeMounts: [{ name: data, mountPath: /var/lib/confetd }]
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/confetd }
+            - { name: certs, mountPath: /etc/confetd/certs, readOnly: true }
+      volumes: [{ name: certs, secret: { secretName: confetd-members, defaultMode: 0440 } }]
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

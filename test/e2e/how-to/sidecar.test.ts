@@ -17,9 +17,7 @@ test.skipIf(!canEnterMachine() || !peers('nginx'))(
   async () => {
     const reader = await Reader.open('sidecar', [8080]);
     const store = await reader.startDaemon(['--no-render']);
-    const [deployment] = parseAllDocuments(
-      readFileSync(join(reader.directory, 'web.yaml'), 'utf8').replaceAll('confetd:2379', store.endpoint),
-    );
+    const [deployment] = parseAllDocuments(readFileSync(join(reader.directory, 'web.yaml'), 'utf8'));
     const { initContainers, containers } = deployment?.toJS().spec.template.spec ?? {};
     const volume = scratch();
     chmodSync(volume, 0o755);
@@ -32,7 +30,8 @@ test.skipIf(!canEnterMachine() || !peers('nginx'))(
       const enter = [`--pid=/proc/${pod.pid}/ns/pid_for_children`, 'unshare', '--mount-proc'];
       const script = `mount -t tmpfs none /srv; mount --mkdir --bind ${volume} /srv/nginx; exec "$@"`;
       const words = [...(program === 'confetd' ? CONFETD : [program]), ...args];
-      const env = { CONFETD_CONFDIR: reader.directory, CONFETD_NAME: 'web-1' };
+      // This store needs no certificate. containers.test.ts uses the guide's variables.
+      const env = { CONFETD_CONFDIR: reader.directory, CONFETD_NAME: 'web-1', CONFETD_NODE: store.endpoint };
       return new Child('nsenter', [...enter, 'sh', '-ec', script, 'sh', ...words], { env });
     };
     const [, stopSignal] = /^STOPSIGNAL (\w+)/m.exec(reader.block('image')) ?? [];

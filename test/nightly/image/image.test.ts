@@ -10,6 +10,7 @@ import { ContainerHost } from './container-host.js';
 import { createAlpineImage, createBaseImages } from './images.js';
 
 const page = new Page('how-to/containers.md');
+const WITHOUT_CERTIFICATE = 'curl --silent --insecure https://localhost:2379/v2/keys/';
 
 /** Returns the arguments that mount a configuration, which renders the key /a to /shared/a. */
 function mountConfiguration(): string {
@@ -36,11 +37,13 @@ describe('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
   afterAll(() => host?.stop());
 
   test('serves a published port, and keeps its keys for the next container', async () => {
-    await host.sh(page.block('one member'));
+    await host.sh(page.block('certificates') + page.block('one member'));
     await host.healthy('confetd');
     expectShown(await host.sh(page.block('put')), page.outputOf('put'));
     await host.sh(`docker stop confetd; docker rm confetd\n${page.block('one member')}`);
-    expect(await host.eventually('curl -fsS http://127.0.0.1:2379/v2/keys/greeting')).toContain('"hello"');
+    const copy = `cd ${scratch()}\n${page.block('copy the certificate')}`;
+    expectShown(await host.eventually(copy + page.block('connect')), page.outputOf('connect'));
+    expect(await host.run(WITHOUT_CERTIFICATE)).toMatchObject({ stdout: '' });
   });
 
   test('declares its volume and its ports, and has the executable once', async () => {
@@ -138,7 +141,14 @@ describe('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
     await host.healthy(...['a', 'b', 'c', 'web'].map((service) => `confetd-${service}-1`));
     const added = await host.sh(`cd examples/compose\n${readme.block('add a server')}`);
     expectShown(added, readme.outputOf('add a server'));
-    await host.sh('curl -fsS http://127.0.0.1:2379/ui');
+    const client = `export COMPOSE_FILE=$PWD/examples/compose/compose.yaml COMPOSE_PROJECT_NAME=confetd
+      cd ${scratch()}\n`;
+    await host.sh(client + readme.block('copy the certificate'));
+    expectShown(await host.sh(client + readme.block('connect')), readme.outputOf('connect'));
+    await host.sh(
+      `${client}curl -fsSk --cert admin/client.crt --key admin/client.key https://localhost:2379/ui`,
+    );
+    expect(await host.run(WITHOUT_CERTIFICATE)).toMatchObject({ stdout: '' });
 
     await host.sh(`${compose} stop a`);
     await host.eventually(`${compose} exec -T web confetctl put --wait /services/web/b 127.0.0.1:8081`);

@@ -53,9 +53,15 @@ describe('in Kubernetes', { timeout: BUILD_TIMEOUT_MS }, () => {
     guide = await Reader.open('sidecar', [], { '10.0.0.11': NODE_ADDRESS });
     node = await KubernetesNode.start(await buildImages(guide));
     servers = await startServers(node, 8001, 8002, 8003);
+    await node.sh(
+      `cd ${guide.directory}\n${containers.block("members' certificates")}${guide.block('certificate')}`,
+    );
     expect((await node.sh(containers.block('kubernetes'))).match(/svc:2379/g)).toHaveLength(3);
     await node.sh(`cd ${guide.directory}\n${guide.block('deploy')}`);
-    confetctl = `confetctl --endpoints ${await node.serviceAddress('confetd')}:2379`;
+    // The node doesn't use the cluster's DNS, and the members' certificate isn't valid for the service's address.
+    const admin = `${guide.directory}/certs/admin`;
+    const tls = `--insecure-skip-tls-verify --cert ${admin}/client.crt --key ${admin}/client.key`;
+    confetctl = `confetctl ${tls} --endpoints https://${await node.serviceAddress('confetd')}:2379`;
     curl = `${CURL} http://${await node.serviceAddress('web')}`;
     await strictPut(8002);
   }, 3 * BUILD_TIMEOUT_MS);
