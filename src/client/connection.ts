@@ -53,12 +53,15 @@ export interface ConnectionOptions {
   readonly tls?: TlsOptions | undefined;
   readonly clock: Clock;
   readonly credentials?: UserCredentials | undefined;
+  /** The private socket to use in place of the endpoint's port. */
+  readonly socketPath?: string | undefined;
 }
 
 /** A channel to one endpoint, which connects and logs in on first use. */
 export class Connection {
   readonly endpoint: Endpoint;
   readonly tls: TlsOptions | undefined;
+  readonly socketPath: string | undefined;
   readonly watches: WatchMonitor;
   readonly #grpc: Grpc;
   readonly #client: GrpcClient;
@@ -81,13 +84,15 @@ export class Connection {
     } = options;
     this.endpoint = endpoint;
     this.tls = tls;
+    this.socketPath = options.socketPath;
     this.watches = options.createWatchMonitor?.() ?? new WatchMonitor(clock);
     // grpc-js would print some errors to standard error, such as a malformed header of a response.
     grpc.setLogVerbosity(grpc.logVerbosity.NONE);
     this.#grpc = grpc;
     this.#clock = clock;
     this.#credentials = credentials;
-    this.#client = new grpc.Client(endpoint.target, channelCredentials(grpc, endpoint, tls), {
+    const target = this.socketPath === undefined ? endpoint.target : `unix:${this.socketPath}`;
+    this.#client = new grpc.Client(target, channelCredentials(grpc, endpoint, tls), {
       ...CHANNEL_OPTIONS,
       'grpc.keepalive_timeout_ms': pingTimeoutMs,
       'grpc.max_receive_message_length': maxReceiveBytes,
@@ -110,6 +115,11 @@ export class Connection {
       },
     );
     await this.#loggingIn;
+  }
+
+  /** Whether the last attempt to connect has failed. */
+  get hasFailed(): boolean {
+    return this.#stalledSinceMs !== undefined;
   }
 
   /** Whether connecting has failed for a while. gRPC doesn't look up a host name again while an attempt hangs. */

@@ -87,12 +87,14 @@ export class Pool {
     this.#grpc ??= import('@grpc/grpc-js');
     const grpc = await this.#grpc;
     const tls = await this.options.tls?.();
+    const known = this.#state.connections.get(endpoint.text);
+    const socketPath = known?.hasFailed === false ? known.socketPath : await privateSocketOf(endpoint);
     if (this.#state.isClosed) throw new ConfetdError('cancelled', 'the client is closed');
     let connection = this.#state.connections.get(endpoint.text);
-    if (connection === undefined || connection.tls !== tls) {
+    if (connection === undefined || connection.tls !== tls || connection.socketPath !== socketPath) {
       // A channel can't switch to renewed certificates. Calls in progress finish on the previous one.
       connection?.close();
-      connection = new Connection(grpc, endpoint, { ...this.options, tls });
+      connection = new Connection(grpc, endpoint, { ...this.options, tls, socketPath });
       this.#state.connections.set(endpoint.text, connection);
     }
     return connection;
@@ -263,4 +265,10 @@ function isRejection(error: unknown): boolean {
 /** Describes why the caller aborted, for example because of its own timeout. */
 function abortReason({ reason }: AbortSignal): string {
   return reason instanceof ConfetdError ? reason.message : 'cancelled';
+}
+
+async function privateSocketOf({ address }: Endpoint): Promise<string | undefined> {
+  // Imported on demand, or the bundler would put it, with files that daemons need, into the client's file.
+  const { findPrivateSocket } = await import('../lib/local-socket/index.js');
+  return address && (await findPrivateSocket(address, process.env));
 }

@@ -61,7 +61,7 @@ export const DAEMON_FLAGS = {
     'max-txn-ops': flag.integer('maximum operations in a transaction', { min: 1, default: 128 }),
     'max-request-bytes': flag.integer('maximum size of a request in bytes', { min: 1, default: 1_572_864 }),
     'admin-group': flag.string(
-      "while authentication is disabled, serve only these accounts of this host: root, confetd's own, and the accounts in this Unix group",
+      "while authentication is disabled, serve the accounts in this Unix group, besides root and confetd's own account; '*': all accounts of this host",
     ),
     'root-password-file': flag.string('reset the password of the user root to the one in this file'),
   }),

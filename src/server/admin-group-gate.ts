@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { AdminGroup } from './authorization/admin-group.js';
-import { restrict, restrictionMessage } from './authorization/restricted-callers.js';
+import { isPageToken, presentedPageToken } from './authorization/page-token.js';
+import { exempt, restrict, restrictionMessage } from './authorization/restricted-callers.js';
 import { endWithError } from './grpc/response.js';
 import { Status } from './grpc/status.js';
 import type { HttpHandler } from './http/messages.js';
@@ -33,7 +34,7 @@ export class AdminGroupGate {
   readonly #authentication: Authentication | undefined;
   readonly #restricted = new Set<Socket>();
 
-  /** Without a group, every client is served. Without `authentication`, authentication counts as disabled. */
+  /** Without `group`, as with `--admin-group '*'`, every client is served. Without `authentication`, authentication counts as disabled. */
   constructor(group: Pick<AdminGroup, 'denial'> | undefined, authentication?: Authentication) {
     this.#group = group;
     this.#authentication = authentication;
@@ -74,14 +75,21 @@ export class AdminGroupGate {
     };
   }
 
-  http(serve: HttpHandler): HttpHandler {
+  /** A request with `pageToken`, from the link that --demo prints, is served whatever its account is. */
+  http(serve: HttpHandler, pageToken?: string): HttpHandler {
     if (this.#group === undefined) return serve;
     return (request, response) => {
-      const message = this.#denial(request.socket);
-      if (message === undefined || isMonitoring(request) || isPageFile(request)) {
+      const denial = this.#denial(request.socket);
+      const hasLink = denial !== undefined && isPageToken(pageToken, presentedPageToken(request.headers));
+      if (hasLink) exempt(request);
+      if (denial === undefined || hasLink || isMonitoring(request) || isPageFile(request)) {
         serve(request, response);
         return;
       }
+      const message =
+        pageToken === undefined
+          ? denial
+          : `${denial}. In a browser, open the link that --demo has printed at this start`;
       const reply = json(403, { error: message, message, code: Status.PERMISSION_DENIED });
       send(response, { ...reply, headers: { Connection: 'close' } });
     };

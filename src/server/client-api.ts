@@ -35,7 +35,7 @@ export interface ClientApiOptions extends MethodTableDeps, Partial<Http2Limits> 
   readonly servesV2?: boolean;
   /** Reads the files of the web page; without it, there is none. */
   readonly page?: () => Promise<PageFiles>;
-  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
+  /** Who may connect from this host without authentication; if undefined, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   /** Without it, the history names no Unix accounts. */
   readonly accounts?: ConnectionAccounts;
@@ -85,7 +85,7 @@ export class ClientApi extends Listener {
     });
     super({
       grpc,
-      http: enforceBrowserPolicy(gate.http(http), options.browsers),
+      http: enforceBrowserPolicy(gate.http(http, options.pageToken), options.browsers),
       queue,
       admit: async (socket) => {
         await options.accounts?.identify(socket);

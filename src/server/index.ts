@@ -25,7 +25,7 @@ export { readPage } from './http/page-files.js';
 export type { ServeStream } from './http2/stream.js';
 export { importLocalApi, importRenderApi } from './lazy.js';
 export { Exposure } from './listener/exposure.js';
-export { type ConfiguredAddress, parseListenUrl } from './listener/listen-url.js';
+export { type BoundAddress, type ConfiguredAddress, parseListenUrl } from './listener/listen-url.js';
 export { selfSignedCertificate } from './listener/self-signed.js';
 export {
   type ListenerTls,

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { type Clock, type Log, rateLimitedLog } from '../lib/io/index.js';
+import { type Clock, type Log, rateLimitedLog, withTimeout } from '../lib/io/index.js';
 import type { MemberService } from '../store/index.js';
 import type { AdminGroup } from './authorization/admin-group.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
@@ -13,6 +13,8 @@ import { peerPaths } from './methods/http-paths.js';
 import type { ApiVersions } from './methods/versions.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
+/** How long a rejected connection has to show that it is more than a probe of the port. */
+const FIRST_BYTES_MS = 1_000;
 
 /**
  * When a single-member cluster rejects a request to its peer port, this header contains its client URLs,
@@ -28,7 +30,7 @@ export interface PeerApiOptions {
   readonly versions: ApiVersions;
   /** For https:// URLs. */
   readonly tls?: () => Promise<ListenerTls>;
-  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
+  /** Who may connect from this host without authentication; if undefined, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
@@ -58,7 +60,7 @@ export class PeerApi extends Listener {
     super({
       grpc: service,
       upgrade: (request, socket, head) => service.upgrade(request, socket, head),
-      admit: adminGroup && admitPeers(adminGroup, rateLimitedLog(log, clock)),
+      admit: adminGroup && admitPeers(adminGroup, clock, rateLimitedLog(log, clock)),
       http: enforceBrowserPolicy((request, response) => {
         const clientUrls = attached.member?.singleMemberClientUrls;
         if (clientUrls === undefined) router(request, response);
@@ -81,11 +83,17 @@ export class PeerApi extends Listener {
 }
 
 /** A peer is not subject to users and roles, so the group applies here even while authentication is enabled. */
-function admitPeers(group: AdminGroup, log: Log): (socket: Socket) => Promise<boolean> {
+function admitPeers(group: AdminGroup, clock: Clock, log: Log): (socket: Socket) => Promise<boolean> {
   return async (socket) => {
     const reason = await group.denial(socket);
-    if (reason !== undefined) log.warn({ reason }, 'rejected a connection to the peer port (--admin-group)');
-    return reason === undefined;
+    if (reason === undefined) return true;
+    // A health check that only connects and closes has no owner any more, and deserves no warning.
+    const sends = new Promise<boolean>((resolve) => {
+      socket.once('data', () => resolve(true)).once('end', () => resolve(false));
+    });
+    if (await withTimeout(clock, FIRST_BYTES_MS, sends))
+      log.warn({ reason }, 'rejected a connection to the peer port (--admin-group)');
+    return false;
   };
 }
 

@@ -37,7 +37,7 @@ export interface RenderApiOptions {
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
   readonly hasStoreCredentials: boolean;
-  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
+  /** Who may connect from this host without authentication; if undefined, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   readonly clock: Clock;
   readonly log: Log;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { systemCode } from '../errors.js';
+import { isAddressOfThisHost } from '../own-address.js';
 import { checked, libc, sockaddrIn, sockaddrIn6, ucred } from './libc.js';
 import {
   AF_INET,
@@ -47,11 +48,11 @@ interface Endpoint {
  * another network namespace, such as a container's, is `remote`. Never throws.
  */
 export function socketOwner(connection: Socket): ConnectionOwner {
-  if (process.platform !== 'linux') return { kind: 'unknown', reason: 'this system is not Linux' };
   // Node has no public API for the descriptor, and it caches the addresses of a connection that has been reset since.
   const fd = (connection as Socket & { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
   try {
-    if (isUnixSocket(fd)) return localOwner(peerUid(fd));
+    if (process.platform === 'linux' && isUnixSocket(fd)) return localOwner(peerUid(fd));
+    if (!namesTcpOwners()) return ownerByAddress(connection);
     const [local, peer] = [endpoint(getsockname, fd), endpoint(getpeername, fd)];
     const device = boundDevice(fd);
     const uid = uidOf(peer, local, device);
@@ -64,6 +65,32 @@ export function socketOwner(connection: Socket): ConnectionOwner {
   } catch (error) {
     return { kind: 'unknown', reason: systemCode(error) ?? String(error) };
   }
+}
+
+/** The errors of a Linux without sock_diag, such as an emulator or a sandbox. */
+const UNSUPPORTED = ['EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EOPNOTSUPP', 'EPERM', 'EACCES'];
+let hasSockDiag: boolean | undefined;
+
+/** Whether this system can name the account that owns a TCP connection. */
+export function namesTcpOwners(): boolean {
+  hasSockDiag ??= process.platform === 'linux' && probeSockDiag();
+  return hasSockDiag;
+}
+
+function probeSockDiag(): boolean {
+  const nowhere: Endpoint = { address: new Uint8Array(4), port: 0 };
+  try {
+    uidOf(nowhere, nowhere, 0);
+    return true;
+  } catch (error) {
+    return !UNSUPPORTED.includes(systemCode(error) ?? '');
+  }
+}
+
+function ownerByAddress({ remoteAddress, localAddress }: Socket): ConnectionOwner {
+  if (remoteAddress === undefined || remoteAddress === localAddress || isAddressOfThisHost(remoteAddress))
+    return { kind: 'unknown', reason: "this system can't name it" };
+  return { kind: 'remote' };
 }
 
 function localOwner(uid: number): ConnectionOwner {

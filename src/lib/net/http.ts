@@ -39,6 +39,8 @@ export interface HttpTransportOptions {
   readonly tls?: (() => Promise<ClientTlsOptions>) | undefined;
   /** The URL of an HTTP proxy, which may contain credentials. Connections through it aren't reused. */
   readonly proxy?: URL | undefined;
+  /** Returns the path of a Unix socket to use in place of a URL's port. */
+  readonly findSocket?: (url: URL) => Promise<string | undefined>;
   /** If set, connections are reused, and closed after this much idle time; 0 keeps them open. */
   readonly idleTimeoutMs?: number | undefined;
   /** Whether requests may arrive twice. If one fails on a reused connection, it is then repeated once, on a new one. */
@@ -135,7 +137,8 @@ export class HttpTransport {
     const options = { method, headers, signal };
     if (proxy === undefined) {
       const agent = isSecure ? this.#agents?.https : this.#agents?.http;
-      const outgoing = createRequest(url, { ...tls, ...options, agent: agent ?? false });
+      const socketPath = await this.#options.findSocket?.(url);
+      const outgoing = createRequest(url, { ...tls, ...options, socketPath, agent: agent ?? false });
       if (agent !== undefined) outgoing.once('socket', (socket) => this.#observe(socket, agent));
       return outgoing;
     }

@@ -25,11 +25,18 @@ export function pageHint(link: string): string {
 /** The text that --demo prints once the samples are rendered. Its command can be pasted into a shell unchanged. */
 export function demoHint(
   clientUrl: string,
-  { argv, cwd, env }: Pick<NodeJS.Process, 'argv' | 'env'> & { readonly cwd: string },
+  {
+    argv,
+    cwd,
+    env,
+    uid,
+  }: Pick<NodeJS.Process, 'argv' | 'env'> & { readonly cwd: string; readonly uid?: number | undefined },
 ): string {
+  // The other terminal belongs to the account that has run sudo, which the daemon doesn't admit.
+  const sudo = uid === 0 && (env.SUDO_UID ?? '0') !== '0' ? 'sudo ' : '';
   return (
     '\nNow type in another terminal, in this directory:\n' +
-    `  ${confetctlCommand(argv[1] ?? '', cwd, env)}${endpointFlags(clientUrl)} put --wait /services/web/a 127.0.0.1:8001\n`
+    `  ${sudo}${confetctlCommand(argv[1] ?? '', cwd, env)}${endpointFlags(clientUrl)} put --wait /services/web/a 127.0.0.1:8001\n`
   );
 }
 

@@ -1,9 +1,16 @@
 // The addresses on which the daemon listens, and who may connect to them.
 
+import type { Socket } from 'node:net';
 import { type Config, type DaemonFlags, requiresPeerCertificate, usesBackend } from '../../config/index.js';
 import { ConfetdError, isTlsUrl } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { accountName, findAccount, findGroup, importSocketOwner } from '../../lib/linux/index.js';
+import {
+  accountName,
+  type ConnectionOwner,
+  findAccount,
+  findGroup,
+  importSocketOwner,
+} from '../../lib/linux/index.js';
 import {
   AdminGroup,
   type BrowserPolicy,
@@ -19,48 +26,63 @@ import {
 
 /** The access rules that all listeners share. */
 export interface AccessPolicy {
-  /** Undefined without --admin-group. */
+  /** Undefined if all accounts of this host are admitted. */
   readonly adminGroup: AdminGroup | undefined;
+  /** The same for the peer port. */
+  readonly peerAdminGroup: () => AdminGroup | undefined;
+  /** Whether `adminGroup` refuses even root over TCP, because this system can't name the owner of a connection. */
+  readonly refusesLocalTcp: () => boolean;
   readonly accounts: ConnectionAccounts;
   readonly browsers: { readonly clients: BrowserPolicy; readonly peers: BrowserPolicy };
 }
 
-/** @throws `usage` for --admin-group on systems other than Linux. */
+/** Whether `--admin-group '*'` admits all accounts of this host. */
+export function admitsAllAccounts(flags: DaemonFlags): boolean {
+  return flags['admin-group'] === '*';
+}
+
+/** The name of the Unix group that --admin-group adds; empty if there is none. */
+export function adminGroupName(flags: DaemonFlags): string {
+  return admitsAllAccounts(flags) ? '' : flags['admin-group'];
+}
+
+/** @throws `usage` if --admin-group names a group on a system other than Linux. */
 export async function createAccessPolicy(flags: DaemonFlags, clock: Clock): Promise<AccessPolicy> {
-  const group = flags['admin-group'];
+  const name = adminGroupName(flags);
+  if (name !== '' && process.platform !== 'linux')
+    throw new ConfetdError(
+      'usage',
+      "--admin-group can name a group only on Linux: remove it, or admit all accounts of this host with --admin-group '*'",
+    );
+  // `namesTcpOwners` loads a native addon, so it is called only for a port.
+  const { namesTcpOwners, ...system } = await importSocketOwner();
+  const socketOwner = oncePerConnection(system.socketOwner);
+  const ownUid = process.geteuid?.() ?? 0;
+  const adminGroup = admitsAllAccounts(flags)
+    ? undefined
+    : new AdminGroup(name, { clock, ownUid, socketOwner, namesTcpOwners, findAccount, findGroup });
   return {
-    adminGroup: group === '' ? undefined : await createAdminGroup(group, clock),
-    accounts: createConnectionAccounts(clock),
+    adminGroup,
+    // Members have no private socket for each other.
+    peerAdminGroup: () => (name !== '' || namesTcpOwners() ? adminGroup : undefined),
+    refusesLocalTcp: () => adminGroup !== undefined && !namesTcpOwners(),
+    accounts: new ConnectionAccounts({
+      clock,
+      accountName,
+      socketOwner: async (socket) => socketOwner(socket),
+    }),
     browsers: browserPolicies(flags, await readHostNames()),
   };
 }
 
-function createConnectionAccounts(clock: Clock): ConnectionAccounts {
-  let loaded: ReturnType<typeof importSocketOwner> | undefined;
-  return new ConnectionAccounts({
-    clock,
-    accountName,
-    async socketOwner(socket) {
-      loaded ??= importSocketOwner();
-      return (await loaded).socketOwner(socket);
-    },
-  });
-}
-
-async function createAdminGroup(name: string, clock: Clock): Promise<AdminGroup> {
-  if (process.platform !== 'linux')
-    throw new ConfetdError(
-      'usage',
-      '--admin-group works only on Linux: remove it, and enable authentication, after which scripts and backups by cron need a user',
-    );
-  const { socketOwner } = await importSocketOwner();
-  return new AdminGroup(name, {
-    clock,
-    ownUid: process.geteuid?.() ?? 0,
-    socketOwner,
-    findAccount,
-    findGroup,
-  });
+/** Both the gate and the history need the owner, and asking the kernel is much of the cost of a connection. */
+function oncePerConnection(find: (socket: Socket) => ConnectionOwner): (socket: Socket) => ConnectionOwner {
+  const owners = new WeakMap<Socket, ConnectionOwner>();
+  return (socket) => {
+    const owner = owners.get(socket) ?? find(socket);
+    owners.set(socket, owner);
+    return owner;
+  };
 }
 
 /** Implements --cors and --host-whitelist. */

@@ -13,7 +13,7 @@ import { findGroup, shareWithGroup } from '../../lib/linux/index.js';
 import { listenLocally } from '../../lib/local-socket/index.js';
 import { type AdminGroup, importLocalApi, type LocalApi, type ServeStream } from '../../server/index.js';
 import type { DaemonContext } from './context.js';
-import { needsClientCertificate } from './listeners.js';
+import { adminGroupName, needsClientCertificate } from './listeners.js';
 import type { LoadGrpcHandler } from './server.js';
 
 const MAX_CONNECTIONS = 1_024;
@@ -30,7 +30,8 @@ export class LocalSocketServer {
 
   constructor(adminGroup: AdminGroup | undefined, context: DaemonContext) {
     this.#context = context;
-    this.#adminGroup = portsAdmitGroup(context.config) ? adminGroup : undefined;
+    this.#adminGroup =
+      adminGroupName(context.flags) !== '' && portsAdmitGroup(context.config) ? adminGroup : undefined;
     this.#server.maxConnections = MAX_CONNECTIONS;
     // Accepting may fail, for example when no file descriptors are left; the server keeps listening.
     this.#server.on('error', () => {});

@@ -51,6 +51,7 @@ import { createPageLink } from './demo.js';
 import { adoptPeerUrls, settingsConflicts } from './existing-member.js';
 import { StartupInterruptedError } from './lifecycle.js';
 import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
+import { listenPrivately } from './private-sockets.js';
 import type { DaemonServer } from './server.js';
 import { loadClientTls, loadPeerTls } from './tls.js';
 
@@ -71,10 +72,11 @@ const DEFAULT_PROGRESS_INTERVAL_MS = 600_000;
 export async function startMemberServer(
   flags: DaemonFlags,
   config: MemberConfig,
-  { adminGroup, accounts, browsers }: AccessPolicy,
+  policy: AccessPolicy,
   context: DaemonContext,
 ): Promise<DaemonServer> {
   const { clock, log, lifecycle } = context;
+  const { adminGroup, peerAdminGroup, accounts, browsers } = policy;
   const { directory, quotaBytes } = config;
   const disk = new NodeDisk();
   const random = new NodeRandom();
@@ -103,7 +105,7 @@ export async function startMemberServer(
   });
   const peers = new PeerApi({
     service: network.service,
-    adminGroup,
+    adminGroup: peerAdminGroup(),
     browsers: browsers.peers,
     clock,
     log,
@@ -215,8 +217,11 @@ export async function startMemberServer(
         browsers: browsers.clients,
         ...(render && { render }),
       });
-      for (const url of flags['listen-client-urls'])
-        exposure.add('clients', url, await clients.listen(url, suggestion));
+      for (const url of flags['listen-client-urls']) {
+        const bound = await clients.listen(url, suggestion);
+        exposure.add('clients', url, bound);
+        await listenPrivately(clients, url, bound, policy, context);
+      }
       announceServing(member, directory, context);
       const { serveGrpc } = clients;
       return async () => serveGrpc;

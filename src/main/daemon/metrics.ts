@@ -2,7 +2,7 @@ import { logsIn } from '../../config/index.js';
 import { openMetricsListeners } from '../../server/index.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
-import { metricsUrls } from './listeners.js';
+import { admitsAllAccounts, metricsUrls } from './listeners.js';
 import type { DaemonServer } from './server.js';
 
 /** Listens on --metrics-addr and --listen-metrics-urls. */
@@ -12,7 +12,7 @@ export async function serveMetrics(
   { flags, clock, log, lifecycle }: DaemonContext,
 ): Promise<void> {
   const [address, urls] = [flags['metrics-addr'], metricsUrls(flags)];
-  const access = { hasStoreCredentials: logsIn(flags), hasAdminGroup: flags['admin-group'] !== '' };
+  const access = { hasStoreCredentials: logsIn(flags), hasAdminGroup: !admitsAllAccounts(flags) };
   const options = { render: renderer, member, registry, ownProblems, clock, log, ...access };
   for (const listener of await openMetricsListeners(address, urls, options, tls)) lifecycle.add(listener);
 }

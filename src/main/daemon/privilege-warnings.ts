@@ -1,48 +1,9 @@
 // Warnings about setups in which a local account could gain the privileges of a daemon that runs as root.
 
-import { constants, readdirSync, statSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type DaemonFlags, dataDirectory, servesKeys } from '../../config/index.js';
+import { type DaemonFlags, dataDirectory } from '../../config/index.js';
 import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/fs/index.js';
-import { parseUnixUrl } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import type { RenderEvent } from '../../render/index.js';
-import { needsClientCertificate } from './listeners.js';
-
-/**
- * Returns a listener for the renderer's events. When the first file is rendered, it warns if this daemon runs as root and
- * every local account can change the keys through the client port.
- */
-export function localAccessWarningListener(
-  flags: DaemonFlags,
-  {
-    uid,
-    isAuthEnabled,
-    log,
-  }: { readonly uid: number | undefined; readonly isAuthEnabled: () => boolean; readonly log: Log },
-): (event: Pick<RenderEvent, 'type'>) => void {
-  const acceptsWrites = servesKeys(flags) && flags.proxy !== 'readonly';
-  let shouldWarn = uid === 0 && acceptsWrites && flags['admin-group'] === '';
-  return ({ type }) => {
-    if (!shouldWarn || (type !== 'written' && type !== 'unchanged') || isAuthEnabled()) return;
-    shouldWarn = false;
-    if (
-      flags['listen-client-urls'].every((url) => needsClientCertificate(url, flags) || isPrivateSocket(url))
-    )
-      return;
-    log.warn(
-      {},
-      'confetd renders files as root, and every account of this host can change their keys: set --admin-group, or enable authentication, after which scripts and backups by cron need a user',
-    );
-  };
-}
-
-/** Whether this is the URL of a Unix socket whose mode keeps other accounts out. */
-function isPrivateSocket(url: string): boolean {
-  const path = parseUnixUrl(url)?.path;
-  const stats = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
-  return stats !== undefined && (stats.mode & constants.S_IWOTH) === 0;
-}
 
 /**
  * If this daemon runs as root, returns a warning for each of its directories that another account can change. They aren't

@@ -29,6 +29,7 @@ import type { DaemonContext } from './context.js';
 import { createPageLink } from './demo.js';
 import { type DiscoveryNetwork, parseDiscoveryProxy, rejectConflictingBootstrapFlags } from './discovery.js';
 import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
+import { listenPrivately } from './private-sockets.js';
 import type { DaemonServer } from './server.js';
 import { clientCertificate, loadClientTls, loadPeerTls, loadUpstreamTls } from './tls.js';
 
@@ -152,9 +153,10 @@ async function createProxyServer(
   { peers, ...upstream }: Upstream,
   rendererFlags: DaemonFlags,
   directory: string,
-  { adminGroup, browsers }: AccessPolicy,
+  access: AccessPolicy,
   { flags, clock, log, isInteractive, progress, lifecycle }: DaemonContext,
 ): Promise<DaemonServer> {
+  const { adminGroup, browsers } = access;
   const random = new NodeRandom();
   const listenerTls = await loadClientTls(flags, directory, { clock, log, stopped: lifecycle.stopped });
   const ownProblems = await watchCertificateProblems({ flags, clock }, listenerTls);
@@ -210,7 +212,11 @@ async function createProxyServer(
       const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
       const urls = flags['listen-client-urls'];
       const bound = await proxy.serve(urls, suggestion, render);
-      for (const [index, address] of bound.entries()) exposure.add('proxy', urls[index] ?? '', address);
+      for (const [index, address] of bound.entries()) {
+        const url = urls[index] ?? '';
+        exposure.add('proxy', url, address);
+        await listenPrivately(proxy, url, address, access, { flags, log });
+      }
       const clients = urls.join(', ');
       log.info({ clients }, 'serving clients as a proxy');
       if (isInteractive) progress.print(`proxy serves ${clients}\n`);

@@ -12,6 +12,7 @@ import { importRenderApi, type RenderApi } from '../../server/index.js';
 import { watchCertificateProblems } from './certificate-problems.js';
 import type { DaemonContext } from './context.js';
 import { type AccessPolicy, createExposure, listensWithTls } from './listeners.js';
+import { listenPrivately } from './private-sockets.js';
 import type { DaemonServer } from './server.js';
 
 /**
@@ -20,9 +21,10 @@ import type { DaemonServer } from './server.js';
  */
 export async function createRenderOnlyServer(
   conflicts: readonly string[],
-  { adminGroup, browsers }: AccessPolicy,
+  access: AccessPolicy,
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ): Promise<DaemonServer> {
+  const { adminGroup, browsers } = access;
   const directory = resolve(flags['state-dir'] || dataDirectory(flags));
   const tls = listensWithTls(flags)
     ? await (await import('./tls.js')).loadClientTls(flags, directory, {
@@ -61,8 +63,11 @@ export async function createRenderOnlyServer(
       if (config.clientUrlsGiven) {
         api = new (await importRenderApi()).RenderApi(options);
         const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
-        for (const url of flags['listen-client-urls'])
-          exposure.add('render', url, await api.listen(url, suggestion));
+        for (const url of flags['listen-client-urls']) {
+          const bound = await api.listen(url, suggestion);
+          exposure.add('render', url, bound);
+          await listenPrivately(api, url, bound, access, { flags, log });
+        }
       }
       return async () => (await importRenderApi()).renderOnlyGrpc(options);
     },

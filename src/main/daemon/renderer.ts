@@ -23,7 +23,6 @@ import type { CommandSignals } from './command-signals.js';
 import type { DaemonContext } from './context.js';
 import { demoHint, pageHint } from './demo.js';
 import { localClientUrl } from './listeners.js';
-import { localAccessWarningListener } from './privilege-warnings.js';
 import type { DaemonServer } from './server.js';
 import { createSupervisor } from './supervised-command.js';
 import { readyStatus } from './systemd.js';
@@ -80,9 +79,6 @@ export async function createRenderer(
         cwd: process.cwd(),
       })
     : undefined;
-  // A proxy can read from a cluster with authentication only if it logs in.
-  const isAuthEnabled = () => member?.authRules.isEnabled ?? flags.username !== '';
-  const warnIfOpen = localAccessWarningListener(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
@@ -133,7 +129,6 @@ export async function createRenderer(
     },
     onEvent: (event) => {
       show?.(event);
-      warnIfOpen(event);
       if (event.type === 'configuration') {
         signals?.declare(event.gracefulStops);
         halts.declare(event.rollouts);
@@ -251,7 +246,12 @@ function announceReady(
   const hints = [
     server.pageLink === undefined ? '' : `${isInteractive ? '\n' : ''}${pageHint(server.pageLink)}`,
     flags.demo && server.member !== undefined
-      ? demoHint(localClientUrl(flags), { argv: process.argv, env: process.env, cwd: process.cwd() })
+      ? demoHint(localClientUrl(flags), {
+          argv: process.argv,
+          env: process.env,
+          cwd: process.cwd(),
+          uid: process.geteuid?.(),
+        })
       : '',
   ].join('');
   if (hints === '') return;

@@ -3,12 +3,15 @@ import type { TLSSocket } from 'node:tls';
 import { Mutex, messageOf } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { Account, ConnectionOwner } from '../../lib/linux/index.js';
+import { clientAddress, UNIX_CLIENT } from '../connection/unix-socket.js';
 
 export interface AdminGroupDeps {
   readonly clock: Clock;
   /** The user ID of this process. */
   readonly ownUid: number;
   readonly socketOwner: (socket: Socket) => ConnectionOwner;
+  /** False on a system that can't name the owner of any TCP connection. */
+  readonly namesTcpOwners: () => boolean;
   readonly findAccount: (uid: number) => Promise<Account | undefined>;
   readonly findGroup: (name: string) => Promise<number | undefined>;
 }
@@ -18,7 +21,15 @@ const LOOKUP_TIMEOUT_MS = 3_000;
 /** Maximum number of accounts that wait for the name service. */
 const MAX_LOOKUPS = 1_000;
 
-/** `--admin-group`: the Unix group whose members may connect from this host without authentication. */
+const LOG_IN =
+  'enable authentication and log in with --user or ETCDCTL_USER, as all scripts and backups by cron then must';
+const UNNAMED_OWNER =
+  "confetd: this system can't name the account that owns a connection, so local TCP clients aren't served without authentication: run confetctl as the daemon's account, or start confetd with --admin-group '*', which lets every account of this host change all keys";
+
+/**
+ * The accounts that may connect from this host without authentication: root, this process's account, and the members of
+ * the Unix group that `--admin-group` names, if any.
+ */
 export class AdminGroup {
   readonly #name: string;
   readonly #deps: AdminGroupDeps;
@@ -27,6 +38,7 @@ export class AdminGroup {
   /** One lookup runs at a time: a name service that hangs must not occupy the threads that write to the disk. */
   readonly #mutex = new Mutex();
 
+  /** `name` is empty if there is no group. */
   constructor(name: string, deps: AdminGroupDeps) {
     this.#name = name;
     this.#deps = deps;
@@ -37,10 +49,13 @@ export class AdminGroup {
    * group, clients with a verified certificate, and other hosts. Never rejects.
    */
   async denial(socket: Socket): Promise<string | undefined> {
-    const { clock, ownUid, socketOwner } = this.#deps;
+    const { clock, ownUid, socketOwner, namesTcpOwners } = this.#deps;
     if ((socket as Partial<TLSSocket>).authorized === true) return undefined;
     const owner = socketOwner(socket);
     if (owner.kind === 'remote') return undefined;
+    // On such a system, the mode of a Unix socket decides alone.
+    if (owner.kind === 'unknown' && !namesTcpOwners())
+      return clientAddress(socket) === UNIX_CLIENT ? undefined : UNNAMED_OWNER;
     if (owner.kind === 'unknown')
       return this.#denialMessage(`the owner of this connection is unknown (${owner.reason})`);
     const { uid } = owner;
@@ -66,6 +81,7 @@ export class AdminGroup {
   async #checkMembership(uid: number): Promise<string | undefined> {
     const account = await this.#deps.findAccount(uid);
     if (account === undefined) return this.#denialMessage(`no account has the user ID ${uid}`);
+    if (this.#name === '') return this.#denialMessage(`${account.name} isn't one of them`);
     const gid = await this.#deps.findGroup(this.#name);
     if (gid === undefined) return this.#denialMessage("that group doesn't exist");
     return account.groups.includes(gid) ? undefined : this.#denialMessage(`${account.name} isn't one`);
@@ -73,6 +89,8 @@ export class AdminGroup {
 
   #denialMessage(reason: string): string {
     // Behind a reverse proxy, the account is the proxy's, so the message offers no command that would add it.
-    return `confetd: on this host, only root and members of the group ${this.#name} are served without authentication, and ${reason}: use sudo, or enable authentication and log in with --user or ETCDCTL_USER, as all scripts and backups by cron then must. Members can change all keys, so add only administrators to that group, never the account of a web server or a proxy`;
+    if (this.#name === '')
+      return `confetd: on this host, only root and the daemon's account are served without authentication, and ${reason}: use sudo, or start confetd with --admin-group GROUP to admit a Unix group, or ${LOG_IN}. Members of that group can change all keys, so it must never have the account of a web server or a proxy`;
+    return `confetd: on this host, only root and members of the group ${this.#name} are served without authentication, and ${reason}: use sudo, or ${LOG_IN}. Members can change all keys, so add only administrators to that group, never the account of a web server or a proxy`;
   }
 }

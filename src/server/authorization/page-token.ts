@@ -1,8 +1,13 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
+
+export function presentedPageToken(headers: IncomingHttpHeaders): string | undefined {
+  return headers['confetd-page-token']?.toString();
+}
 
 /**
- * Whether a caller has presented the token from the link that --demo prints. The token only lifts the read-only policy
- * of the web page while there are no users. It is no credential: users, roles and --admin-group ignore it.
+ * Whether a caller has presented the token from the link that --demo prints. While there are no users, the token
+ * admits a request from any local account, and lifts the read-only policy of the web page. Users and roles ignore it.
  */
 export function isPageToken(expected: string | undefined, presented: string | undefined): boolean {
   if (expected === undefined || presented === undefined) return false;

@@ -22,7 +22,24 @@ export function restrict(socket: object, message: string): void {
  */
 export function restrictionMessage(socket: object, header?: unknown): string | undefined {
   if (header === undefined) return restrictions.get(socket);
-  return 'confetd: authentication is disabled, so the proxy serves only root and members of its --admin-group';
+  return 'confetd: authentication is disabled, so the proxy serves only root, its own account and members of its --admin-group';
+}
+
+const exemptRequests = new WeakSet<object>();
+
+/** Lifts the restriction for one request. A reverse proxy may send those of other clients on the same connection. */
+export function exempt(request: object): void {
+  exemptRequests.add(request);
+}
+
+/** Like {@link restrictionMessage}, for an HTTP request. */
+export function requestRestriction(
+  request: { readonly socket: object },
+  header?: unknown,
+): string | undefined {
+  return header === undefined && exemptRequests.has(request)
+    ? undefined
+    : restrictionMessage(request.socket, header);
 }
 
 /**

@@ -4,7 +4,8 @@ import { TLSSocket } from 'node:tls';
 import { USER_HEADER } from '../../lib/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { accountNameOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
-import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import { presentedPageToken } from '../authorization/page-token.js';
+import { REQUIRE_AUTHENTICATION, requestRestriction } from '../authorization/restricted-callers.js';
 import { clientAddress } from '../connection/unix-socket.js';
 import type { HttpRequest } from './router.js';
 
@@ -35,7 +36,7 @@ export class HttpCaller implements Caller {
   /** The denial message for a local account outside --admin-group; undefined for other callers. */
   get restriction(): string | undefined {
     const { headers, response } = this.request;
-    return restrictionMessage(response.req.socket, headers[REQUIRE_AUTHENTICATION]);
+    return requestRestriction(response.req, headers[REQUIRE_AUTHENTICATION]);
   }
 
   get credentials(): Credentials {
@@ -45,7 +46,7 @@ export class HttpCaller implements Caller {
   }
 
   get pageToken(): string | undefined {
-    return this.request.headers['confetd-page-token']?.toString();
+    return presentedPageToken(this.request.headers);
   }
 
   /**

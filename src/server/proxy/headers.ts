@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { etcdMessage } from '../../lib/index.js';
 import type { Random } from '../../lib/io/index.js';
-import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import { REQUIRE_AUTHENTICATION, requestRestriction } from '../authorization/restricted-callers.js';
 import { clientAddress } from '../connection/unix-socket.js';
 import { Status } from '../grpc/status.js';
 import type { IncomingRequest } from '../http/messages.js';
@@ -37,11 +37,16 @@ export function requestHeaders(
   authority: string,
 ): string[] {
   const { headers, socket } = request;
-  // The proxy has checked Host and Origin, and the member doesn't know the proxy's names.
-  const list = ['Host', authority, ...endToEnd(request, /^(?:host|origin|via|x-forwarded-for)$/)];
+  // The proxy has checked Host and Origin, and the member doesn't know the proxy's names. The token of
+  // --demo is a secret of this host.
+  const list = [
+    'Host',
+    authority,
+    ...endToEnd(request, /^(?:host|origin|via|x-forwarded-for|confetd-page-token)$/),
+  ];
   const from = [headers['x-forwarded-for'] ?? [], clientAddress(socket) || []].flat().join(', ');
   list.push('X-Forwarded-For', from, 'Via', loopDetector.next(headers.via, '1.1'));
-  if (restrictionMessage(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
+  if (requestRestriction(request) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
   // The length of the body is unknown, and without this header a member would take it for the next request.
   if (headers['transfer-encoding'] !== undefined) list.push('Transfer-Encoding', 'chunked');
   return list;

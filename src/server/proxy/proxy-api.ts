@@ -50,7 +50,7 @@ export interface ProxyApiOptions {
   readonly versions: ApiVersions;
   readonly page: () => Promise<PageFiles>;
   readonly pageToken: string | undefined;
-  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
+  /** Who may connect from this host without authentication; if undefined, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   /** Whether the cluster has authentication enabled. */
   readonly authentication: Authentication;
@@ -112,7 +112,7 @@ export class ProxyApi extends Listener {
           const path = cleanPath(parseTarget(request.url ?? '')?.path ?? '/');
           if (localPaths.has(path) || LOCAL_DIRECTORIES.test(path)) router(request, response);
           else http(request, response);
-        }),
+        }, pageToken),
         browsers,
       ),
       admit: gate.admit,

@@ -165,6 +165,11 @@ export class ClusterProxy {
     return bound;
   }
 
+  /** Listens on a further URL. Must not be called before {@link serve}. */
+  async listen(url: string, suggestion: string): Promise<void> {
+    await this.#api?.listen(url, suggestion);
+  }
+
   /** See {@link ProxyApi.serveGrpc}. Must not be called before {@link serve}. */
   readonly serveGrpc: ProxyApi['serveGrpc'] = (stream) => this.#api?.serveGrpc(stream);
 

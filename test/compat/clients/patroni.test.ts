@@ -32,7 +32,7 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
     let nodes: readonly [PatroniNode, PatroniNode];
 
     beforeAll(async () => {
-      cluster = await Cluster.start({ kind: 'confetd' });
+      cluster = await Cluster.start({ kind: 'confetd', args: () => ['--admin-group', 'postgres'] });
       // Finding the leader would need credentials after the setup.
       leader = await cluster.leader();
       for (const command of setup)

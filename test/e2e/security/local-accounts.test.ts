@@ -1,9 +1,9 @@
-import { chmodSync, copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RenderService } from '../../../src/proto/generated/render.js';
 import type { Child } from '../../support/child.js';
-import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
+import { eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
 import { foreignCall } from '../../support/foreign-call.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
@@ -327,21 +327,58 @@ function writable(): string {
   return directory;
 }
 
-describe.skipIf(process.getuid?.() !== 0)('started manually as root', () => {
-  const WARNING = 'every account of this host can change';
+describe.skipIf(!CAN_ISOLATE)('without the name of a group', () => {
+  /** Starts a member with a secret, on a host of its own. */
+  async function startAs(uid: number, ...args: readonly string[]): Promise<Child> {
+    host = await IsolatedHost.start(ACCOUNTS);
+    const directory = writable();
+    const command = [...CONFETD, '--data-dir', join(directory, 'data'), '--confdir', directory, ...args];
+    const daemon = host.spawn(uid, command, { CONFETD_RUNTIME_DIR: directory });
+    onTestFinished(async () => {
+      await daemon.end('SIGKILL');
+    });
+    await eventually(async () =>
+      expect(await curl(ROOT, `${MEMBER}/v2/keys/secret`, '-XPUT', '-d', `value=${SECRET}`)).toContain(
+        SECRET,
+      ),
+    );
+    return daemon;
+  }
 
-  test.each([
-    [[], 1],
-    [['--admin-group', 'root'], 0],
-  ])('with %j, warns %i time(s) about rendering files', async (args, count) => {
-    const directory = confdir();
-    const daemon = await Daemon.start({ args: ['--confdir', directory, ...args] });
-    const dest = join(directory, 'good.out');
-    for (const value of ['one', 'two']) {
-      await daemon.confetctl('put', '/secret', value);
-      await eventually(async () => expect(existsSync(dest) && readFileSync(dest, 'utf8')).toBe(`${value}\n`));
+  test.each([ROOT, PRIMARY])("only root and the daemon's account %i are served", async (uid) => {
+    await startAs(uid);
+    const refusal = /eve isn't one of them: use sudo, or start confetd with --admin-group GROUP/;
+    expect(await curl(uid, `${MEMBER}/v2/keys/secret`)).toContain(SECRET);
+    expect(await curl(EVE, `${MEMBER}/v2/keys/secret`)).toMatch(refusal);
+    expect(await curl(EVE, `${MEMBER}/v3/kv/range`, '-d', '{"key":"L3NlY3JldA=="}')).toMatch(refusal);
+    expect((await host.run(EVE, ...CONFETCTL, 'get', '/secret')).stderr).toMatch(refusal);
+    expect(await curl(EVE, 'http://127.0.0.1:2380/version')).toBe(' 000');
+    expect(await curl(EVE, `${MEMBER}/health`)).toMatch(/ 200$/);
+  });
+
+  test('a store proxy has the same gate, and the link of --demo admits single requests', async () => {
+    await startAs(ROOT);
+    const url = 'http://127.0.0.1:3379';
+    const flags = ['--proxy', 'on', '--listen-client-urls', url, '--demo', '--confdir', scratch()];
+    const proxy = host.spawn(ROOT, [...CONFETD, '--data-dir', join(scratch(), 'data'), ...flags]);
+    onTestFinished(async () => {
+      await proxy.end('SIGKILL');
+    });
+    const token = (await proxy.printed(/#token=\w{32}/)).slice(-32);
+    const [v2, v3] = [[`${url}/v2/keys/secret`], [`${url}/v3/kv/range`, '-d', '{"key":"L3NlY3JldA=="}']];
+    const withToken = (text: string) => ['-H', `confetd-page-token: ${text}`];
+    for (const request of [v2, v3]) {
+      expect(await curl(EVE, ...withToken('0'.repeat(32)), ...request)).toContain(DENIAL);
+      // curl sends both requests on one connection.
+      expect(
+        await curl(EVE, ...withToken(token), ...request, '--next', '--noproxy', '*', ...request),
+      ).toMatch(new RegExp(` 200{.*${DENIAL}`));
     }
-    await daemon.stop();
-    expect(daemon.process.output.split(WARNING)).toHaveLength(count + 1);
+  });
+
+  test("'*' admits all accounts", async () => {
+    await startAs(ROOT, '--admin-group', '*');
+    expect(await curl(NAMELESS, `${MEMBER}/v2/keys/secret`)).toContain(SECRET);
+    expect(await curl(EVE, 'http://127.0.0.1:2380/version')).not.toBe(' 000');
   });
 });

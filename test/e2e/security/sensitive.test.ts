@@ -108,7 +108,7 @@ command = "cat; exit 3"
     await eventually(() => get(`http://127.0.0.1:${port}/`), { what: () => nginx.output });
     daemon = await Daemon.start({
       cwd: directory,
-      args: ['--confdir', directory, '--log-level', 'debug', '--name', 'main'],
+      args: ['--confdir', directory, '--log-level', 'debug', '--name', 'main', '--admin-group', '*'],
       env: { HOST_SECRET: `${MARKER}-of-host` },
     });
     // A single member reports its status only if there is another host.

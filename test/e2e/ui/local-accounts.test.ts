@@ -5,9 +5,9 @@ import { CHROMIUM, openPage, useBrowser } from './browser.js';
 
 useBrowser();
 
-describe.skipIf(CHROMIUM === undefined || process.getuid?.() !== 0)('with --admin-group', () => {
-  test('the page tells an ordinary account how to get access, even with the link of --demo', async () => {
-    const daemon = await Daemon.start({ args: ['--demo', '--confdir', scratch(), '--admin-group', 'root'] });
+describe.skipIf(CHROMIUM === undefined || process.getuid?.() !== 0)("in another account's browser", () => {
+  test('the page says how to get access, and the link of --demo gives it', async () => {
+    const daemon = await Daemon.start({ args: ['--demo', '--confdir', scratch()] });
     const token = await daemon.process.printed(/#token=\w+/);
     // The browser runs as root, so an ordinary account makes the connections for it.
     const port = await claimPort();
@@ -15,9 +15,12 @@ describe.skipIf(CHROMIUM === undefined || process.getuid?.() !== 0)('with --admi
       net.createServer((from) => stream.pipeline(from, net.connect(${daemon.clientPort}, '127.0.0.1'), from, () => {}))
         .listen(${port}, '127.0.0.1', () => console.log('ready'))`;
     await new Child(process.execPath, ['-e', relay]).printed('ready');
-    await using opened = await openPage(`http://127.0.0.1:${port}/ui${token}`);
+    await using opened = await openPage(`http://127.0.0.1:${port}/ui`);
     const { page } = opened;
     await page.getByRole('alert').filter({ hasText: "nobody isn't one" }).waitFor();
     expect(await page.getByLabel('Password').count()).toBe(0);
+    await page.goto(`http://127.0.0.1:${port}/ui${token}`);
+    await page.getByRole('link', { name: 'Keys', exact: true }).first().click();
+    await page.getByRole('button', { name: 'New key', exact: true }).waitFor();
   });
 });

@@ -1,6 +1,7 @@
 import { diagnoseTlsFailure, type TlsOptions } from '../../../client/index.js';
 import { messageOf, systemCode, withBrackets, withoutBrackets } from '../../../lib/index.js';
 import type { Clock, HttpResponse } from '../../../lib/io/index.js';
+import { findPrivateSocket } from '../../../lib/local-socket/index.js';
 import { HttpTimeoutError, HttpTransport, hostCaOption } from '../../../lib/net/index.js';
 import { RequestError } from './errors.js';
 
@@ -42,6 +43,8 @@ export function createTransport(tls: () => Promise<TlsOptions>): HttpTransport {
         rejectUnauthorized: !skipVerify,
       };
     },
+    findSocket: ({ hostname, port }) =>
+      findPrivateSocket({ host: withoutBrackets(hostname), port: Number(port) }, process.env),
     idleTimeoutMs: IDLE_TIMEOUT_MS,
     maxResponseBytes: MAX_RESPONSE_BYTES,
   });

@@ -12,6 +12,7 @@ test('the hint is a command that can be pasted unchanged', () => {
   expect(demoHint(usual, { argv, cwd, env: { npm_command: 'run-script' } })).toContain(
     `npx confetctl ${put}`,
   );
+  expect(demoHint(usual, { argv, cwd, env: { SUDO_UID: '1000' }, uid: 0 })).toContain('  sudo node bin/');
   expect(demoHint(usual, { argv, cwd, env: {} })).toContain(`node bin/confetctl.cjs ${put}`);
   const installed = { argv: ['node', '/usr/bin/confetd'], cwd, env: {} };
   expect(demoHint(usual, installed)).toContain(`  confetctl ${put}`);

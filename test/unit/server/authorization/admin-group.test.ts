@@ -10,6 +10,7 @@ function setUp(deps: Partial<AdminGroupDeps>) {
   const group = new AdminGroup('admins', {
     clock,
     ownUid: 100,
+    namesTcpOwners: () => true,
     socketOwner: () => ({ kind: 'local', uid }),
     findAccount: async () => ({ name: 'ann', gid: 0, home: '/', groups: [7] }),
     findGroup: async () => 7,

@@ -35,6 +35,7 @@ test('a member rejects the restricted clients of a proxy that has not noticed ye
   const adminGroup = new AdminGroup('admins', {
     clock: new NodeClock(),
     ownUid: 0,
+    namesTcpOwners: () => true,
     socketOwner: () => ({ kind: 'unknown', reason: 'in this test' }),
     findAccount: async () => undefined,
     findGroup: async () => undefined,
@@ -68,6 +69,7 @@ test('a running gRPC client is served as soon as its account has joined the grou
   const adminGroup = new AdminGroup('admins', {
     clock: new NodeClock(),
     ownUid: 0,
+    namesTcpOwners: () => true,
     socketOwner: () => ({ kind: 'local', uid: 1_000 }),
     findAccount: async () => ({ name: 'ann', gid: 1_000, home: '/', groups }),
     findGroup: async () => 7,
