@@ -119,7 +119,7 @@ describe.skipIf(!hasContainers)('with a read-only root', () => {
       const cwd = confdir(
         `service = { name = "nginx", config = "out/a.conf", pid_file = "out/nginx.pid", log_file = "out/error.log" }
       probe = { command = "if ${get(fatalPort)}; then kill -9 -$(cat out/nginx.pid); exit 1; fi; ${get(port)}", timeout = "1s" }`,
-        config('{{getv "/a"}}', '{{getv "/more" ""}}'),
+        config('{{getv "/a"}}', '{{{getv "/more" ""}}}'),
       );
       writeFiles(cwd, { 'out/a.conf': config('old') });
       const setup = `${readOnlyRoot('out', 'data')}\n${peer('nginx')} -p "$PWD/out" -c "$PWD/out/a.conf"`;
