@@ -125,7 +125,8 @@ export async function* searchKeys(
       searched += pairs.length;
       total = Math.max(total, searched);
       const matching = pairs.filter(
-        ({ key, value }) => matches(key) === isByName && (isByName || (matches(value) && !isMasked(key))),
+        ({ key, value }) =>
+          matches(key) === isByName && (isByName || (matches(value) && !isMasked(key, value))),
       );
       entries = [...entries, ...matching.map(({ key, value }) => ({ path: key, isDirectory: false, value }))];
       isComplete = entries.length <= MAX_MATCHES && searched < MAX_SEARCHED;

@@ -1,6 +1,7 @@
 import { computed, signal } from '@preact/signals';
 import { sensitiveSubtrees } from '../fleet/index.js';
 import { type ByteString, isInRange, RESERVED } from '../lib/index.js';
+import { hasPrivateKey, isSecretName } from '../lib/text/index.js';
 import { cleanKey, containsSubtree, inSubtrees } from '../render/backends/index.js';
 import { decodeUtf8 } from './api/bytes.js';
 import { cluster, fleet, localStatus, session } from './state.js';
@@ -17,13 +18,17 @@ const sensitive = computed((): readonly string[] => {
 /** The keys whose values the user has revealed since the page was loaded. */
 const revealedKeys = signal<ReadonlySet<ByteString>>(new Set());
 
-export function isSensitive(key: ByteString): boolean {
-  return inSubtrees(sensitive.value, cleanKey(decodeUtf8(key) ?? key));
+type Values = readonly (ByteString | undefined)[];
+
+/** `values` are those that would be shown for the key, such as the old and the new one. */
+export function isSensitive(key: ByteString, ...values: Values): boolean {
+  const name = cleanKey(decodeUtf8(key) ?? key);
+  return inSubtrees(sensitive.value, name) || isSecretName(name) || values.some(hasPrivateKey);
 }
 
 /** Whether a key's values are masked on the screen. This is not access control: the browser still receives them. */
-export function isMasked(key: ByteString): boolean {
-  return isSensitive(key) && !revealedKeys.value.has(key);
+export function isMasked(key: ByteString, ...values: Values): boolean {
+  return isSensitive(key, ...values) && !revealedKeys.value.has(key);
 }
 
 export function setMasked(key: ByteString, masked: boolean): void {

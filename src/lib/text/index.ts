@@ -35,6 +35,7 @@ export { lastLinesOf } from './last-lines.js';
 export { oneLine, plural } from './phrases.js';
 export { invalidUtf8Position, positionAt, type TextPosition } from './position.js';
 export { printable, printableData, printableJson, printableLine } from './printable.js';
+export { hasPrivateKey, isSecretName, isSecretPair } from './secrets.js';
 export { shellOperand, shellQuote } from './shell-quote.js';
 export { snakeName } from './snake-name.js';
 export { TRIGGER_TEXT } from './trigger-text.js';

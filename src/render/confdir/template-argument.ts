@@ -123,12 +123,10 @@ function resourceFor(
     rejectsMistakes: true,
     syntax: options.syntax,
   };
-  // Who may read a template says nothing about its output.
-  if (dest === undefined) return { ...resource, dest: srcPath, sensitive: defaults.sensitive ?? false };
+  if (dest === undefined) return { ...resource, dest: srcPath };
   const isScript = ((inspect(srcPath)?.mode ?? 0) & 0o100) !== 0;
-  const umask = options.umask | (defaults.sensitive === true ? 0o007 : 0);
-  const mode = inspect(dest) === undefined ? (isScript ? 0o777 : 0o666) & ~umask : undefined;
-  return { ...resource, dest, mode, groupName: '--template' };
+  const newMode = inspect(dest) === undefined ? (isScript ? 0o777 : 0o666) & ~options.umask : undefined;
+  return { ...resource, dest, newMode, groupName: '--template' };
 }
 
 /** Images such as nginx's pass `*.template` to envsubst. confetd would copy such a file with its variables unreplaced. */

@@ -33,9 +33,11 @@ export interface Resource extends Values<typeof PLAIN_FILE>, ReloadSettings {
    * The subtrees that the template may read: the prefix joined to each key, or the whole prefix if `keys` is missing.
    */
   readonly subtrees: readonly string[];
-  /** Permission bits. If undefined, the existing destination's mode is kept; a new file gets 0644. */
+  /** Permission bits. If undefined, the existing destination's mode is kept; a new file gets 0644 unless it is private. */
   readonly mode: number | undefined;
-  /** Whether its content and values are kept out of logs and reports. If undefined, that depends on who may read it. */
+  /** Takes the place of 0644. Set for an OUT of `--template` that doesn't exist yet, where the umask applies. */
+  readonly newMode?: number | undefined;
+  /** Whether its content and values are kept out of logs and reports. If undefined, that depends on its secrets, and on who may read it. */
   readonly sensitive: boolean | undefined;
   /**
    * The working directory if `dest` was written as a relative path, otherwise the templates directory. Its mode, and

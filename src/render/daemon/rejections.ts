@@ -2,7 +2,7 @@
 
 import type { RejectedValue } from '../../proto/generated/render.js';
 import { type Mirror, type ProposedKey, updatesOf } from '../backends/index.js';
-import { findOwnRefusal, itemAbove, type ManagedFile } from '../desired/index.js';
+import { findOwnRefusal, itemAbove, type ManagedFile, strictest } from '../desired/index.js';
 import type { DaemonParts } from './parts.js';
 
 export interface Rejection extends RejectedValue {
@@ -37,7 +37,13 @@ export async function findRejections(
           else rejections.push({ ...common, key, problem });
     if (trial.refused.length > 0) {
       const before = 'newFile' in file ? undefined : renderer.tryKeys({ resource, template, keys: oldKeys });
-      const problem = findOwnRefusal(before, trial, written, await sensitivity.wouldBeSensitive(resource));
+      const secrecy = strictest(...trial.lookups.map((lookups) => lookups.secrecy));
+      const problem = findOwnRefusal(
+        before,
+        trial,
+        written,
+        await sensitivity.wouldBeSensitive(resource, secrecy),
+      );
       if (problem !== undefined) rejections.push({ ...common, key: '', problem });
     }
     await clock.yield();

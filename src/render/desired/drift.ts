@@ -10,8 +10,14 @@ export function isDrift(applied: FileVersion | undefined, desired: FileVersion):
   return (
     applied?.sha256 === desired.sha256 &&
     applied.origin === desired.origin &&
-    applied.attributes === desired.attributes
+    applied.attributes === desired.attributes &&
+    !becomesPrivate(applied, desired)
   );
+}
+
+/** Whether a file that confetd has created gains private content, and so has its mode narrowed. */
+export function becomesPrivate(applied: FileVersion | undefined, desired: FileVersion): boolean {
+  return applied?.isCreated === true && applied.secrecy !== 'private' && desired.secrecy === 'private';
 }
 
 /** Notices and counts the edits of one file by others. */

@@ -16,6 +16,7 @@ export { type HostLocks, Locks } from './locks.js';
 export { NodeRenderFiles } from './node-files.js';
 export { IDENTIFY, NodeLocks } from './node-locks.js';
 export {
+  asPrivate,
   differences,
   fingerprintOf,
   type ObserveDeps,

@@ -15,6 +15,8 @@ export interface Observed {
   /** See {@link RenderFiles.version}. It was determined before the file was read. */
   readonly version: string;
   readonly wanted: Attributes;
+  /** The wanted mode was chosen by {@link asPrivate}. */
+  readonly isMadePrivate?: boolean;
   /** The owner and group of the resource that this host lacks, such as `owner "nginx"`. They are ignored. */
   readonly missingAccounts: readonly string[];
 }
@@ -45,8 +47,14 @@ export async function observe(
     if (id === undefined) missingAccounts.push(`${kind} ${JSON.stringify(name)}`);
     return id;
   };
-  const { mode, uid = await idOf('owner'), gid = await idOf('group') } = resource;
-  return { path, file, version, wanted: wantedAttributes({ mode, uid, gid }, file), missingAccounts };
+  const { mode, newMode = 0o644, uid = await idOf('owner'), gid = await idOf('group') } = resource;
+  return {
+    path,
+    file,
+    version,
+    wanted: wantedAttributes({ mode, uid, gid }, file, newMode),
+    missingAccounts,
+  };
 }
 
 /** The file at a destination; undefined if there is none. Rejects if it can't be read. */
@@ -98,17 +106,26 @@ function unreadable({ dest, position }: Resource, path: string, error: unknown):
   );
 }
 
-/** Unset attributes stay as they are; a new file gets 0644 and the owner of the process. */
+/** Unset attributes stay as they are; a new file gets `newMode` and the owner of the process. */
 function wantedAttributes(
   { mode, uid, gid }: Pick<Resource, 'mode' | 'uid' | 'gid'>,
   file: FileNow | undefined,
+  newMode: number,
 ): Attributes {
   // Otherwise, whoever creates the file first would get its secrets, and could edit it.
   if (file?.mayBePlanted === true && uid !== file.uid)
     return { mode: mode ?? file.mode & 0o644, uid: uid ?? 0, gid: gid ?? 0 };
   const ids = { uid: uid ?? file?.uid, gid: gid ?? file?.gid };
-  if (mode !== undefined || file === undefined) return { mode: mode ?? 0o644, ...ids };
+  if (mode !== undefined || file === undefined) return { mode: mode ?? newMode, ...ids };
   return { mode: ids.uid === file.uid && ids.gid === file.gid ? file.mode : withoutSetId(file.mode), ...ids };
+}
+
+/** Wants a mode that admits only the owner, and for reading the Unix group if the resource names one that exists. */
+export function asPrivate(observed: Observed, { group, gid }: Resource): Observed {
+  const { wanted, missingAccounts } = observed;
+  const hasGroup = (group ?? gid) !== undefined && !missingAccounts.some((one) => one.startsWith('group '));
+  const mode = wanted.mode & (hasGroup ? 0o750 : 0o700);
+  return { ...observed, wanted: { ...wanted, mode }, isMadePrivate: true };
 }
 
 /**

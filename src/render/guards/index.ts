@@ -16,4 +16,13 @@ export {
   loopEndsAtMs,
   nextLoopCount,
 } from './loop.js';
-export { backendOf, countKeys, entryIn, entryName, hasHistory, hasKeys, populatedIn } from './lost-keys.js';
+export {
+  backendOf,
+  countKeys,
+  entryIn,
+  entryName,
+  hasHistory,
+  hasKeys,
+  isVault,
+  populatedIn,
+} from './lost-keys.js';

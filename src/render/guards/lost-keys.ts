@@ -17,6 +17,10 @@ export function backendOf(origin: string): string | undefined {
   return hasHistory(origin) ? undefined : origin.split(':')[0];
 }
 
+export function isVault({ origin }: { readonly origin: string }): boolean {
+  return backendOf(origin) === 'vault';
+}
+
 /** Counts the keys in the subtrees, up to `limit`. */
 export function countKeys(
   keys: LayerKeys,

@@ -1,7 +1,7 @@
 import { messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
-import { shellOperand } from '../../lib/text/index.js';
+import { hasPrivateKey, isSecretPair, shellOperand } from '../../lib/text/index.js';
 import { type Hook, isWebhook } from '../confdir/index.js';
 import { explain } from '../model/index.js';
 import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.js';
@@ -23,11 +23,14 @@ export interface ExecutorDeps extends WebhookDeps {
 /** Carries out the runs of one hook, be they commands or requests, and keeps the record of them. */
 export class Executor {
   readonly #deps: ExecutorDeps;
+  readonly #hasSecrets: () => boolean;
   readonly #webhook: WebhookClient;
   readonly #totals = { runs: 0, failures: 0 };
   #last: { readonly run: HookRun; readonly output: string } | undefined;
 
-  constructor(deps: ExecutorDeps) {
+  /** `hasSecrets` says whether any key of the hook looks like a secret. */
+  constructor(deps: ExecutorDeps, hasSecrets: () => boolean) {
+    this.#hasSecrets = hasSecrets;
     this.#deps = deps;
     this.#webhook = new WebhookClient(deps);
   }
@@ -64,10 +67,7 @@ export class Executor {
     const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
     const { revision, count, gap } = input;
     const redacted = `[redacted: see confetctl why --reveal ${shellOperand(hook.name)}]`;
-    // A command may read and print any of its keys, whatever the events of this run are.
-    const isHidden =
-      output !== '' &&
-      (sensitive ?? this.#deps.sensitiveSubtrees().some((subtree) => mayShareKeys(hook, subtree)));
+    const isHidden = output !== '' && (sensitive ?? this.#mayPrintSecrets(hook, input));
     const shown = { ...result, output: isHidden ? redacted : output };
     const run = {
       result: shown,
@@ -82,6 +82,15 @@ export class Executor {
     if (result.is !== 'succeeded') this.#totals.failures++;
     this.#log(hook, run);
     return run;
+  }
+
+  /** A command may read and print any of its keys, whatever the events of this run are. An event also has the old value. */
+  #mayPrintSecrets(hook: Hook, { events }: HookInput): boolean {
+    return (
+      this.#hasSecrets() ||
+      events.some((event) => isSecretPair(event) || hasPrivateKey(event.previous)) ||
+      this.#deps.sensitiveSubtrees().some((subtree) => mayShareKeys(hook, subtree))
+    );
   }
 
   async #runCommand(

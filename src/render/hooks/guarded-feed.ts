@@ -1,10 +1,12 @@
 import type { Log } from '../../lib/io/index.js';
+import { isSecretPair } from '../../lib/text/index.js';
 import {
   type ChangeBatch,
   cleanKey,
   ENVIRONMENT,
   type LayerKeys,
   Mirror,
+  type Pair,
   type Snapshot,
   type Source,
   type SourceListener,
@@ -66,6 +68,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   #checkpoint: Checkpoint | undefined;
   #block: HookBlock | undefined;
   #hasGivenKeys = false;
+  #hasSecrets = false;
 
   constructor(options: GuardedFeedOptions) {
     const { start, declaredAt, source } = options;
@@ -98,6 +101,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     return this.#block;
   }
 
+  /** Whether any key of the hook has looked like a secret, by its name or its value. */
+  get hasSecrets(): boolean {
+    return this.#hasSecrets;
+  }
+
   /** Whether the keys that exist have yet to be passed on. */
   get owesKeys(): boolean {
     return this.#options.hook().onStart === 'run' && !this.#hasGivenKeys;
@@ -117,6 +125,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const saved = (this.#checkpoint ?? this.#options.start)?.guard;
     const before = this.#keys.clone();
     this.#keys.load(snapshot);
+    this.#hasSecrets ||= snapshot.pairs.some((pair) => this.#isSecret(pair));
     const batch = this.#feed.snapshot(snapshot);
     const isOwnMember = this.#options.source.history?.isOwnMember === true;
     // A snapshot is behind the checkpoint if the member lags, or if the store has lost its data.
@@ -154,6 +163,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const mayRemove = changes.layers !== undefined || changes.changes.some(({ type }) => type === 'delete');
     const before = mayRemove ? this.#keys.clone() : this.#keys;
     this.#keys.apply(changes);
+    this.#hasSecrets ||= changes.changes.some((one) => one.type === 'put' && this.#isSecret(one.pair));
     const batch = this.#feed.changes(changes);
     if (batch === undefined) return;
     // A source that can only be listed reports a flush like deletions, so only known causes are trusted.
@@ -182,6 +192,10 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   get #isBlocked(): boolean {
     return this.#checkpoint !== undefined && this.#blockage !== undefined;
+  }
+
+  #isSecret(pair: Pair): boolean {
+    return isSecretPair(pair) && isHookKey(this.#options.hook(), pair.key);
   }
 
   /** The layers that have no key left for the hook, and may have lost their data. */

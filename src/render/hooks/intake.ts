@@ -133,7 +133,7 @@ export class Intake {
   }
 
   /** Undefined until the intake is open. */
-  get guard(): Pick<GuardedFeed, 'accept' | 'block' | 'refresh'> | undefined {
+  get guard(): Pick<GuardedFeed, 'accept' | 'block' | 'hasSecrets' | 'refresh'> | undefined {
     return this.#feed;
   }
 

@@ -172,7 +172,7 @@ export class HookWorker {
     const hosts = id === undefined ? undefined : new HostGate(id, common);
     this.#gate = new FileGate({ ...common, intake, hosts, onRelease: (batch) => this.#onReleased(batch) });
     this.#pacer = new Pacer(deps.clock);
-    this.#executor = new Executor(deps);
+    this.#executor = new Executor(deps, () => this.#intake.guard?.hasSecrets === true);
     this.#split = (delivery) => splitDelivery(delivery, intake.canResume, checkpoint?.partial);
     this.#waits = new HookWaits({
       intake,

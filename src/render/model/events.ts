@@ -77,6 +77,8 @@ export type RenderEvent =
       readonly drift: boolean;
       /** Number of lines of a new file; undefined if it replaced another one. */
       readonly createdLines: number | undefined;
+      /** The mode, if confetd has chosen it because the file is private. */
+      readonly privateMode?: number | undefined;
       /** What the service did with the file; undefined if the file has no service. */
       readonly service?: ServiceSummary | undefined;
       /** A unified diff of limited size; undefined if diffs are off, or if the file is new, sensitive or too large. */

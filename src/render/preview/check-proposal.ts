@@ -223,7 +223,7 @@ async function runChecks(
 
 /** Returns the files that the output of a check must not quote. */
 async function findSecretFiles(
-  { mayRead, outdated }: CheckProposalDeps,
+  { mayRead, outdated, provenance }: CheckProposalDeps,
   proposal: Proposal,
   hidden: readonly Resource[],
 ): Promise<readonly Resource[]> {
@@ -232,11 +232,12 @@ async function findSecretFiles(
   const unreadable = await findUnreadable(related, mayRead);
   // Which services read an outdated file is unknown, so any output may quote it.
   if (await hasSecrets(outdated, mayRead)) return all;
-  return [
-    ...hidden,
-    ...unreadable,
-    ...remainingFiles(proposal).filter((one) => change.after.isSensitive(one)),
-  ];
+  // A check also reads the files that the preview hasn't rendered, whose secrets only the daemon knows.
+  const remaining = remainingFiles(proposal);
+  const known = await provenance(remaining.map(({ dest }) => dest));
+  const isSensitive = (one: Resource): boolean =>
+    change.after.isSensitive(one) || (one.sensitive !== false && known.get(one.dest)?.isSensitive === true);
+  return [...hidden, ...unreadable, ...remaining.filter(isSensitive)];
 }
 
 /** The files that exist after the change. That of a deleted item may be kept, and a check then reads it like any other. */

@@ -93,7 +93,7 @@ export function compareRevisions(
       if (reason !== undefined) return { ...common, status, problem: { reason, revision }, diff: '' };
     }
   }
-  const diff = contentDiff(newest, before?.content, after?.content, options);
+  const diff = contentDiff(before?.isSensitive ? before : newest, before?.content, after?.content, options);
   const [existedBefore, existsAfter] = [before?.content !== undefined, after?.content !== undefined];
   // An empty file that was added or removed has no diff.
   if (diff === '' && existedBefore === existsAfter) return { ...common, status: 'up to date', diff };

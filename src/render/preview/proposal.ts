@@ -256,7 +256,7 @@ export function compareFiles(
   // A file that can't be rendered at present has nothing to compare with.
   const isKnown = before === undefined || before.failure === undefined;
   const diffIsPrivate = (isKnown && before?.isPrivate === true) || after?.isPrivate === true;
-  const sensitive = file.isSensitive || replaced?.isSensitive === true;
+  const sensitive = file.isSensitive || before?.isSensitive === true || replaced?.isSensitive === true;
   const warning = after && skippedOfChange(after.skipped, written);
   const skipped = warning && encodeReason(warning, { dest });
   const note = after?.warnings.find(({ isExpected }) => isExpected)?.message;

@@ -18,7 +18,7 @@ export interface ReplacedFile {
   readonly hasEdit: boolean;
   /** The content may not be rendered from the file's keys, so permission for those doesn't cover it. */
   readonly isForeign: boolean;
-  /** The content is foreign, and its mode hides it from other accounts. */
+  /** The daemon knows the file to be sensitive, or the content is foreign and its mode hides it from other accounts. */
   readonly isSensitive: boolean;
 }
 
@@ -63,6 +63,8 @@ function describe(
     content: file?.content,
     hasEdit: differs && content !== undefined && provenance?.hasEdit === true,
     isForeign,
-    isSensitive: isForeign && (resource.sensitive ?? (file.mode & 0o004) === 0),
+    isSensitive:
+      differs &&
+      (resource.sensitive ?? (provenance?.isSensitive === true || (isForeign && (file.mode & 0o004) === 0))),
   };
 }

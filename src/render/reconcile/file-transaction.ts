@@ -200,14 +200,17 @@ export class FileTransaction {
     this.#journal = undefined;
   }
 
-  async #backUp({ file, resource, observed }: Change): Promise<void> {
+  async #backUp({ file, resource, observed, desired }: Change): Promise<void> {
     const { backups, listener } = this.#deps;
     const { dest } = file;
     if (observed.file === undefined) return;
+    // No backup of a private file is more open than the file that replaces it.
+    const allowed = desired.version.secrecy === 'private' ? observed.wanted.mode | 0o700 : 0o7777;
+    const copy = { ...observed.file, mode: observed.file.mode & allowed };
     const original =
-      file.record.value.applied === undefined ? await backups.keepOriginal(dest, observed.file) : undefined;
+      file.record.value.applied === undefined ? await backups.keepOriginal(dest, copy) : undefined;
     if (original !== undefined) listener.onTakeover(resource, original);
-    await backups.rotate(dest, observed.file, resource.backup);
+    await backups.rotate(dest, copy, resource.backup);
   }
 
   #limited<T>(check: () => Promise<T>): Promise<T> {

@@ -44,6 +44,7 @@ import type { Health } from '../service/index.js';
 import { unifiedDiff } from './diff.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
+import { describePrivacy, privateModeOf } from './privacy.js';
 
 /** A delay by old workers is logged again only after this long without one. */
 const DELAY_QUIET_MS = 600_000;
@@ -169,7 +170,7 @@ export class Reporter implements ReconcileListener {
 
   onSwapped(change: Change, awaitsService: boolean): void {
     const { clock, log } = this.#deps;
-    const { file, dirty, desired, isDrift } = change;
+    const { file, dirty, desired, observed, isDrift } = change;
     const { resource, history } = file;
     const { name, dest } = resource;
     history.totals.swaps++;
@@ -178,7 +179,7 @@ export class Reporter implements ReconcileListener {
     const what = desired.content === undefined ? 'removed' : 'updated';
     log.info(
       { dest, resource: name, revision: desired.revision, because },
-      `Target config ${dest} has been ${what}`,
+      `Target config ${dest} has been ${what}${describePrivacy(privateModeOf(observed))}`,
     );
     // The event of a service's file follows at the end of the reconcile, because it says what the service did.
     if (!awaitsService) this.#reportWritten(change, undefined);
@@ -205,6 +206,7 @@ export class Reporter implements ReconcileListener {
       causeCount: dirty.cause?.count ?? 0,
       drift: isDrift,
       createdLines: before === undefined ? numberOfLines(after) : undefined,
+      privateMode: privateModeOf(observed),
       service,
       diff: hasDiff ? unifiedDiff(file.dest, before, after, { context: options.diffContext }) : undefined,
     });

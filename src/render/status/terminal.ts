@@ -2,6 +2,7 @@ import { relative } from 'node:path';
 import pc from 'picocolors';
 import { colored, printableData, truncatedList } from '../../lib/text/index.js';
 import type { RenderEvent, ServiceSummary } from '../model/index.js';
+import { describePrivacy } from './privacy.js';
 
 export interface TerminalOptions {
   readonly write: (text: string) => void;
@@ -33,7 +34,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
           line(
             short(event.dest),
             word,
-            `${count} ${count === 1 ? 'line' : 'lines'}${describeService(event.service)}`,
+            `${count} ${count === 1 ? 'line' : 'lines'}${describePrivacy(event.privateMode)}${describeService(event.service)}`,
           );
           return;
         }
@@ -43,7 +44,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         line(
           short(event.dest),
           word,
-          `rev ${event.revision}${describeService(event.service)}`,
+          `rev ${event.revision}${describePrivacy(event.privateMode)}${describeService(event.service)}`,
           took === '' ? '' : c.dim(took),
         );
         if (event.diff === undefined || event.diff === '') return;

@@ -1,3 +1,4 @@
+import { hasPrivateKey } from '../../lib/text/index.js';
 import {
   FileText,
   FileText_Omission as Omission,
@@ -38,8 +39,9 @@ async function readContent(file: ManagedFile, disk: Disk): Promise<FileText> {
   const { dest, resource, history } = file;
   const found = await read(dest, disk);
   if (found === undefined) return omit(dest, Omission.UNREADABLE);
-  // The mode may have changed since the file was last assessed.
-  if (resource.sensitive !== false && (found.mode & OTHERS_READ) === 0) return omit(dest, Omission.SENSITIVE);
+  // The mode and the content may have changed since the file was last assessed.
+  if (resource.sensitive !== false && ((found.mode & OTHERS_READ) === 0 || hasPrivateKey(found.content)))
+    return omit(dest, Omission.SENSITIVE);
   if (isForeign(file, found.content)) return omit(dest, Omission.FOREIGN);
   // Nothing records what a version from before the last restart has read.
   const isPrivate = history.isPrivate || history.totals.succeededAt === 0;

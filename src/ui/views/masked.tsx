@@ -15,7 +15,8 @@ interface ShortValueProps {
 
 /** A value on a single line or, if the value is masked, a button that reveals it. */
 export function ShortValue({ name, value, maxBytes }: ShortValueProps) {
-  if (!isMasked(name)) return value === '' ? <i>empty</i> : <code>{displayLine(value, maxBytes)}</code>;
+  if (!isMasked(name, value))
+    return value === '' ? <i>empty</i> : <code>{displayLine(value, maxBytes)}</code>;
   const label = `Show the value of ${displayLine(name)}`;
   return (
     <button
@@ -33,19 +34,21 @@ export function ShortValue({ name, value, maxBytes }: ShortValueProps) {
 /** Shows its children, the value of the key `name`, or else a mask and a button that reveals it. */
 export function MaskedValue({
   name,
+  value,
   children,
 }: {
   readonly name: ByteString;
+  readonly value: ByteString | undefined;
   readonly children?: ComponentChildren;
 }) {
-  if (!isMasked(name)) return <>{children}</>;
+  if (!isMasked(name, value)) return <>{children}</>;
   return (
     <p class="row value">
       <code>{MASK}</code>
       <button type="button" onClick={() => setMasked(name, false)}>
         Show value
       </button>
-      <span class="muted">It may be used in a sensitive file.</span>
+      <span class="muted">It may be a secret, or used in a sensitive file.</span>
     </p>
   );
 }

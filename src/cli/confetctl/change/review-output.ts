@@ -39,7 +39,9 @@ export function changesText(
   colors: Colors,
 ): string {
   const line = ({ key, before, value }: PlannedKeyChange): string => {
-    const values = isMasked(key) ? [MASK] : Object.values(excerpts(before?.value, value, goQuote));
+    const values = isMasked(key, before?.value, value)
+      ? [MASK]
+      : Object.values(excerpts(before?.value, value, goQuote));
     return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
   };
   const paints = { '+': colors.green, '-': colors.red, '~': colors.yellow };
@@ -55,7 +57,7 @@ export function changesJson(changes: readonly PlannedKeyChange[], isMasked: IsMa
   return changes.map(({ key, before, value }) => ({
     type: value === undefined ? 'delete' : 'put',
     key,
-    ...(isMasked(key) ? { sensitive: true } : { value, prev_value: before?.value }),
+    ...(isMasked(key, before?.value, value) ? { sensitive: true } : { value, prev_value: before?.value }),
   }));
 }
 
@@ -111,7 +113,7 @@ function fileLines(
     RESULTS[check?.result ?? Result.UNCHECKED] === undefined &&
     !check?.unavailable;
   const difference = sensitive
-    ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
+    ? '(no diff is shown: the file is sensitive, by its secrets, its setting, its mode, its directory or its backend)'
     : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
       ? `(no diff is shown: that requires root on the host of the file, or ${diffIsForeign ? 'a user who may read all keys' : REPORTS_PERMISSION})`
       : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, '');

@@ -3,16 +3,21 @@
 import type { Client } from '../../../client/index.js';
 import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.js';
 import { codeOf } from '../../../lib/index.js';
-import { byteText } from '../../../lib/text/index.js';
+import { byteText, hasPrivateKey, isSecretName } from '../../../lib/text/index.js';
 import { cleanKey, inSubtrees } from '../../../render/backends/index.js';
 import { reader } from '../hosts/reports.js';
 
 export const MASK = '(sensitive)';
 
-export type IsMasked = (key: Buffer) => boolean;
+/** `values` are those that would be shown for the key, such as the old and the new one. */
+export type IsMasked = (key: Buffer, ...values: readonly (Buffer | undefined)[]) => boolean;
 
+/** Masks the keys in the subtrees, and any other whose name or value suggests a secret. */
 export function masking(subtrees: readonly string[]): IsMasked {
-  return (key) => inSubtrees(subtrees, cleanKey(byteText(key)));
+  return (key, ...values) => {
+    const name = cleanKey(byteText(key));
+    return inSubtrees(subtrees, name) || isSecretName(name) || values.some(hasPrivateKey);
+  };
 }
 
 /** Undefined if the user may not read the hosts' reports. */

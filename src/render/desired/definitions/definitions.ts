@@ -122,6 +122,7 @@ export class Definitions {
       .of(resource.dest)
       .load()
       .catch(() => undefined);
+    sensitivity.onRecord(resource, records.of(resource.dest).value.applied?.secrecy);
     return {
       resource,
       template,

@@ -12,6 +12,8 @@ export interface Provenance {
   readonly renderedSha256: string | undefined;
   /** What the latest render and the version on disk have read; undefined if the file may contain other keys. */
   readonly readSets: readonly ReadSet[] | undefined;
+  /** The file is sensitive, which a preview may only see if it renders the version on disk. */
+  readonly isSensitive?: boolean;
 }
 
 /** The destination must have been scanned just before. */

@@ -5,7 +5,7 @@ import type { Mirror } from '../../backends/index.js';
 import { needsServiceForSyntax, type Resource, syntaxOf } from '../../confdir/index.js';
 import { sha256 } from '../../disk/index.js';
 import { hasHistory } from '../../guards/index.js';
-import type { FileVersion, Warning } from '../../model/index.js';
+import type { FileVersion, Secrecy, Warning } from '../../model/index.js';
 import {
   type Dependencies,
   type LastAnswers,
@@ -22,6 +22,7 @@ import {
 import type { DesiredDeps } from '../deps.js';
 import { Inputs } from '../inputs.js';
 import { MirrorView } from '../keys/view.js';
+import { secrecyOfRender } from '../sensitive/secrecy.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { SeenSyntax } from './seen-syntax.js';
 import { markOverwrites, type ValidatedKeys } from './skipped.js';
@@ -38,6 +39,7 @@ export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
 export interface Rendered extends Omit<RenderResult, 'text'> {
   readonly content: Buffer;
   readonly stamp: Stamp;
+  readonly secrecy: Secrecy | undefined;
 }
 
 /** The input of one render. Its keys must not change meanwhile, because a render with lookups is asynchronous. */
@@ -48,7 +50,7 @@ export interface RenderInput {
 }
 
 export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' | 'resolver' | 'env'> {
-  readonly sensitivity: Pick<Sensitivity, 'redactError' | 'isSensitive'>;
+  readonly sensitivity: Pick<Sensitivity, 'redactError' | 'isSensitive' | 'onRendered'>;
   /** Shared by all files. */
   readonly lastAnswers: LastAnswers;
   readonly seenSyntax?: SeenSyntax;
@@ -193,9 +195,21 @@ export class FileRenderer {
     }
   }
 
-  /** Renders with the given revision and time. */
-  async #renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
-    const { clock, resolver, lastAnswers, sensitivity, stopping: signal, onRendered } = this.#deps;
+  /**
+   * Renders with the given revision and time. If only that shows the file to be sensitive, its errors and warnings may
+   * quote values, so the render is repeated.
+   */
+  async #renderAt(input: RenderInput, at: Omit<Stamp, 'sha256'>): Promise<Rendered> {
+    const { sensitivity } = this.#deps;
+    const wasSensitive = sensitivity.isSensitive(input.resource);
+    const first = this.#run(input, at);
+    await first.catch(() => undefined);
+    const hasBecomeSensitive = !wasSensitive && sensitivity.isSensitive(input.resource);
+    return hasBecomeSensitive && !this.hasTimedOut ? this.#run(input, at) : first;
+  }
+
+  async #run(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
+    const { clock, env, resolver, lastAnswers, sensitivity, stopping: signal, onRendered } = this.#deps;
     const { resource, template, keys } = input;
     const view = new MirrorView(keys, resource, revision);
     this.#dependencies = view.dependencies;
@@ -240,14 +254,17 @@ export class FileRenderer {
         result = await renderWithLookups(timed, this.#contextOf(input, view, nowMs), resolver, limits);
       }
       const content = bytesOf(result.text);
+      const secrecy = secrecyOfRender(view.dependencies, inputs, env, content);
+      sensitivity.onRendered(resource, secrecy, false);
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
       this.#complete = { lookups: view.dependencies, template };
       this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
       this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
       this.mistakePositions = result.mistakePositions;
-      return { ...result, content, stamp: this.#stamp };
+      return { ...result, content, stamp: this.#stamp, secrecy };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
+      sensitivity.onRendered(resource, secrecyOfRender(view.dependencies, inputs, env, undefined), true);
       const error = sensitivity.redactError(resource, thrown);
       if (hasTimedOut) this.#timeout = { error };
       throw error;

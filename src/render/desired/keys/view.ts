@@ -1,5 +1,5 @@
 import { compileGlob, type Glob } from '../../../lib/index.js';
-import { sortAsBytes } from '../../../lib/text/index.js';
+import { isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.js';
 import {
   ENVIRONMENT,
   inByteOrder,
@@ -14,6 +14,7 @@ import {
   variableFor,
   variableOfKey,
 } from '../../backends/index.js';
+import { isVault } from '../../guards/index.js';
 import {
   canMatch,
   type Dependencies,
@@ -66,7 +67,11 @@ export class MirrorView implements KeyView {
     this.#prefix = prefix;
     this.#subtrees = subtrees;
     this.#whole = subtrees.includes('') || (prefix !== '' && inSubtrees(subtrees, prefix));
-    this.#lookups = new RecordedLookups(prefix, this.#whole ? undefined : subtrees);
+    this.#lookups = new RecordedLookups(
+      prefix,
+      this.#whole ? undefined : subtrees,
+      mirror.layers.filter(isVault),
+    );
   }
 
   get prefix(): string {
@@ -160,6 +165,8 @@ export class MirrorView implements KeyView {
     const full = this.#prefix + key;
     const pair = this.#pair(full);
     if (pair !== undefined) this.#lookups.read(pair);
+    // The key of a variable such as `apiToken` is in lower case, which hides its last word.
+    if (pair !== undefined && isSecretName(name)) this.#lookups.secrecy ??= 'suspected';
     const first = this.#isVisible(full) ? this.#mirror.first(`${full}/`) : undefined;
     const isDirectory = first !== undefined || (!this.#isVisible(full) && this.#hasVisibleKeys(full));
     const { keys, trees, markers, records } = this.#lookups;
@@ -418,17 +425,20 @@ class RecordedLookups implements Dependencies {
   readonly relative = new Set<string>();
   readonly validations = new Map<string, Validation>();
   converted: Set<string> | undefined;
+  secrecy: Dependencies['secrecy'];
   found = false;
   newest = 0;
   readonly #lists = new Map<string, ListLookup>();
   readonly #prefix: string;
   readonly #subtrees: readonly string[] | undefined;
+  readonly #vaults: readonly LayerKeys[];
 
   get patterns(): Iterable<string> {
     return new Set([...this.globs.keys(), ...this.listings]);
   }
 
-  constructor(prefix: string, subtrees: readonly string[] | undefined) {
+  constructor(prefix: string, subtrees: readonly string[] | undefined, vaults: readonly LayerKeys[]) {
+    this.#vaults = vaults;
     this.#prefix = prefix;
     this.#subtrees = subtrees;
   }
@@ -443,7 +453,10 @@ class RecordedLookups implements Dependencies {
     this.found ||= size > 0;
   }
 
-  read({ key, modRevision, isConverted }: Pair): void {
+  read(pair: Pair): void {
+    const { key, value, modRevision, isConverted } = pair;
+    for (const vault of this.#vaults) if (vault.get(key)?.value === value) this.secrecy = 'private';
+    if (this.secrecy === undefined && isSecretPair(pair)) this.secrecy = 'suspected';
     if (isConverted) this.converted = (this.converted ?? new Set<string>()).add(key);
     this.found = true;
     this.newest = Math.max(this.newest, modRevision);

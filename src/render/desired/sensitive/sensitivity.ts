@@ -1,11 +1,28 @@
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
 import { substituteDest } from '../../../lib/subprocess/index.js';
-import type { Configuration, Resource } from '../../confdir/index.js';
-import { OTHERS_READ } from '../../disk/index.js';
+import { hasPrivateKey } from '../../../lib/text/index.js';
+import type { Mirror } from '../../backends/index.js';
+import { type Configuration, isPrinted, type Resource } from '../../confdir/index.js';
+import { OTHERS_READ, sha256 } from '../../disk/index.js';
+import type { Secrecy } from '../../model/index.js';
 import type { DesiredDeps } from '../deps.js';
 import { discard, type Redact, type Redactions } from './redactions.js';
+import { type SecretSearch, strictest } from './secrecy.js';
 
 const unchanged: Redact = (text) => text;
+
+/** What is known about the secrets of one file. */
+interface Findings {
+  readonly resource: Resource;
+  /** Whether conf.d or the file's permissions make it sensitive; undefined until it has been assessed. */
+  readonly isRestricted?: boolean;
+  /** Of the last render, of the version in the record, and of the content on disk. A diff shows two of them. */
+  readonly rendered?: Secrecy | undefined;
+  readonly applied?: Secrecy | undefined;
+  readonly inPlace?: Secrecy | undefined;
+  /** The digest of the content in which the search for values has found one; '' if it has found none. */
+  readonly searched?: string;
+}
 
 /**
  * Knows which files are sensitive, and redacts texts about them. That happens where a text arises: when a template has
@@ -14,12 +31,13 @@ const unchanged: Redact = (text) => text;
 export class Sensitivity {
   readonly #isWorldReadable: DesiredDeps['isWorldReadable'];
   readonly #redactions: Redactions | Redact;
-  /** What {@link assess} has found last, by destination. */
+  readonly #search: SecretSearch | undefined;
+  /** By destination. */
   readonly #assessed = new Map<
     string,
-    { readonly isSensitive: boolean; readonly groups: readonly string[] }
+    Findings & { readonly isSensitive: boolean; readonly groups: readonly string[] }
   >();
-  /** The number of sensitive files in each of the groups that {@link sharingGroups} names. */
+  /** The number of sensitive files in each of the groups that {@link sharingGroups} and {@link maskGroup} name. */
   readonly #counts = new Map<string, number>();
   /**
    * The names of the resources with a `for_each` of which a file has been assessed. Until then, or until its items are
@@ -28,32 +46,76 @@ export class Sensitivity {
   readonly #assessedParents = new Set<string>();
 
   /** `redactions` keeps the redacted texts, or is a function that discards them. */
-  constructor(isReadable: DesiredDeps['isWorldReadable'], redactions: Redactions | Redact = discard) {
+  constructor(
+    isReadable: DesiredDeps['isWorldReadable'],
+    redactions: Redactions | Redact = discard,
+    search?: SecretSearch,
+  ) {
+    this.#search = search;
     this.#isWorldReadable = isReadable;
     this.#redactions = redactions;
   }
 
   /** Finds out whether a file is sensitive now. Must be called for each file of conf.d, and again before each render. */
   async assess(resource: Resource): Promise<void> {
-    const { dest } = resource;
-    const isSensitive = await this.wouldBeSensitive(resource);
-    const groups = isSensitive ? sharingGroups(resource) : [];
-    this.forget(dest);
-    this.#assessed.set(dest, { isSensitive, groups });
+    this.#update({ resource, isRestricted: await this.#isRestricted(resource) });
     if (resource.item !== undefined) this.#assessedParents.add(resource.item.of);
+  }
+
+  /** Notes the secrets of the version in a file's record. */
+  onRecord(resource: Resource, applied: Secrecy | undefined): void {
+    this.#update({ resource, applied });
+  }
+
+  /** Notes the secrets of a render. One that has failed may not have reached those of the last one. */
+  onRendered(resource: Resource, secrecy: Secrecy | undefined, hasFailed: boolean): void {
+    const earlier = hasFailed ? this.#assessed.get(resource.dest)?.rendered : undefined;
+    this.#update({ resource, rendered: strictest(secrecy, earlier) });
+  }
+
+  /**
+   * Notes the secrets of the content on disk. `keys` is given if that isn't the rendered content: there may be no record
+   * of what it was rendered from, as after a restart without a state directory. Only the first call searches for the values
+   * of keys, because whoever may write keys could otherwise test guesses.
+   */
+  onObserved(resource: Resource, content: Buffer | undefined, keys: Mirror | undefined): void {
+    const searched =
+      this.#assessed.get(resource.dest)?.searched ??
+      (content && keys && this.#search?.findsAny(content, keys, resource.subtrees) ? sha256(content) : '');
+    const isSuspected = searched !== '' && searched === sha256(content);
+    const inPlace = hasPrivateKey(content) ? 'private' : isSuspected ? 'suspected' : undefined;
+    this.#update({ resource, inPlace, searched });
+  }
+
+  #update(update: Findings): void {
+    const { resource } = update;
+    const findings = { ...this.#assessed.get(resource.dest), ...update };
+    const secrecy = strictest(findings.rendered, findings.applied, findings.inPlace);
+    const hasSecrets = resource.sensitive !== false && secrecy !== undefined;
+    const isSensitive = findings.isRestricted !== false || hasSecrets;
+    const groups = isSensitive ? [...sharingGroups(resource)] : [];
+    if (isSensitive && (findings.isRestricted !== false || secrecy === 'private'))
+      groups.push(maskGroup(resource));
+    this.forget(resource.dest);
+    this.#assessed.set(resource.dest, { ...findings, isSensitive, groups });
     for (const group of groups) this.#counts.set(group, (this.#counts.get(group) ?? 0) + 1);
   }
 
-  /** What {@link assess} would find, also for a file that doesn't exist yet. */
-  async wouldBeSensitive(resource: Resource): Promise<boolean> {
-    return declaredAs(resource) ?? !(await this.#isWorldReadable(resource.dest, resource.workspace));
+  async #isRestricted(resource: Resource): Promise<boolean> {
+    // Who may read a template says nothing about the output that is printed from it.
+    return declaredAs(resource) ?? !(isPrinted(resource) || (await this.isOpen(resource)));
   }
 
-  /** Whether a file has secrets, and every account could read it if it were created, because it has no `mode`. */
-  async wouldBeExposed({ sensitive, mode, absent, dest, workspace }: Resource): Promise<boolean> {
-    return (
-      sensitive === true && mode === undefined && !absent && (await this.#isWorldReadable(dest, workspace))
-    );
+  /** Whether a file would be sensitive after a render that has read such secrets. The file needn't exist yet. */
+  async wouldBeSensitive(resource: Resource, secrecy: Secrecy | undefined): Promise<boolean> {
+    if (resource.sensitive === false) return false;
+    const isKnown = this.#assessed.get(resource.dest)?.isSensitive === true;
+    return isKnown || secrecy !== undefined || (await this.#isRestricted(resource));
+  }
+
+  /** Whether every account can read a file, or could if it were created with mode 0644. */
+  isOpen({ dest, workspace }: Resource): Promise<boolean> {
+    return this.#isWorldReadable(dest, workspace);
   }
 
   /** For a file that was removed. One that is only no longer declared may still be quoted by its service. */
@@ -107,10 +169,13 @@ export class Sensitivity {
     return new ConfetdError(codeOf(error) ?? 'template', shown, { position: positionOf(error) });
   }
 
-  /** The keys that sensitive files and hooks may read. A `for_each` counts with the keys of its future items. */
+  /**
+   * The keys that sensitive files and hooks may read. A `for_each` counts with the keys of its future items. A file whose
+   * secrets are only suspected is left out: those keys are recognized by themselves.
+   */
   subtrees({ resources, hooks }: Pick<Configuration, 'resources' | 'hooks'>): string[] {
     const sensitive = [
-      ...resources.filter((one) => declaredAs(one) === true || this.#counts.has(`resource ${one.name}`)),
+      ...resources.filter((one) => declaredAs(one) === true || this.#counts.has(maskGroup(one))),
       ...hooks.filter((hook) => hook.sensitive),
     ];
     return [...new Set(sensitive.flatMap(({ subtrees }) => subtrees))].sort();
@@ -123,7 +188,7 @@ export class Sensitivity {
   subtreesOfFiles(resources: readonly Resource[], isExpanded: (root: string) => boolean): readonly string[] {
     const files = resources.filter((one) =>
       one.forEach === undefined
-        ? this.isSensitive(one)
+        ? !this.#assessed.has(one.dest)
         : one.sensitive !== false && !this.#assessedParents.has(one.name) && !isExpanded(one.forEach.root),
     );
     return [...this.subtrees({ resources, hooks: [] }), ...files.flatMap(({ subtrees }) => subtrees)];
@@ -138,8 +203,13 @@ export class Sensitivity {
 }
 
 /** Whether conf.d makes a file sensitive; undefined if that depends on the file system. */
-function declaredAs({ sensitive, mode }: Resource): boolean | undefined {
+function declaredAs({ sensitive, newMode, mode = newMode }: Resource): boolean | undefined {
   return sensitive ?? (mode !== undefined && (mode & OTHERS_READ) === 0 ? true : undefined);
+}
+
+/** Stands for the files of a resource that mask all of its keys. */
+function maskGroup({ name, item }: Resource): string {
+  return `masks ${item?.of ?? name}`;
 }
 
 /** Names for everything that a file shares with others, and that suggests that one program reads them all. */

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { messageOf } from '../../../lib/index.js';
+import { hasPrivateKey } from '../../../lib/text/index.js';
 import type { RenderFiles } from '../../disk/index.js';
 import { runForFiles } from '../../service/index.js';
 import type { RenderDeps } from '../../wiring.js';
@@ -42,7 +43,7 @@ async function install(
   const path = await files.resolve(dest);
   const previous = await files.read(path);
   const attributes = {
-    mode: mode ?? previous?.mode ?? 0o644,
+    mode: mode ?? previous?.mode ?? (hasPrivateKey(content) ? 0o600 : 0o644),
     ...(files.isRoot ? { uid, gid } : { uid: undefined, gid: undefined }),
   };
   if (content === undefined) await files.remove(path);

@@ -44,7 +44,7 @@ export function KeyEditor(props: KeyEditorProps) {
   const { base } = conflict.value?.name === name ? conflict.value : props;
   const value = text.value === undefined ? undefined : encodeUtf8(text.value);
   // An editor that starts empty reveals no stored value, so it needs no mask.
-  const isHidden = isMasked(name) && initialText !== undefined && initialText !== '';
+  const isHidden = isMasked(name, initialText) && initialText !== undefined && initialText !== '';
   const { length: pendingCount } = pendingEdits.value;
   const isFull = pendingCount >= MAX_TXN_KEYS && pendingEditOf(name) === undefined;
   const validationError =
@@ -68,7 +68,7 @@ export function KeyEditor(props: KeyEditorProps) {
   );
   return (
     <>
-      {isHidden && <MaskedValue name={name} />}
+      {isHidden && <MaskedValue name={name} value={initialText} />}
       {text.value !== undefined && !isHidden && (
         <>
           <label class="field value">
@@ -94,9 +94,11 @@ export function KeyEditor(props: KeyEditorProps) {
         </>
       )}
       {/* A single-line value needs no diff of its own: the preview of the files shows the change. */}
-      {validationError === undefined && !isMasked(name) && `${base?.value}${value}`.includes('\n') && (
-        <Diff label="The change" lines={diffTexts(displayValue(base?.value), displayValue(value))} />
-      )}
+      {validationError === undefined &&
+        !isMasked(name, base?.value, value) &&
+        `${base?.value}${value}`.includes('\n') && (
+          <Diff label="The change" lines={diffTexts(displayValue(base?.value), displayValue(value))} />
+        )}
       {validationError !== undefined || pendingCount > 0 ? (
         <p class="row value">
           {validationError === undefined && addButton}

@@ -151,12 +151,12 @@ function KeyValueView({
   const omittedBytes = value.length - MAX_BYTES;
   return (
     <div>
-      <MaskedValue name={key}>
+      <MaskedValue name={key} value={value}>
         <StoredValue value={value} />
         {omittedBytes > 0 && (
           <p class="muted">and {omittedBytes.toLocaleString('en')} more bytes: see confetctl get</p>
         )}
-        {isSensitive(key) && (
+        {isSensitive(key, value) && (
           <p class="value">
             <button type="button" class="text" onClick={() => setMasked(key, true)}>
               Hide value

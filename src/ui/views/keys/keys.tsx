@@ -164,7 +164,7 @@ function Leaf({ entry: { path, value = '' }, parent }: EntryProps) {
         aria-current={path === selectedKey.value ? 'true' : undefined}
       >
         {displayName(path, parent)}
-        <span>{isMasked(path) ? MASK : displayLine(value, MAX_VALUE_BYTES)}</span>
+        <span>{isMasked(path, value) ? MASK : displayLine(value, MAX_VALUE_BYTES)}</span>
       </a>
     </li>
   );

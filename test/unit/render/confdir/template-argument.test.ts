@@ -22,8 +22,8 @@ test('a template without a file is printed', async () => {
   ]);
 });
 
-test('the errors of a printed template are redacted only if the backend holds secrets', async () => {
-  expect(await make('a')).toMatchObject([{ sensitive: false }]);
+test('a printed template is declared sensitive only if the backend holds secrets', async () => {
+  expect(await make('a')).toMatchObject([{ sensitive: undefined }]);
   expect(await resourcesFromArguments(['a'], { ...OPTIONS, secrets: 'all' })).toMatchObject([
     { sensitive: true },
   ]);

@@ -56,7 +56,7 @@ export const history = command({
       serializable: consistency === 's',
     });
     const client = await invocation.client();
-    const isMasked = masking(reveal ? [] : await findMasked(client));
+    const isMasked: IsMasked = reveal ? () => false : masking(await findMasked(client));
     const options = { hex, withKeys: prefix, isMasked };
     let hasMasked = false;
     const changes: KeyChange[] = [];
@@ -65,7 +65,7 @@ export const history = command({
     try {
       for await (const page of readHistory(client, invocation.deps.clock, request, limit)) {
         count += page.changes.length;
-        hasMasked ||= page.changes.some((change) => isMasked(change.key));
+        hasMasked ||= page.changes.some((change) => isMasked(change.key, change.value, change.previousValue));
         const { more, compactRevision, unsearchedRevision = 0 } = page;
         end = { more, compactRevision, unsearchedRevision };
         if (format === 'simple') await invocation.print(changeLines(page.changes, options));
@@ -134,7 +134,7 @@ export function changeObjects(changes: readonly KeyChange[], isMasked: IsMasked)
     revision,
     type: CHANGE_TYPES[kind] ?? String(kind),
     key,
-    ...(isMasked(key) ? { sensitive: true } : { value, prev_value: previousValue }),
+    ...(isMasked(key, value, previousValue) ? { sensitive: true } : { value, prev_value: previousValue }),
     ...(origin === undefined
       ? {}
       : {
@@ -188,7 +188,7 @@ function changeRow(change: KeyChange, { hex, withKeys, isMasked }: ChangeOptions
     origin === undefined ? 'unknown time' : localTime(origin.timeMs),
     origin === undefined ? 'unknown author' : authorText(namedAuthor(origin)),
     ...(withKeys ? [hex ? hexBytes(key) : quotedIfNeeded(key)] : []),
-    describeChange(change, format, isMasked(key)),
+    describeChange(change, format, isMasked(key, change.value, change.previousValue)),
   ];
 }
 

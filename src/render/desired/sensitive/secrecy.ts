@@ -1,0 +1,53 @@
+// Finds out which secrets a render has read, and which a file on disk has.
+import { bytesOf, hasPrivateKey, isSecretName, isSecretPair } from '../../../lib/text/index.js';
+import { inSubtrees, type Mirror, type Pair } from '../../backends/index.js';
+import type { Secrecy } from '../../model/index.js';
+import type { Dependencies, RenderContext } from '../../template/index.js';
+import type { Inputs } from '../inputs.js';
+
+type Environment = RenderContext['env'];
+
+/** A shorter value would be found in many files by chance. */
+const MIN_SEARCHED_LENGTH = 4;
+
+export function strictest(...all: readonly (Secrecy | undefined)[]): Secrecy | undefined {
+  return all.includes('private') ? 'private' : all.includes('suspected') ? 'suspected' : undefined;
+}
+
+/** `content` is undefined if the render has failed. */
+export function secrecyOfRender(
+  { secrecy }: Dependencies,
+  { variables, lookups }: Inputs,
+  env: Environment,
+  content: Buffer | undefined,
+): Secrecy | undefined {
+  if (hasPrivateKey(content)) return 'private';
+  const hasSecretInput =
+    [...variables].some((key) => env[key] !== undefined && isSecretPair({ key, value: env[key] })) ||
+    lookups.some((lookup) => lookup.type === 'file' && isSecretName(lookup.path));
+  return secrecy ?? (hasSecretInput ? 'suspected' : undefined);
+}
+
+/** Searches files for the values of secret keys and variables, where no record says what a file was rendered from. */
+export class SecretSearch {
+  readonly #env: Environment;
+  /** Shared by all files that are rendered from the same keys, of which there may be very many. */
+  readonly #pairs = new WeakMap<Mirror, readonly Pair[]>();
+  #variables: readonly string[] | undefined;
+
+  constructor(env: Environment) {
+    this.#env = env;
+  }
+
+  findsAny(content: Buffer, keys: Mirror, subtrees: readonly string[]): boolean {
+    const pairs = this.#pairs.get(keys) ?? keys.withPrefix('').filter(({ key }) => isSecretName(key));
+    this.#pairs.set(keys, pairs);
+    this.#variables ??= Object.keys(this.#env).flatMap((name) =>
+      isSecretName(name) ? (this.#env[name] ?? []) : [],
+    );
+    const values = pairs.flatMap(({ key, value }) => (inSubtrees(subtrees, key) ? value : []));
+    return [...values, ...this.#variables]
+      .map((value) => value.trim())
+      .some((value) => value.length >= MIN_SEARCHED_LENGTH && content.includes(bytesOf(value)));
+  }
+}

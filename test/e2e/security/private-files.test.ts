@@ -1,0 +1,169 @@
+// What confetd does about secrets when no setting mentions them.
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Daemon, directoryWith, eventually, runConfetd } from '../../support/daemon.js';
+import { replayServer } from '../../unit/render/backends/replay-server.js';
+
+const MARKER = 'hunter2';
+const KEY = `-----BEGIN EC PRIVATE KEY-----\n${MARKER}\n-----END EC PRIVATE KEY-----\n`;
+const EXPOSED = 'every account can read it';
+
+const resource = (name: string, more = ''): string =>
+  `[[template]]\nsrc = "${name}.tmpl"\ndest = "${name}"\nsyntax = "none"\n${more}\n`;
+const modeOf = (...path: string[]): string => (statSync(join(...path)).mode & 0o777).toString(8);
+
+/** A directory with the template `a`, and a function that runs confetd there with the keys in a file. */
+function oneShot(template: string, settings = '') {
+  const cwd = directoryWith({ 'templates/a.tmpl': template, 'conf.d/a.toml': resource('a', settings) });
+  const run = async (keys: object, line = '--onetime', env = {}): Promise<string> => {
+    writeFileSync(join(cwd, 'keys.json'), JSON.stringify(keys));
+    const args = [...line.split(' '), '--backend', 'file', '--file', 'keys.json', '--confdir', '.'];
+    const { stdout, stderr } = await runConfetd(args, { cwd, env });
+    return stdout + stderr;
+  };
+  return { cwd, run };
+}
+const WITH_STATE = '--onetime --state-dir state';
+
+describe('a file with a private key', () => {
+  test.each([
+    ['', '600'],
+    [`gid = ${process.getgid?.()}`, '640'],
+    ['sensitive = false', '600'],
+    ['mode = "0644"', '644'],
+  ])('with %j is created with mode %s', async (settings, mode) => {
+    const { cwd, run } = oneShot('{{toJson (getv "/k")}}', settings);
+    const output = await run({ k: KEY });
+    expect(modeOf(cwd, 'a')).toBe(mode);
+    expect(output.includes(`private: mode 0${mode}`)).toBe(mode !== '644');
+    expect(output).not.toContain(EXPOSED);
+  });
+
+  test('is private as the OUT of --template, and printed without an OUT', async () => {
+    const { cwd, run } = oneShot('{{getv "/k" | raw}}');
+    expect(await run({ k: KEY }, 'render --template templates/a.tmpl:out')).toContain(
+      'private: mode 0600',
+    );
+    expect(modeOf(cwd, 'out')).toBe('600');
+    expect(await run({ k: KEY }, 'render --template templates/a.tmpl')).toContain(KEY);
+  });
+
+  test('is narrowed, with its backup, if the record says that confetd has created it', async () => {
+    const { cwd, run } = oneShot('{{getv "/k"}}', 'backup = 1');
+    for (const k of ['one', 'two']) await run({ k }, WITH_STATE);
+    expect(modeOf(cwd, 'a')).toBe('644');
+    expect(await run({ k: KEY }, `render --diff --state-dir state`)).toContain('mode 0644 becomes 0600');
+    await run({ k: KEY }, WITH_STATE);
+    expect([modeOf(cwd, 'a'), modeOf(cwd, 'state/backup', cwd, 'a.1')]).toEqual(['600', '600']);
+  });
+
+  test('keeps its mode, with a warning, if the record is of an earlier release', async () => {
+    const { cwd, run } = oneShot('{{getv "/k"}}');
+    await run({ k: 'plain' }, WITH_STATE);
+    for (const name of readdirSync(join(cwd, 'state')).filter((one) => one.endsWith('.json'))) {
+      const path = join(cwd, 'state', name);
+      writeFileSync(path, readFileSync(path, 'utf8').replace(',"isCreated":true', ''));
+    }
+    expect(await run({ k: KEY }, WITH_STATE)).toContain(EXPOSED);
+    expect([modeOf(cwd, 'a'), readFileSync(join(cwd, 'a'), 'utf8')]).toEqual(['644', KEY]);
+    chmodSync(join(cwd, 'a'), 0o640);
+    expect(await run({ k: KEY }, WITH_STATE)).not.toContain(EXPOSED);
+  });
+
+  test('is in no diff to a file without one', async () => {
+    const { run } = oneShot('{{getv "/k"}}', 'mode = "0644"');
+    await run({ k: KEY });
+    expect(await run({ k: 'plain' }, 'render --diff')).toContain('differs, and is sensitive');
+  });
+});
+
+test('of the files beside a layer of Vault, those that read it are private', async () => {
+  const vault = await replayServer([
+    {
+      request: 'GET /v1/sys/internal/ui/mounts/kv/db',
+      body: { data: { type: 'kv', path: 'kv/', options: { version: '1' } } },
+    },
+    { request: 'GET /v1/auth/token/lookup-self', body: { data: { ttl: 0, renewable: false } } },
+    { request: 'GET /v1/kv/db', body: { data: { dsn: MARKER } } },
+    { request: 'GET /v1/kv/db/?list=true', status: 404, body: { errors: [] } },
+  ]);
+  const cwd = directoryWith({
+    'keys.yaml': 'kv: { db: { port: 1 } }',
+    'templates/a.tmpl': '{{getv "/kv/db/dsn"}}',
+    'templates/b.tmpl': '{{getv "/kv/db/port"}}',
+    'conf.d/a.toml': resource('a', 'keys = ["/kv/db"]') + resource('b', 'keys = ["/kv/db"]'),
+  });
+  const layers = ['--backend', 'file=keys.yaml', '--backend', `vault=http://${vault.node}`];
+  const args = ['--onetime', '--strict', '--confdir', '.', '--auth-type', 'token', '--auth-token', 't'];
+  expect(await runConfetd([...args, ...layers], { cwd })).toMatchObject({ code: 0 });
+  expect([modeOf(cwd, 'a'), modeOf(cwd, 'b')]).toEqual(['600', '644']);
+});
+
+describe('a file that reads a password', () => {
+  test.each([
+    ['{{atoi (getv "/db/password")}}', ''],
+    ['{{atoi (getenv "DB_PASSWORD")}}', ''],
+    ['{{getv "/db/password"}}', 'check_cmd = "cat {{.src}}; exit 1"'],
+    ['{{getv "/db/password"}}', 'reload_cmd = "cat a; exit 1"'],
+  ])('hides it when %s fails with %j', async (template, settings) => {
+    const { run } = oneShot(template, settings);
+    const output = await run({ db: { password: MARKER } }, '--onetime', { DB_PASSWORD: MARKER });
+    expect(output).toContain('[redacted');
+    expect(output).not.toContain(MARKER);
+  });
+
+  test('stays readable without a warning, and is in no diff after the template has dropped it', async () => {
+    const { cwd, run } = oneShot('{{getv "/apiToken"}}');
+    expect(await run({ apiToken: MARKER })).not.toContain(EXPOSED);
+    expect(modeOf(cwd, 'a')).toBe('644');
+    writeFileSync(join(cwd, 'templates/a.tmpl'), 'nothing');
+    expect(await run({ apiToken: MARKER }, 'render --diff')).toContain('differs, and is sensitive');
+  });
+
+  test('is shown with sensitive = false', async () => {
+    const { run } = oneShot('{{getv "/password"}}', 'sensitive = false');
+    expect(await run({ password: MARKER }, 'render --diff')).toContain(MARKER);
+  });
+});
+
+test('a daemon hides secrets, and nothing else', async () => {
+  const hook = (keys: string): string =>
+    `[[hook]]\nkeys = ["${keys}"]\ncommand = "echo said $CONFETD_VALUE"\n`;
+  const confdir = directoryWith({
+    'templates/db.tmpl': '{{getv "/db/password" ""}} {{getv "/web/port" ""}}',
+    'templates/tls.tmpl': '{{getv "/tls/pem" ""}}',
+    'conf.d/a.toml':
+      resource('db') +
+      resource('tls', 'keys = ["/tls"]\nverify_cmd = "cat tls; ! grep -q bad tls"') +
+      hook('/db') +
+      hook('/web'),
+  });
+  const daemon = await Daemon.start({ args: ['--confdir', confdir], cwd: confdir });
+  onTestFinished(async () => void (await daemon.stop()));
+  let shown = '';
+  const ctl = async (...args: string[]): Promise<string> => {
+    const { stdout, stderr } = await daemon.confetctl(...args);
+    shown += stdout + stderr;
+    return stdout + stderr;
+  };
+  await ctl('put', '--wait', '/tls/pem', 'plain');
+  expect(await ctl('put', '--check', '--', '/tls/pem', KEY)).not.toContain(EXPOSED);
+  await daemon.confetctl('put', '--wait', '--', '/tls/pem', `${KEY}bad`);
+  expect([modeOf(confdir, 'tls'), readFileSync(join(confdir, 'tls'), 'utf8')]).toEqual(['644', 'plain']);
+  await ctl('put', '--wait', '--', '/tls/pem', KEY);
+  expect(modeOf(confdir, 'tls')).toBe('600');
+  await daemon.confetctl('put', '--wait', '/tls/pem', 'bad');
+  expect([modeOf(confdir, 'tls'), readFileSync(join(confdir, 'tls'), 'utf8')]).toEqual(['600', KEY]);
+  await ctl('put', '--check', '/db/password', MARKER);
+  await ctl('put', '--wait', '/db/password', MARKER);
+  await ctl('put', '--check', '/web/port', '8080');
+  await ctl('put', '--wait', '/web/port', '8080');
+  await ctl('put', '--', '/unread', KEY);
+  await ctl('status');
+  await ctl('why', join(confdir, 'db'));
+  expect(await ctl('history', '--prefix', '/')).toContain('"8080"');
+  await eventually(() => expect(daemon.process.output).toContain('said 8080'));
+  expect(shown + daemon.process.output).not.toContain(MARKER);
+  expect((await daemon.confetctl('history', '--reveal', '/db/password')).stdout).toContain(MARKER);
+});
