@@ -47,7 +47,7 @@ export {
   WORLD_READABLE,
 } from './disk/index.js';
 export type { Activity, RenderEvent, RenderOptions, RolloutStop } from './model/index.js';
-export { nextSteps } from './model/index.js';
+export { describeReason, nextSteps } from './model/index.js';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.js';
 export type {
   RolloutMember,

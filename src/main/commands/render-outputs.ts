@@ -2,7 +2,13 @@ import { silentLog } from '../../lib/io/index.js';
 import { writeStderr } from '../../lib/log/index.js';
 import type { Snapshot } from '../../render/backends/index.js';
 import { isPrinted } from '../../render/confdir/index.js';
-import { type RenderDeps, renderOnce, terminal } from '../../render/index.js';
+import {
+  describeReason,
+  type RenderDeps,
+  type RenderEvent,
+  renderOnce,
+  terminal,
+} from '../../render/index.js';
 import { problemOf, type RenderCommandOutput } from '../../render/preview/index.js';
 import { isFailure } from '../../success/index.js';
 
@@ -24,7 +30,14 @@ export async function writeOutputs(
 
   const show = terminal({ write: writeStderr, color: false, cwd: process.cwd() });
   const source = { load: () => Promise.resolve(result.snapshot), history: undefined };
-  // The caller prints the errors and warnings.
+  // The caller prints the errors and warnings. Only this run looks at the modes of the files.
+  const warnings = [...result.warnings];
+  const onEvent = (event: RenderEvent): void => {
+    if (event.type === 'written') show(event);
+    if (event.type !== 'warning') return;
+    const exposure = describeReason({ code: 'SecretReadable' }, event.dest);
+    if (event.message.includes(exposure)) warnings.push(`${event.dest}: ${exposure}`);
+  };
   const written = await renderOnce(
     resources,
     source,
@@ -32,10 +45,11 @@ export async function writeOutputs(
     {
       templates: undefined,
       stateDirectory: undefined,
-      onEvent: (event) => event.type === 'written' && show(event),
+      options: { strict },
+      onEvent,
       signal,
     },
   );
   const failed = written.files.filter(({ state }) => state !== 'UpToDate');
-  return { ...result, errors: failed.map(({ dest, error }) => `${dest}: ${error}`) };
+  return { ...result, warnings, errors: failed.map(({ dest, error }) => `${dest}: ${error}`) };
 }

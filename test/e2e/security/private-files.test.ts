@@ -42,10 +42,10 @@ describe('a file with a private key', () => {
 
   test('is private as the OUT of --template, and printed without an OUT', async () => {
     const { cwd, run } = oneShot('{{getv "/k" | raw}}');
-    expect(await run({ k: KEY }, 'render --template templates/a.tmpl:out')).toContain(
-      'private: mode 0600',
-    );
+    expect(await run({ k: KEY }, 'render --template templates/a.tmpl:out')).toContain('private: mode 0600');
     expect(modeOf(cwd, 'out')).toBe('600');
+    chmodSync(join(cwd, 'out'), 0o644);
+    expect(await run({ k: KEY }, 'render --template templates/a.tmpl:out')).toContain(EXPOSED);
     expect(await run({ k: KEY }, 'render --template templates/a.tmpl')).toContain(KEY);
   });
 

@@ -83,7 +83,7 @@ export const FILE = {
   }),
   mode: setting('mode', MODE, {
     description:
-      'The permissions of the file, such as `"0640"`. If unset, an existing file keeps its mode, and a new file gets 0644.',
+      'The permissions of the file, such as `"0640"`. If unset, an existing file keeps its mode, and a new file gets 0644 unless it is [private](#private-files).',
   }),
   owner: setting('owner', TEXT_OR_EMPTY, {
     description: 'The name of the user who owns the file. If unset, an existing file keeps its owner.',
@@ -309,7 +309,7 @@ export const PLAIN_HOOK = {
   }),
   sensitive: setting('sensitive', BOOLEAN, {
     description:
-      'Hides the output of the command. By default, it is hidden if the keys come from Vault, or if its `keys` overlap those of a sensitive file.',
+      'Hides the output of the command. By default, it is hidden if the keys come from Vault, if one of its keys holds a private key or is named like a secret, or if its `keys` overlap those of a sensitive file.',
   }),
   once: setting('once', choice(['host', 'cluster']), {
     default: 'host',
