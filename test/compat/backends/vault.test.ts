@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
@@ -70,9 +70,11 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
       APP_PORT: '80',
     };
     const args = ['-onetime', '-backend=env', '-backend=vault'];
+    expect((await confetd(directory, [...args, '-strict'], env)).code).toBe(0);
+    expect(statSync(join(directory, 'app.out')).mode & 0o777).toBe(0o600);
+    chmodSync(join(directory, 'app.out'), 0o644);
     const warning = expect.stringContaining('every account can read');
     expect(await confetd(directory, [...args, '-strict'], env)).toMatchObject({ code: 1, stderr: warning });
-    expect(existsSync(join(directory, 'app.out'))).toBe(false);
     expect(await confetd(directory, args, env)).toMatchObject({ code: 0, stderr: warning });
     expect((await confetd(directory, args, { ...env, VAULT_TOKEN: 'wrong' })).code).toBe(1);
     const forOtherEngine = await createReadToken('one/app');

@@ -6,7 +6,8 @@ import { Daemon, directoryWith, eventually, runConfetd } from '../../support/dae
 import { replayServer } from '../../unit/render/backends/replay-server.js';
 
 const MARKER = 'hunter2';
-const KEY = `-----BEGIN EC PRIVATE KEY-----\n${MARKER}\n-----END EC PRIVATE KEY-----\n`;
+/** Indented, so that the guard for certificates doesn't try to parse it. */
+const KEY = `  -----BEGIN EC PRIVATE KEY-----\n${MARKER}\n-----END EC PRIVATE KEY-----\n`;
 const EXPOSED = 'every account can read it';
 
 const resource = (name: string, more = ''): string =>
@@ -140,7 +141,9 @@ test('a daemon hides secrets, and nothing else', async () => {
       hook('/web'),
   });
   const daemon = await Daemon.start({ args: ['--confdir', confdir], cwd: confdir });
-  onTestFinished(async () => void (await daemon.stop()));
+  onTestFinished(async () => {
+    await daemon.stop();
+  });
   let shown = '';
   const ctl = async (...args: string[]): Promise<string> => {
     const { stdout, stderr } = await daemon.confetctl(...args);
@@ -148,12 +151,11 @@ test('a daemon hides secrets, and nothing else', async () => {
     return stdout + stderr;
   };
   await ctl('put', '--wait', '/tls/pem', 'plain');
-  expect(await ctl('put', '--check', '--', '/tls/pem', KEY)).not.toContain(EXPOSED);
-  await daemon.confetctl('put', '--wait', '--', '/tls/pem', `${KEY}bad`);
+  await daemon.confetctl('put', '--wait', '--check=false', '--', '/tls/pem', `${KEY}bad`);
   expect([modeOf(confdir, 'tls'), readFileSync(join(confdir, 'tls'), 'utf8')]).toEqual(['644', 'plain']);
-  await ctl('put', '--wait', '--', '/tls/pem', KEY);
+  expect(await ctl('put', '--check', '--wait', '--', '/tls/pem', KEY)).not.toContain(EXPOSED);
   expect(modeOf(confdir, 'tls')).toBe('600');
-  await daemon.confetctl('put', '--wait', '/tls/pem', 'bad');
+  await daemon.confetctl('put', '--wait', '--check=false', '/tls/pem', 'bad');
   expect([modeOf(confdir, 'tls'), readFileSync(join(confdir, 'tls'), 'utf8')]).toEqual(['600', KEY]);
   await ctl('put', '--check', '/db/password', MARKER);
   await ctl('put', '--wait', '/db/password', MARKER);

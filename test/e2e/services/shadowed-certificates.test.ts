@@ -39,7 +39,7 @@ async function start(bind: string, list = '') {
         'certs/b.pem',
         `{{getv "/pem" ${JSON.stringify(b)}}}`,
         ['/pem'],
-        `service = ${service}`,
+        `service = ${service}\nmode = "0644"\nsensitive = false`,
       ),
     }),
   });

@@ -14,7 +14,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
     daemon = await Daemon.start({ args: ['--confdir', scratch()] });
     for (const args of [
       ['put', '/web/port', '80'],
-      ['put', '/secret', 'x'],
+      ['put', '/private', 'x'],
       ['user', 'add', 'root:secret'],
       ['user', 'grant-role', 'root', 'root'],
       ['user', 'add', 'alice:pass'],
@@ -35,7 +35,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
     const { page } = opened;
     await page.getByRole('alert').filter({ hasText: 'Authentication failed' }).waitFor();
     await expect.poll(() => page.getByRole('table').count(), POLL_OPTIONS).toBe(0);
-    expect(await page.textContent('body')).not.toContain('/secret');
+    expect(await page.textContent('body')).not.toContain('/private');
   });
 
   test('users see the keys that they may read, and can change those that they may write', async () => {
@@ -45,7 +45,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
     await page.getByRole('link', { name: 'Keys' }).click();
     for (const directory of ['/shared/', '/web/']) await page.getByText(directory, { exact: true }).click();
     await page.getByRole('link', { name: 'port' }).waitFor();
-    expect(await page.textContent('body')).not.toMatch(/secret|No keys/);
+    expect(await page.textContent('body')).not.toMatch(/private|No keys/);
     await page.getByRole('link', { name: 'name' }).click();
     await page.locator('pre.value').filter({ hasText: 'shop' }).waitFor();
     await expect.poll(() => page.getByRole('button', { name: 'Edit' }).count(), POLL_OPTIONS).toBe(0);
@@ -77,11 +77,11 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
   });
 
   test('a change is saved only if no one else has changed the key', async () => {
-    await using opened = await openSignedIn(daemon, 'root', 'secret', '#keys=/secret');
+    await using opened = await openSignedIn(daemon, 'root', 'secret', '#keys=/private');
     const { page } = opened;
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.getByLabel('Value', { exact: true }).fill('mine\nand more');
-    await asRoot('put', '/secret', 'theirs');
+    await asRoot('put', '/private', 'theirs');
     await page.getByRole('button', { name: 'Save' }).click();
     await page
       .getByRole('alert')

@@ -22,14 +22,17 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
       `[[template]]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.conf"\nkeys = ["/${name}"]\n${more}\n`;
     writeFiles(directory, {
       'templates/db.tmpl': 'password {{getv "/db/password" ""}}\n',
-      'templates/shared.tmpl': 'token {{getv "/shared/token" ""}}\n',
+      'templates/shared.tmpl': 'token {{getv "/shared/dsn" ""}}\n',
       'conf.d/all.toml': resource('db', 'mode = "0600"') + resource('shared'),
     });
     // The only reports are those of the test.
     daemon = await Daemon.start({ args: ['--confdir', directory, '--name=ams-1', '--report=false'] });
     await put(daemon, '/web/port', '8080');
+    // No file reads these two.
+    await put(daemon, '/other/apiToken', MARKER);
+    await put(daemon, '/other/pem', `${MARKER} -----BEGIN PRIVATE KEY-----`);
     for (const version of ['old', 'new']) {
-      await put(daemon, '/shared/token', `${MARKER}-token-${version}`);
+      await put(daemon, '/shared/dsn', `${MARKER}-token-${version}`);
       await put(daemon, '/db/password', `${MARKER}-${version}\nsecond line`);
     }
     await writeReports(daemon, [
@@ -56,7 +59,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     const row = (key: string) => page.getByRole('row').filter({ hasText: key }).first();
     await row('/db/password').getByRole('button', { name: 'Diff' }).click();
     await page.getByText('Not shown: the file is sensitive').waitFor({ timeout: 60_000 });
-    await row('/shared/token').getByRole('button', { name: 'Diff' }).click();
+    await row('/shared/dsn').getByRole('button', { name: 'Diff' }).click();
     await page.getByRole('button', { name: 'Show diff' }).waitFor();
     await row('/db/password').getByRole('button', { name: 'Undo…' }).click();
     await page.getByText('will be restored to').waitFor();
@@ -102,6 +105,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     await page.getByRole('searchbox').fill('/');
     await page.getByRole('link', { name: '/db/password ••••••' }).waitFor();
     await page.getByRole('link', { name: '/web/port 8080' }).waitFor();
+    expect(await pageText(opened)).not.toContain(MARKER);
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.getByRole('textbox').fill('9090');
     await page.getByRole('button', { name: 'Save', exact: true }).click();

@@ -76,7 +76,7 @@ async function apply({ check, sensitiveSubtrees = [], hidesReports }: Daemon, ..
   closeLater(server);
   const run = await confetctl(
     ['apply', '-', '--endpoints', server.endpoint, ...flags],
-    'app: {port: 80, db: {password: hunter2}}',
+    'app: {port: 80, db: {dsn: hunter2}}',
   );
   return { ...run, writes };
 }
@@ -95,7 +95,7 @@ test('shows each file, the host that has checked it, and what stayed unchecked',
     writes: 1,
     stderr: '',
     stdout: `+ /app/port  "80"
-+ /app/db/password  "hunter2"
++ /app/db/dsn  "hunter2"
 
 /etc/a would change
     @@ -1 +1 @@
@@ -155,11 +155,11 @@ test.each<[string, Daemon]>([
   ["the user can't see the files of other hosts", { check: {}, hidesReports: true }],
 ])('masks a value if %s', async (_name, daemon) => {
   const { stdout } = await apply(daemon);
-  expect(stdout).toContain('+ /app/db/password  (sensitive)\n');
+  expect(stdout).toContain('+ /app/db/dsn  (sensitive)\n');
   expect(stdout).not.toContain('hunter2');
   expect(JSON.parse((await apply(daemon, '-w', 'json')).stdout).keys[1]).toEqual({
     type: 'put',
-    key: btoa('/app/db/password'),
+    key: btoa('/app/db/dsn'),
     sensitive: true,
   });
 });

@@ -127,7 +127,7 @@ describe('files that the workers read for each handshake', () => {
   const pair = { ...PAIR, isReadLate: true, reader: WORKERS };
 
   test('a certificate waits for its key, but that of an authority needs none', async () => {
-    const rig = await started(pair, {}, { '/crt': first.crt });
+    const rig = await started(pair, { key: { mode: 0o644 } }, { '/crt': first.crt });
     expect(rig.status('crt').lastError).toContain('has no private key');
     await rig.put({ '/key': first.key });
     expect(reasons(rig)).toEqual({});
