@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
+import type { Credential } from '../lib/credentials/index.js';
 import {
   describeOrigin,
   type FlagOrigin,
@@ -42,6 +43,8 @@ export interface Config {
   readonly command: readonly string[] | undefined;
   /** The command that a daemon supervises, if any. */
   readonly exec: ExecSettings | undefined;
+  /** The passwords and tokens among the settings. */
+  readonly credentials: readonly Credential[];
   /** Messages to log once the log exists. */
   readonly warnings: readonly string[];
 }
@@ -149,7 +152,16 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   }
   if (!runsOnce && (servesKeys(flags) || clientUrlsGiven)) warnings.push(...checkTlsFlags(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
-  return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, command, exec, warnings };
+  return {
+    flags,
+    logLevel,
+    clientUrlsGiven,
+    peerUrlsGiven,
+    command,
+    exec,
+    credentials: settings.credentials,
+    warnings,
+  };
 }
 
 /**

@@ -115,6 +115,10 @@ export const DAEMON_FLAGS = {
     'state-dir': flag.string(
       'directory in which confetd records what it has written and reloaded; default DATA-DIR/render for a member',
     ),
+    'pass-env': flag.list(
+      "variable with one of confetd's own passwords or tokens, such as VAULT_TOKEN, that commands, hooks and the program after -- inherit nevertheless; may be repeated",
+      { separator: ',' },
+    ),
     'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload command or hook', 10),
   }),
   ...under('Backend', {

@@ -1,3 +1,4 @@
+import type { Credential } from '../lib/credentials/index.js';
 import { type FlagSet, type FlagValues, flag, parseFlags, resolveSettings } from '../lib/flags/index.js';
 import { ConfetdError } from '../lib/index.js';
 import { SYNTAXES } from '../lib/syntax/index.js';
@@ -23,7 +24,7 @@ const STRICT = flag.boolean('treat warnings as errors');
 const CONFDIR_FLAGS = {
   ...daemonFlags('confdir', 'config-file', 'prefix', 'prefix-mode'),
   strict: STRICT,
-  ...daemonFlags('render-timeout', 'max-output-bytes'),
+  ...daemonFlags('render-timeout', 'max-output-bytes', 'pass-env'),
   reveal: { ...reveal, usage: 'show the content and errors of sensitive files too' },
 } as const;
 
@@ -108,6 +109,8 @@ export interface PreviewCommandLine<Flags extends FlagSet> {
   readonly command?: readonly string[] | undefined;
   /** Whether no flag, variable or file says where the keys come from. */
   readonly isBackendImplied?: boolean;
+  /** The passwords and tokens among the settings. */
+  readonly credentials: readonly Credential[];
   /** Messages to show to the user. */
   readonly warnings: readonly string[];
 }
@@ -133,7 +136,11 @@ export function parsePreviewCommandLine<Flags extends FlagSet>(
     backendName === undefined
       ? given
       : { ...given, given: new Map([...given.given, ['backend', [backendName]]]) };
-  const { values, origins, implied, warnings } = readSettings(withBackend, env, backendName !== undefined);
+  const { values, origins, implied, credentials, warnings } = readSettings(
+    withBackend,
+    env,
+    backendName !== undefined,
+  );
   const flags = withEtcdctlEndpoints({ ...values, ...implied }, env);
   return {
     flags,
@@ -143,6 +150,7 @@ export function parsePreviewCommandLine<Flags extends FlagSet>(
     commandFlags: resolveSettings(flagSet, given).values,
     args: backendName === undefined ? rest : rest.slice(1),
     command: dashes === undefined ? undefined : given.rest.slice(dashes),
+    credentials,
     warnings,
   };
 }

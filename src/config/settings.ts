@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Credential } from '../lib/credentials/index.js';
 import {
   type FlagOrigin,
   type FlagSet,
@@ -13,12 +14,14 @@ import { ConfetdError, isExecutable, PACKAGE_ROOT } from '../lib/index.js';
 import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../render/confdir/index.js';
 import { BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
+import { findCredentials } from './credentials.js';
 import { backendVariableConflicts, isIgnoredByConfd, withoutServiceVariables } from './environment.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { readLayers, usesBackend } from './layers.js';
 import { UNSUPPORTED_BACKENDS } from './unsupported-backends.js';
 
 interface DaemonSettings extends Pick<Settings<typeof DAEMON_FLAGS>, 'values' | 'origins'> {
+  readonly credentials: readonly Credential[];
   /** About each setting that is ignored. */
   readonly warnings: readonly string[];
   /** The flags whose values follow from other settings. */
@@ -85,6 +88,7 @@ export function readSettings(
       ...(forkSyntax && { forkSyntax }),
     },
     file,
+    credentials: findCredentials(values, layers, settings.variables, env),
     warnings: [
       ...given.warnings,
       ...conflicts,

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import { type CliDeps, type CommandExit, type Output, runConfetctl } from '../cli/index.js';
+import { protectCredentials } from '../lib/credentials/index.js';
 import { systemCode } from '../lib/index.js';
 import { accountName, importInitProcess } from '../lib/linux/index.js';
 import { nodeDns } from '../lib/net/index.js';
@@ -56,6 +57,7 @@ const deps: CliDeps = {
   operatingSystem: async () => (await importLinuxOs()).linuxOs(clock),
   services: async () => (await import('./adapters/service-deps.js')).loadServiceDeps(),
   execute,
+  protectCredentials,
   interruptSignal,
   interruptible: interruptible(clock),
 };

@@ -3,6 +3,7 @@
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
 import { type Config, importConfig, importSettings } from '../config/index.js';
+import { protectCredentials } from '../lib/credentials/index.js';
 import { codeOf, givenEnvironment, messageOf, snapshotEnvironment, startThreadPool } from '../lib/index.js';
 import { importInitProcess, raise } from '../lib/linux/index.js';
 import { logToStderr, writeStdout } from '../lib/log/index.js';
@@ -92,6 +93,7 @@ async function run(): Promise<number> {
   try {
     // Loaded late, so that --help and --version don't wait for these modules.
     const { flags } = config;
+    protectCredentials(config.credentials, flags['pass-env']);
     const { PREVIEW_ALIASES } = await importSettings();
     if (PREVIEW_ALIASES.some((name) => flags[name]))
       return await (await import('./commands/aliases.js')).runAlias(config, givenEnvironment());

@@ -17,6 +17,13 @@ export {
   visibleNames,
 } from './parse.js';
 export {
+  credentialsInVariables,
+  type FindSecrets,
+  passwordOfLogin,
+  passwordsOfUrls,
+  wholeValue,
+} from './secrets.js';
+export {
   describeOrigin,
   type FlagOrigin,
   overriddenWarning,

@@ -21,6 +21,8 @@ export interface SettingsOptions {
 export interface Settings<Flags extends FlagSet> {
   readonly values: FlagValues<Flags>;
   readonly origins: Readonly<Record<keyof Flags & string, FlagOrigin>>;
+  /** The variables that are set for a flag, even if they are overridden, each with the name of its flag. */
+  readonly variables: ReadonlyMap<string, string>;
   /** Warnings about variables and entries of the file that another source overrides with a different value. */
   readonly conflicts: readonly string[];
   /**
@@ -49,6 +51,7 @@ export function resolveSettings<Flags extends FlagSet>(
   const { env = {}, envPrefixes = [], defaultPrefix, file } = options;
   const values: Record<string, FlagValue> = {};
   const origins: Record<string, FlagOrigin> = {};
+  const variables = new Map<string, string>();
   const conflicts: string[] = [];
   const prefixes = prefixesInUse(envPrefixes, env);
   const defaultPrefixes = prefixesInUse(defaultPrefix === undefined ? [] : [defaultPrefix], env);
@@ -59,8 +62,10 @@ export function resolveSettings<Flags extends FlagSet>(
       ...variableSources(name, spec, env, prefixes),
       ...fileSources(name, spec, file),
     ];
-    const [winner, ...others] =
-      sources.length > 0 ? sources : variableSources(name, spec, env, defaultPrefixes);
+    const defaults = variableSources(name, spec, env, defaultPrefixes);
+    for (const { origin } of [...sources, ...defaults])
+      if (typeof origin === 'object' && 'variable' in origin) variables.set(origin.variable, name);
+    const [winner, ...others] = sources.length > 0 ? sources : defaults;
     const [value, origin] =
       winner === undefined ? [spec.default, 'default' as const] : [winner.read(), winner.origin];
     values[name] = value;
@@ -72,6 +77,7 @@ export function resolveSettings<Flags extends FlagSet>(
   return {
     values: values as FlagValues<Flags>,
     origins: origins as Settings<Flags>['origins'],
+    variables,
     conflicts,
     warnings: unusedVariableWarnings(flags, options),
   };

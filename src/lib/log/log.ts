@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { maskCredentials } from '../credentials/protection.js';
 import type { Log, LogLevel } from '../io/log.js';
 import { printableJson } from '../text/printable.js';
 
@@ -20,9 +21,16 @@ export async function pinoLog(
   const stream = {
     [Symbol.for('pino.metadata')]: true,
     lastLevel: 0,
-    write: (line: string) => write(printableJson(line), PINO_LEVELS[stream.lastLevel] ?? 'info'),
+    write: (line: string) => write(printableJson(maskStrings(line)), PINO_LEVELS[stream.lastLevel] ?? 'info'),
   };
   return pino<never>(options, stream);
+}
+
+/** Masks the string values of a line of JSON, in which a credential's quotes and backslashes are escaped. */
+function maskStrings(line: string): string {
+  return line.replace(/"[^"\\]*(?:\\.[^"\\]*)*"(:?)/g, (text, colon) =>
+    colon ? text : JSON.stringify(maskCredentials(JSON.parse(text))),
+  );
 }
 
 /** Logs what libraries print with `console.error`, so that every line has the log's format. */

@@ -1,3 +1,4 @@
+import { maskCredentials } from '../credentials/protection.js';
 import type { Log } from '../io/log.js';
 import { printable } from '../text/printable.js';
 import { journalFormat } from './journal.js';
@@ -10,9 +11,9 @@ export function writeStdout(output: string | Buffer): void {
   process.stdout.write(typeof output === 'string' ? printable(output) : output);
 }
 
-/** Like {@link writeStdout}, for standard error. */
+/** Like {@link writeStdout}, for standard error. Also masks this process's credentials in a message. */
 export function writeStderr(output: string | Buffer): void {
-  process.stderr.write(typeof output === 'string' ? printable(output) : output);
+  process.stderr.write(typeof output === 'string' ? printable(maskCredentials(output)) : output);
 }
 
 /** Like {@link writeStderr}, for a message that has a priority in systemd's journal. */

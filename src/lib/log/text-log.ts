@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import { maskCredentials } from '../credentials/protection.js';
 import { type Log, type LogLevel, logTo } from '../io/log.js';
 import { printable } from '../text/printable.js';
 
@@ -45,7 +46,7 @@ export function terminalLog(
 
 function messageLines(fields: object, message: string): string[] {
   const error = 'error' in fields && typeof fields.error === 'string' ? `: ${fields.error}` : '';
-  return `${message}${error}`.trimEnd().split('\n');
+  return maskCredentials(`${message}${error}`).trimEnd().split('\n');
 }
 
 /** Fields that are already part of the message, or useful only to programs, which read --log-format json. */
@@ -57,7 +58,7 @@ const MAX_FIELD_LENGTH = 2_000;
 function formatFields(fields: object, message: string, omitted: ReadonlySet<string>): string {
   return Object.entries(fields)
     .filter(([name, value]) => value !== undefined && value !== '' && !omitted.has(name))
-    .map(([name, value]) => [name, formatValue(value)] as const)
+    .map(([name, value]) => [name, maskCredentials(formatValue(value))] as const)
     .filter(([, text]) => !mentions(message, text))
     .map(([name, text]) => {
       const clipped = text.slice(0, MAX_FIELD_LENGTH);

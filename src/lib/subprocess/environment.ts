@@ -1,4 +1,5 @@
 import { userInfo } from 'node:os';
+import { withheldNames, withoutCredentials } from '../credentials/protection.js';
 import { givenEnvironment } from '../masked-variables.js';
 
 /** Where daemons are installed. On Debian, the PATH of an ordinary user and that of cron lack these directories. */
@@ -17,14 +18,20 @@ export function searchPath(inherited: string | undefined): string {
 }
 
 /**
- * The environment that other programs inherit. It has a HOME even if this process has none, as in a systemd unit without
- * `User=`: git would ignore the account's settings, and `$HOME/file` would be `/file`.
+ * The environment that other programs inherit, which lacks this process's credentials. It has a HOME even if this process
+ * has none, as in a systemd unit without `User=`: git would ignore the account's settings, and `$HOME/file` would be `/file`.
  */
 export function inheritedEnvironment(): Readonly<NodeJS.ProcessEnv> {
-  const env = givenEnvironment();
+  const env = withoutCredentials(givenEnvironment());
   if (env.HOME) return env;
   home ??= lookUpHome();
   return { ...env, HOME: home };
+}
+
+/** The variables that other programs don't inherit. Only a command that supplies keys gets them. */
+export function withheldVariables(): Readonly<Record<string, string>> {
+  const variables = Object.entries(givenEnvironment()).filter(([name]) => withheldNames().includes(name));
+  return Object.fromEntries(variables.map(([name, value = '']) => [name, value]));
 }
 
 /** Cached, because the lookup blocks the thread, and may ask a name service. */

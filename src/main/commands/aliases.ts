@@ -34,10 +34,10 @@ export async function runAlias(config: Config, env: NodeJS.ProcessEnv): Promise<
 
 /** Builds the command line of the command that an alias stands for. Its flags have their defaults, except for `overrides`. */
 function toCommandLine<Flags extends FlagSet>(
-  { flags, warnings }: Config,
+  { flags, credentials, warnings }: Config,
   flagSet: Flags,
   overrides: Partial<FlagValues<Flags>>,
 ): PreviewCommandLine<Flags> {
   const defaults = resolveSettings(flagSet, parseFlags(flagSet, [])).values;
-  return { flags, commandFlags: { ...defaults, ...overrides }, args: [], warnings };
+  return { flags, commandFlags: { ...defaults, ...overrides }, args: [], credentials, warnings };
 }

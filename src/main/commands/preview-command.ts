@@ -1,6 +1,7 @@
 // The code that `confetd render` and `confetd validate` share.
 
 import { type PreviewCommandLine, parsePreviewCommandLine } from '../../config/index.js';
+import { protectCredentials } from '../../lib/credentials/index.js';
 import type { FlagSet } from '../../lib/flags/index.js';
 import { messageOf } from '../../lib/index.js';
 import { writeStderr, writeStdout } from '../../lib/log/index.js';
@@ -35,6 +36,7 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     writeStdout((await import('../help.js')).subcommandHelp(name, { usage, flags }, argv));
     return 0;
   }
+  protectCredentials(commandLine.credentials, commandLine.flags['pass-env']);
   exitOnClosedPipe();
   try {
     return await run(commandLine, env);

@@ -1,3 +1,4 @@
+import { maskCredentials } from '../../lib/credentials/index.js';
 import { messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
@@ -64,7 +65,7 @@ export class Executor {
       : this.#runCommand(hook, target, input, signal));
     // A run that has succeeded just before the signal still counts, or its events would be delivered twice.
     if (result.is !== 'succeeded' && signal.aborted) return undefined;
-    const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
+    const output = maskCredentials(result.output).trim().slice(-MAX_OUTPUT_LENGTH);
     const { revision, count, gap } = input;
     const redacted = `[redacted: see confetctl why --reveal ${shellOperand(hook.name)}]`;
     const isHidden = output !== '' && (sensitive ?? this.#mayPrintSecrets(hook, input));

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { maskCredentials } from '../../lib/credentials/index.js';
 import { loadPackage } from '../../lib/index.js';
 
 export interface DiffOptions {
@@ -48,9 +49,10 @@ export function unifiedDiff(
     { context, timeout: maxMs, headerOptions: FILE_HEADERS_ONLY },
   );
   if (patch === undefined) return undefined;
-  const lines = patch.split('\n');
+  const masked = maskCredentials(patch);
+  const lines = masked.split('\n');
   if (!lines.some((line) => line.startsWith('@@'))) return '';
-  if (lines.length <= maxLines) return patch;
+  if (lines.length <= maxLines) return masked;
   return `${lines.slice(0, maxLines).join('\n')}\n(${lines.length - maxLines} more lines)\n`;
 }
 

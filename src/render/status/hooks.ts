@@ -1,3 +1,4 @@
+import { maskCredentials } from '../../lib/credentials/index.js';
 import type {
   CommandStatus,
   HookStatus,
@@ -45,7 +46,12 @@ export function withHooks<Files extends Omit<RenderStatusResponse, 'resources'>>
   };
   const outage = reports.map(({ state }) => state).find((state) => state.is === 'Disconnected');
   if (outage === undefined || files.sourceState === 'lost') return status;
-  return { ...status, sourceState: 'lost', sourceError: outage.error, sourceSince: outage.since };
+  return {
+    ...status,
+    sourceState: 'lost',
+    sourceError: maskCredentials(outage.error),
+    sourceSince: outage.since,
+  };
 }
 
 function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined): HookStatus {

@@ -1,3 +1,4 @@
+import { maskCredentials } from '../../lib/credentials/index.js';
 import { groupsOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type {
@@ -306,7 +307,10 @@ export class RenderProgress {
       resources: listed.map((file) => this.#statusOf(file, held.get(file.dest))),
       ...(unlistedPending > 0 && { unlistedPending }),
       ...feed.state.fields,
-      configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
+      configErrors: errors
+        .map(({ message }) => message)
+        .filter((message) => !told.has(message))
+        .map(maskCredentials),
       configErrorCount: errors.length,
       staleLists: [],
       halts: [],

@@ -1,4 +1,5 @@
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
+import { PASS_ENV_FLAG } from '../invocation/credentials.js';
 
 /** Flags of every API 2 command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {
@@ -21,6 +22,7 @@ export const GLOBAL_FLAGS = {
     default: 5_000,
   }),
   username: flag.string('user, optionally with the password, as in user:password', { short: 'u' }),
+  'pass-env': PASS_ENV_FLAG,
   'ca-file': flag.string("PEM file of the CAs that verify the server's certificate", { aliases: ['cacert'] }),
   'cert-file': flag.string('PEM file of the client certificate', { aliases: ['cert'] }),
   'key-file': flag.string("PEM file of the client certificate's key", { aliases: ['key'] }),

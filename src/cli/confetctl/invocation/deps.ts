@@ -1,4 +1,5 @@
 import type { HealthCheck, ProcessIdentity } from '../../../fleet/index.js';
+import type { Credential } from '../../../lib/credentials/index.js';
 import type { Clock, Dns, Random } from '../../../lib/io/index.js';
 import type { LocalSocket } from '../../../lib/local-socket/index.js';
 import type { RunCommand, StartChild } from '../../../lib/subprocess/index.js';
@@ -130,6 +131,8 @@ export interface CliDeps {
     env: Readonly<Record<string, string>>,
     stdin?: 'inherit' | 'ignore',
   ): Promise<CommandExit>;
+  /** Keeps these variables, except those that are `passed`, from all programs that this process runs. */
+  protectCredentials?(credentials: readonly Credential[], passed: readonly string[]): void;
   /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer terminate the process. */
   interruptSignal(): AbortSignal;
   /**

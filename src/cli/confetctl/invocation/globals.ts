@@ -5,6 +5,7 @@ import { logTo, retryFor } from '../../../lib/io/index.js';
 import { importReloadableTls } from '../../../lib/net/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { srvEndpoints } from '../../srv-discovery.js';
+import { PASS_ENV_FLAG } from './credentials.js';
 import type { CliDeps } from './deps.js';
 
 export const DEFAULT_ADDRESS = { host: '127.0.0.1', port: 2379 };
@@ -58,6 +59,7 @@ export const GLOBAL_FLAGS = {
     { synonyms: ['username'] },
   ),
   password: flag.string('password of --user, which then holds only the name'),
+  'pass-env': PASS_ENV_FLAG,
   'discovery-srv': flag.string('domain whose SRV records list the endpoints', { short: 'd' }),
   'discovery-srv-name': flag.string('suffix of the service in these records, as in _etcd-client-NAME'),
   'insecure-discovery': flag.boolean('accept SRV records of endpoints without TLS', { default: true }),

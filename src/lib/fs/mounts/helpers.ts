@@ -1,5 +1,6 @@
 import { fork } from 'node:child_process';
 import { Mutex } from '../../concurrency.js';
+import { withoutCredentials } from '../../credentials/protection.js';
 import { ConfetdError, messageOf, systemError } from '../../errors.js';
 import type { Clock, Timer } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
@@ -32,6 +33,7 @@ export const forkHelper: StartHelper = (onMessage, onEnd) => {
   const child = fork(script, {
     execPath,
     execArgv: [],
+    env: withoutCredentials(process.env),
     serialization: 'advanced',
     stdio: 'ignore',
     // Ctrl-C in a terminal must not end it in the middle of a swap.

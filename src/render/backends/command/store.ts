@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
+import { maskCredentials } from '../../../lib/credentials/index.js';
 import { messageOf } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
-import { describeExit, type RunCommand } from '../../../lib/subprocess/index.js';
+import { describeExit, type RunCommand, withheldVariables } from '../../../lib/subprocess/index.js';
 import { printableLine, truncated, withoutVolatile } from '../../../lib/text/index.js';
 import { parseKeysFile } from '../file/keys-file.js';
 import type { KeyStore, Listing, RelistOptions } from '../relisting.js';
@@ -75,6 +76,7 @@ export class CommandStore implements KeyStore {
       // The signal has the deadline.
       timeoutMs: Number.POSITIVE_INFINITY,
       signal: AbortSignal.any([signal, overflow.signal]),
+      env: withheldVariables(),
       onStdout: (chunk) => {
         bytes += chunk.length;
         if (bytes > MAX_OUTPUT_BYTES) overflow.abort();
@@ -84,7 +86,7 @@ export class CommandStore implements KeyStore {
     if (overflow.signal.aborted) throw new Error(`it has printed more than ${MAX_OUTPUT_BYTES >> 20} MiB`);
     if (!ok) {
       const how = exit.type === 'cancelled' ? `killed: ${messageOf(signal.reason)}` : describeExit(exit);
-      throw new Error(this.#describeFailure(how, output));
+      throw new Error(this.#describeFailure(how, maskCredentials(output)));
     }
     this.#logged = undefined;
     const stdout = Buffer.concat(chunks);

@@ -1,3 +1,4 @@
+import { maskCredentials } from '../../../lib/credentials/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../../proto/generated/render.js';
 
@@ -43,7 +44,7 @@ export class SourceState {
 
   /** The connection is lost. Returns false if that was known already. */
   onDisconnected(reason: string, sinceMs?: number, authError = ''): boolean {
-    this.fields.sourceError = reason;
+    this.fields.sourceError = maskCredentials(reason);
     this.fields.sourceAuthError = authError;
     return this.#enter('lost', sinceMs);
   }

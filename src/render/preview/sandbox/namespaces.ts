@@ -1,4 +1,5 @@
 import { basename, dirname, join } from 'node:path';
+import { maskCredentials } from '../../../lib/credentials/index.js';
 import { helperCommand, helperVariables, systemCode } from '../../../lib/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
 import type { RenderFiles } from '../../disk/index.js';
@@ -72,7 +73,11 @@ export async function runInNamespaces(
   // Only the helper writes here, but Node.js may add warnings.
   const results = lines
     .filter((line) => line.startsWith('{'))
-    .map((line) => JSON.parse(line) as SandboxResult);
+    .map((line) => JSON.parse(line) as SandboxResult)
+    // The helper doesn't know this process's credentials.
+    .map((result) =>
+      result.type === 'ran' ? { ...result, output: maskCredentials(result.output) } : result,
+    );
   const reason = signal.aborted ? OUT_OF_TIME : `the sandbox has ended early: ${describeExit(exit)}`;
   return { results: commands.map((_command, index) => results[index] ?? { type: 'unfinished', reason }) };
 }

@@ -1,3 +1,4 @@
+import { maskCredentials } from '../../../lib/credentials/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
@@ -109,7 +110,8 @@ export class Activator {
     const beganAtMs = clock.monotonicMs();
     const resources = files.map(({ file }) => file.resource);
     const redact = sensitivity.quoteRedactor(resources);
-    const { result: unredacted, verdict } = await this.#run(request);
+    const { result: raw, verdict } = await this.#run(request);
+    const unredacted = { ...raw, reason: maskCredentials(raw.reason), output: maskCredentials(raw.output) };
     const result = redactResult(unredacted, redact);
     const durationMs = clock.monotonicMs() - beganAtMs;
     if (result.exit?.type === 'killed') await sleep(clock, STOP_FOLLOWS_MS, stopping);

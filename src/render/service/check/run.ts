@@ -1,4 +1,6 @@
+import { maskCredentials } from '../../../lib/credentials/index.js';
 import {
+  type CommandOptions,
   type CommandResult,
   type CommandSpec,
   commandText,
@@ -40,10 +42,14 @@ export async function runForFiles(
   const input = staged === undefined && { input: `${list}\n` };
   const filled = substitute(command, { src, dest });
   const options = { ...limits, env, ...input };
-  if (context === undefined) return run(filled, options);
-  let result = await run(filled, { ...options, context });
+  const runMasked = async (given: CommandOptions): Promise<CommandResult> => {
+    const result = await run(filled, given);
+    return { ...result, output: maskCredentials(result.output) };
+  };
+  if (context === undefined) return runMasked(options);
+  let result = await runMasked({ ...options, context });
   if (!result.ok && context.wrongGuessSign !== undefined && result.output.includes(context.wrongGuessSign))
-    result = await run(filled, { ...options, context: { ...context, args: [] } });
+    result = await runMasked({ ...options, context: { ...context, args: [] } });
   return {
     ...result,
     output: hideSecrets(result.output, context.secrets, `${commandText(filled)}\n${list}`),

@@ -1,0 +1,33 @@
+// Finds the passwords in the values of flags and variables.
+
+import type { Credential } from '../credentials/protection.js';
+
+/** Returns the secret parts of a value. If there are none, the value is no credential. */
+export type FindSecrets = (value: string) => readonly string[];
+
+/** For a password or a token. */
+export const wholeValue: FindSecrets = (value) => (value === '' ? [] : [value]);
+
+/** For `NAME` or `NAME:PASSWORD`. */
+export const passwordOfLogin: FindSecrets = (value) => wholeValue(/:(.*)/s.exec(value)?.[1] ?? '');
+
+/** For addresses such as `redis://NAME:PASSWORD@HOST`, with or without a scheme. Returns each password also decoded. */
+export const passwordsOfUrls: FindSecrets = (value) =>
+  [...value.matchAll(/:([^\s/,]+?)@[^\s/@,]*(?=[\s/,]|$)/g)].flatMap(([, password = '']) => {
+    try {
+      return [password, decodeURIComponent(password)];
+    } catch {
+      return [password];
+    }
+  });
+
+/** Returns a credential for each of the `variables` that holds a secret. `finders` has an entry for each flag that can. */
+export function credentialsInVariables(
+  variables: ReadonlyMap<string, string>,
+  env: Readonly<Record<string, string | undefined>>,
+  finders: Readonly<Record<string, FindSecrets>>,
+): readonly Credential[] {
+  return [...variables]
+    .map(([name, flag]) => ({ name, secrets: finders[flag]?.(env[name] ?? '') ?? [] }))
+    .filter(({ secrets }) => secrets.length > 0);
+}
