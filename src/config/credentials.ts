@@ -4,11 +4,11 @@ import type { Credential } from '../lib/credentials/index.js';
 import {
   credentialsInVariables,
   type FindSecrets,
+  type FlagValue,
   passwordOfLogin,
   passwordsOfUrls,
   wholeValue,
 } from '../lib/flags/index.js';
-import type { DaemonFlags } from './flags.js';
 import { type Backend, type Layer, usesBackend } from './layers.js';
 
 const FLAG_SECRETS = {
@@ -46,7 +46,7 @@ const BACKEND_SECRETS: Partial<Record<Backend, Readonly<Record<string, FindSecre
  * `variables` has the flag that each variable stands for.
  */
 export function findCredentials(
-  values: Readonly<Record<string, unknown>> & Pick<DaemonFlags, 'client-cert'>,
+  values: Readonly<Record<string, FlagValue>>,
   layers: readonly Layer[],
   variables: ReadonlyMap<string, string>,
   env: NodeJS.ProcessEnv,

@@ -11,6 +11,7 @@ import { reflection } from './grpc/services/reflection.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
 import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
+import { signOutRoute } from './http/sign-out.js';
 import { type PageFiles, pageRoutes } from './http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS, type Http2Limits } from './http2/limits.js';
 import { Http2Server } from './http2/server.js';
@@ -78,11 +79,20 @@ export class ClientApi extends Listener {
       options.servesJson === false ? [] : gatewayRoutes(services, context, counts, options.versions);
     const v2 = options.servesV2 === false ? [] : v2Routes(methods, clock);
     const page = options.page === undefined ? [] : pageRoutes(options.page, options.pageToken);
-    const http = httpRouter([...pathRoutes(methods.paths, PATH_FORMATTERS), ...gateway, ...v2, ...page], {
-      maxBodyBytes: methods.limits.maxRequestBytes,
-      requestBudget,
-      log,
-    });
+    const http = httpRouter(
+      [
+        ...pathRoutes(methods.paths, PATH_FORMATTERS),
+        ...gateway,
+        ...v2,
+        ...page,
+        signOutRoute(methods.signOut),
+      ],
+      {
+        maxBodyBytes: methods.limits.maxRequestBytes,
+        requestBudget,
+        log,
+      },
+    );
     super({
       grpc,
       http: enforceBrowserPolicy(gate.http(http, options.pageToken), options.browsers),

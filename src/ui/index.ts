@@ -15,10 +15,12 @@ import { maintainConnection, reconnect } from './live.js';
 import { mountPage } from './page.js';
 import { guardPendingEdits } from './pending-edits.js';
 import { onHashChange } from './route.js';
+import { trackUser } from './sign-out.js';
 
 takePageToken();
 void maintainConnection();
 guardPendingEdits();
+trackUser();
 addEventListener('hashchange', () => {
   if (takePageToken()) reconnect();
   onHashChange();

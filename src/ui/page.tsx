@@ -1,6 +1,7 @@
-import { effect } from '@preact/signals';
+import { computed, effect } from '@preact/signals';
 import { render } from 'preact';
 import { route } from './route.js';
+import { isSigningOut } from './sign-out.js';
 import { cluster, connection, heading, hosts, session } from './state.js';
 import { ClusterPage } from './views/cluster/cluster.js';
 import { ErrorBoundary } from './views/error-boundary.js';
@@ -12,9 +13,14 @@ import { OverviewPage } from './views/hosts/overview.js';
 import { KeysPage } from './views/keys/keys.js';
 import { PendingTransaction } from './views/keys/transaction.js';
 import { UndoDialog } from './views/keys/undo.js';
-import { AccessDenied, SignIn } from './views/sign-in.js';
+import { AccessDenied, SignedOut, SignIn } from './views/sign-in.js';
+
+const needsSignIn = computed(() => session.value?.isAuthEnabled === true && session.value.user === undefined);
 
 function Page() {
+  if (isSigningOut.value) return <SignedOut />;
+  // After an expired session, anybody may sit at the screen.
+  const showsData = !needsSignIn.value;
   return (
     <>
       <Header />
@@ -22,15 +28,13 @@ function Page() {
         <StatusLine />
       </ErrorBoundary>
       <main>
-        <PendingTransaction />
+        {showsData && <PendingTransaction />}
         <ErrorBoundary key={route.value.view} name="This view">
           <View />
         </ErrorBoundary>
-        <Answers />
+        {showsData && <Answers />}
       </main>
-      <ErrorBoundary name="The dialog">
-        <UndoDialog />
-      </ErrorBoundary>
+      <ErrorBoundary name="The dialog">{showsData && <UndoDialog />}</ErrorBoundary>
     </>
   );
 }
@@ -40,7 +44,7 @@ function View() {
   if (currentSession === undefined)
     return connection.value.state === 'lost' ? null : <p class="muted">Loading …</p>;
   if (currentSession.deniedError !== undefined) return <AccessDenied error={currentSession.deniedError} />;
-  if (currentSession.isAuthEnabled && currentSession.user === undefined) return <SignIn />;
+  if (needsSignIn.value) return <SignIn />;
   if (cluster.value === undefined) return <p class="muted">Loading …</p>;
   const { value: currentRoute } = route;
   if (currentRoute.view === 'keys') return <KeysPage />;
@@ -66,6 +70,7 @@ function View() {
 export function mountPage(): void {
   render(<Page />, document.body);
   effect(() => {
-    document.title = hosts.value.length === 0 ? 'confetd' : `${heading.value} · confetd`;
+    document.title =
+      isSigningOut.value || hosts.value.length === 0 ? 'confetd' : `${heading.value} · confetd`;
   });
 }

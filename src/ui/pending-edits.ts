@@ -1,7 +1,6 @@
-import { effect, signal } from '@preact/signals';
+import { signal } from '@preact/signals';
 import type { ByteString } from '../lib/index.js';
 import type { KeyValue, KeyWrite } from './api/kv.js';
-import { session } from './state.js';
 
 export interface PendingEdit extends KeyWrite {
   readonly base: KeyValue | undefined;
@@ -23,16 +22,9 @@ export function addPendingEdit(edit: PendingEdit): void {
   pendingEdits.value = [...pendingEdits.value.filter(({ key }) => key !== edit.key), edit];
 }
 
-/** Asks before the tab is closed with pending edits. They outlast an expired session, but no other user gets them. */
+/** Asks before the tab is closed with pending edits. */
 export function guardPendingEdits(): void {
   addEventListener('beforeunload', (event) => {
     if (pendingEdits.value.length > 0) event.preventDefault();
-  });
-  let owner: string | undefined;
-  effect(() => {
-    const user = session.value?.user;
-    if (user === undefined || user === owner) return;
-    owner = user;
-    pendingEdits.value = [];
   });
 }

@@ -7,6 +7,7 @@
 
 export {
   asksForAllHelp,
+  type FlagValue,
   type FlagValues,
   findFlag,
   flagNames,

@@ -100,7 +100,7 @@ export interface TokenGrant {
   user: string;
   /** SHA-256. */
   tokenDigest: Buffer;
-  /** The revision of the users and roles at which the password was checked. */
+  /** The revision of the users and roles at which the password was checked. 0 ends the token instead. */
   authRevision: number;
 }
 

@@ -25,7 +25,7 @@ import { memberPaths, type PathMethods } from './http-paths.js';
 import { leaseMethods } from './lease.js';
 import { type ApiLimits, DEFAULT_API_LIMITS } from './limits.js';
 import { maintenanceMethods } from './maintenance.js';
-import { MemberGate, type ServiceMethods } from './method.js';
+import { MemberGate, type Method, type ServiceMethods } from './method.js';
 import { type RenderMethods, renderMethods } from './render.js';
 import { memberRenderAuthorizer } from './render-authorizer.js';
 import type { RenderControl } from './render-control.js';
@@ -53,6 +53,8 @@ export interface MethodTable {
   readonly ClusterView: ServiceMethods<typeof ClusterViewService>;
   readonly Maintenance: ServiceMethods<typeof MaintenanceService>;
   readonly Auth: AuthMethods;
+  /** Ends the caller's token. */
+  readonly signOut: Method<unknown, void>;
   readonly History: ServiceMethods<typeof HistoryService>;
   readonly Lock: ServiceMethods<typeof LockService>;
   readonly Election: ServiceMethods<typeof ElectionService>;
@@ -173,6 +175,10 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
     },
     ClusterView: clusterViewMethods(member, gate, deps.ownProblems),
     Maintenance: maintenanceMethods({ member, gate, headers, versions: deps.versions, snapshots }),
+    signOut: gate.method({
+      permission: 'user',
+      run: (_request, { user }, { credentials }) => member.users.signOut(credentials.token, user),
+    }),
     Auth: authMethods(member, gate),
     History: {
       changes: gate.method({

@@ -12,6 +12,7 @@ import { PATH_FORMATTERS, pathRoutes } from '../http/path-routes.js';
 import { cleanPath, parseTarget } from '../http/request-target.js';
 import { json } from '../http/response.js';
 import { httpRouter, type Route } from '../http/router.js';
+import { SIGN_OUT_PATH } from '../http/sign-out.js';
 import { type PageFiles, pageRoutes } from '../http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';
@@ -110,7 +111,8 @@ export class ProxyApi extends Listener {
       http: enforceBrowserPolicy(
         gate.http((request: IncomingRequest, response: OutgoingResponse) => {
           const path = cleanPath(parseTarget(request.url ?? '')?.path ?? '/');
-          if (localPaths.has(path) || LOCAL_DIRECTORIES.test(path)) router(request, response);
+          const isLocal = localPaths.has(path) || (LOCAL_DIRECTORIES.test(path) && path !== SIGN_OUT_PATH);
+          if (isLocal) router(request, response);
           else http(request, response);
         }, pageToken),
         browsers,

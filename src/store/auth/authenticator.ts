@@ -38,10 +38,7 @@ export class MemberAuthenticator implements Authenticator {
     const { state, authProviders, replicator } = this.#deps;
     if (!state.isEnabled) return certificate === '' ? ANONYMOUS : this.#principal('', certificate);
     if (token !== '') {
-      const owner = authProviders.tokens.find(
-        token.startsWith(BEARER) ? token.slice(BEARER.length) : token,
-        replicator,
-      );
+      const owner = authProviders.tokens.find(withoutBearer(token), replicator);
       if (owner instanceof Promise) return owner.then((found) => this.#tokenPrincipal(found, certificate));
       return this.#tokenPrincipal(owner, certificate);
     }
@@ -85,6 +82,12 @@ export class MemberAuthenticator implements Authenticator {
     throw etcdError('authOldRevision');
   }
 
+  /** Ends a token with which the user has been identified. */
+  logOut(token: string, user: string): Promise<void> {
+    const { authProviders, replicator } = this.#deps;
+    return authProviders.tokens.revoke(withoutBearer(token), user, replicator);
+  }
+
   #verifyPassword(client: LoginClient, password: string): boolean | Promise<boolean> {
     const user = this.#deps.state.user(client.user);
     if (user?.options?.noPassword === true) throw etcdError('noPassword');
@@ -121,4 +124,8 @@ export class MemberAuthenticator implements Authenticator {
     this.#principals.set(user, principal);
     return principal;
   }
+}
+
+function withoutBearer(token: string): string {
+  return token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
 }

@@ -66,6 +66,11 @@ export class JwtTokens implements TokenProvider {
   /** Does nothing: a JWT is valid by its signature, not by a log entry. */
   add(): void {}
 
+  /** Does nothing: a JWT stays valid until it expires. */
+  async revoke(): Promise<void> {}
+
+  remove(): void {}
+
   /** Does nothing: every change to users increases the auth revision, which invalidates all tokens. */
   invalidate(): void {}
 

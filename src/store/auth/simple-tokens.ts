@@ -10,9 +10,13 @@ const MAX_TOKENS_PER_USER = 10_000;
 /** At this limit, the tokens that have been idle longest are evicted until the given fraction of it remains. */
 const MAX_TOKENS = 50_000;
 const FRACTION_KEPT = 0.9;
+/** Never the auth revision while authentication is enabled, so a grant for it ends its token. */
+const NO_REVISION = 0;
 
 interface Token extends TokenOwner {
   readonly index: number;
+  /** The digest of its letters, as Latin-1. */
+  readonly digest: string;
   /** Its map key: the digest at first, and the token's text once it has been used on this member. */
   key: string;
   lastUsedMs: number;
@@ -56,7 +60,8 @@ export class SimpleTokens implements TokenProvider {
     const [oldest] = tokens;
     if (oldest !== undefined && tokens.size >= MAX_TOKENS_PER_USER) this.#remove(oldest);
     if (this.#size >= MAX_TOKENS) this.#evictIdle(lastUsedMs);
-    const token = { user, index, lastUsedMs, key: digest.toString('latin1') };
+    const key = digest.toString('latin1');
+    const token = { user, index, lastUsedMs, digest: key, key };
     this.#unused.set(token.key, token);
     this.#byUser.set(user, tokens.add(token));
   }
@@ -68,6 +73,16 @@ export class SimpleTokens implements TokenProvider {
     if (Number(digits) > replicator.appliedIndex)
       return replicator.linearizable().then(() => this.#firstUse(token, letters));
     return letters === '' ? undefined : this.#firstUse(token, letters);
+  }
+
+  async revoke(token: string, user: string, replicator: TokenReplicator): Promise<void> {
+    const tokenDigest = sha256(token.slice(0, RANDOM_LETTERS));
+    await replicator.grant({ user, tokenDigest, authRevision: NO_REVISION });
+  }
+
+  remove({ digest, user }: Omit<GrantedToken, 'index'>): void {
+    const wanted = digest.toString('latin1');
+    for (const token of this.#byUser.get(user) ?? []) if (token.digest === wanted) this.#remove(token);
   }
 
   invalidate(user: string | undefined): void {

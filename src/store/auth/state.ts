@@ -102,8 +102,9 @@ export class AuthState implements AuthRules {
     }
     const { user, tokenDigest, authRevision } = change.value;
     if (!this.#enabled) throw etcdError('authNotEnabled');
-    // At a later revision, the password may have changed since it was verified.
+    // A grant for another revision is a revocation, or the password may have changed since it was verified.
     if (authRevision === this.#revision) this.#authProviders.tokens.add({ digest: tokenDigest, user, index });
+    else this.#authProviders.tokens.remove({ digest: tokenDigest, user });
   }
 
   #invalidateCredentials(user: string | undefined): void {

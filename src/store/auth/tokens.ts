@@ -20,7 +20,7 @@ export interface GrantedToken {
 export interface TokenReplicator {
   /** The index of the last entry that this member has applied. */
   readonly appliedIndex: number;
-  /** Makes a token valid on all members. Resolves with the index of the log entry. */
+  /** Makes a token valid on all members, or ends it. Resolves with the index of the log entry. */
   grant(grant: TokenGrant): Promise<number>;
   /** Resolves when this member has applied everything that is committed now. */
   linearizable(): Promise<void>;
@@ -34,6 +34,10 @@ export interface TokenProvider {
   find(token: string, replicator: TokenReplicator): TokenOwner | undefined | Promise<TokenOwner | undefined>;
   /** Called when a grant is applied, on every member. */
   add(token: GrantedToken): void;
+  /** Ends a valid token on all members, if tokens of this kind can be ended. */
+  revoke(token: string, user: string, replicator: TokenReplicator): Promise<void>;
+  /** Called when a revocation is applied, on every member. */
+  remove(token: Omit<GrantedToken, 'index'>): void;
   /** Invalidates the tokens of a user, or of all users. */
   invalidate(user: string | undefined): void;
 }

@@ -52,9 +52,24 @@ export function pageAuthor(): string {
   return readStoredToken()?.user ?? 'a user of the web page';
 }
 
-export function signOut(): void {
+/** Removes the user's token from the browser, and returns it. */
+export function forgetToken(): string {
+  const token = readStoredToken()?.token ?? '';
   sessionStorage.removeItem(STORAGE_KEY);
   setUser(undefined);
+  return token;
+}
+
+/** Asks the store to end a token. Returns false if the host or its cluster doesn't respond. */
+export async function endToken(token: string): Promise<boolean> {
+  const response = await fetch('/ui/sign-out', {
+    method: 'POST',
+    headers: { authorization: token },
+    // The user may close the tab at once.
+    keepalive: true,
+    signal: AbortSignal.timeout(10_000),
+  }).catch(() => undefined);
+  return response !== undefined && ![502, 503, 504].includes(response.status);
 }
 
 /** @throws {RpcError} If the user name or the password is wrong. */
@@ -78,7 +93,7 @@ export async function fetchSession(): Promise<Session> {
     status = await call<StatusResponse>('/maintenance/status');
   } catch (error) {
     if (!(error instanceof RpcError) || error.code === GRPC_CODE.unavailable) throw error;
-    signOut();
+    forgetToken();
     const signedOut = { isAuthEnabled: true, user: undefined, access: accessFromPermissions([]) };
     // A missing or expired token has other codes.
     if (error.code === GRPC_CODE.permissionDenied) return { ...signedOut, deniedError: error };

@@ -1,13 +1,13 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { stateText } from '../../proto/index.js';
-import { signOut } from '../api/session.js';
 import { reconnect } from '../live.js';
 import { type Badge, mostSevere } from '../model/badges.js';
 import { problemCount, warningCount } from '../model/headline.js';
 import { hasCritical } from '../model/problems.js';
 import { clockTime } from '../model/time.js';
 import { route } from '../route.js';
+import { signOut } from '../sign-out.js';
 import { cluster, clusterView, connection, findings, hosts, servingHost, session } from '../state.js';
 import { StatusBadge } from './badge.js';
 import { hasModifier } from './controls.js';
@@ -72,13 +72,7 @@ function CurrentUser() {
     <>
       <span class="current-user muted">{currentSession.user || 'signed in by certificate'}</span>
       {currentSession.user !== '' && (
-        <button
-          type="button"
-          onClick={() => {
-            signOut();
-            reconnect();
-          }}
-        >
+        <button type="button" onClick={() => void signOut()}>
           Sign out
         </button>
       )}

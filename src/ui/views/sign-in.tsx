@@ -1,5 +1,6 @@
 import { signIn } from '../api/session.js';
 import { reconnect } from '../live.js';
+import { startSession } from '../sign-out.js';
 import { isSignInDown, session } from '../state.js';
 import { ErrorAlert } from './controls.js';
 import { errorMessage, useAction } from './hooks.js';
@@ -9,7 +10,7 @@ export function SignIn() {
   const { isBusy, error, run } = useAction(async (form: HTMLFormElement) => {
     const [user = '', password = ''] = Array.from(form.querySelectorAll('input'), ({ value }) => value);
     await signIn(user, password);
-    reconnect();
+    startSession(user);
   });
   if (isSignInDown.value)
     return (
@@ -60,5 +61,15 @@ export function AccessDenied({ error }: { readonly error: Error }) {
         Try again
       </button>
     </section>
+  );
+}
+
+/** Replaces the whole page from the click on "Sign out" until the host responds. */
+export function SignedOut() {
+  return (
+    <main>
+      <h1>You are signed out</h1>
+      <p role="status">The form to sign in appears as soon as {location.host} responds.</p>
+    </main>
   );
 }

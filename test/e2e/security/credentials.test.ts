@@ -30,7 +30,9 @@ function confdir(settings: string): string {
 
 async function storeWithUsers(): Promise<Daemon> {
   const store = await Daemon.start({ args: ['--no-render', '--bcrypt-cost=4'] });
-  onTestFinished(async () => void (await store.stop()));
+  onTestFinished(async () => {
+    await store.stop();
+  });
   for (const line of [`user add root:${MARKER}`, 'user grant-role root root', 'auth enable'])
     expect(await store.confetctl(...line.split(' '))).toMatchObject({ code: 0 });
   return store;
@@ -85,7 +87,9 @@ test.each([
   const program = ['--', 'sh', '-c', `${PRINT} > seen; exec sleep 600`];
   const args = ['--backend=etcdv3', '--node', store.url, '--confdir=.', '--debug', ...flags, ...program];
   const host = spawnConfetd(args, { cwd, env: ENV });
-  onTestFinished(async () => void (await host.end('SIGTERM')));
+  onTestFinished(async () => {
+    await host.end('SIGTERM');
+  });
   const asRoot = async (...words: readonly string[]) => {
     const { stdout, stderr } = await store.confetctl('--user', `root:${MARKER}`, ...words);
     return stdout + stderr;

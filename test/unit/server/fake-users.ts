@@ -6,6 +6,7 @@ const notFaked = () => Promise.reject(new Error('not faked'));
 export class FakeUsers implements UserService {
   status: UserService['status'] = notFaked;
   authenticate: UserService['authenticate'] = notFaked;
+  signOut: UserService['signOut'] = notFaked;
   change: UserService['change'] = notFaked;
   user: UserService['user'] = notFaked;
   users: UserService['users'] = notFaked;

@@ -26,7 +26,10 @@ import { WATCH_DEFINITION, type WatchStreamOptions, watchHandler } from './watch
 const SNAPSHOT_STALL_MS = 60_000;
 
 /** The groups of the method table that are gRPC services. */
-export type ServiceName = Exclude<keyof MethodTable, 'V2' | 'paths' | 'limits' | 'headers' | 'endStreams'>;
+export type ServiceName = Exclude<
+  keyof MethodTable,
+  'V2' | 'signOut' | 'paths' | 'limits' | 'headers' | 'endStreams'
+>;
 
 /** The gRPC services of a member with their handlers. The JSON gateway calls the same handlers. */
 export type GrpcServices = Readonly<Record<ServiceName, GrpcService | undefined>>;

@@ -36,6 +36,8 @@ export interface UserService {
   status(): Promise<rpc.AuthStatusResponse>;
   /** Checks a password, which comes from this address, and returns a token. */
   authenticate(request: rpc.AuthenticateRequest, address: string): Promise<rpc.AuthenticateResponse>;
+  /** Ends a token of this user on all members, unless it is a JWT. */
+  signOut(token: string, user: string): Promise<void>;
   change(change: UserChange, principal?: Principal): Promise<{ header: rpc.ResponseHeader | undefined }>;
   user(name: string): Promise<rpc.AuthUserGetResponse>;
   users(): Promise<rpc.AuthUserListResponse>;
@@ -72,6 +74,10 @@ export class Users implements UserService {
     await loop.readIndex();
     const token = await authenticator.logIn(client, password);
     return this.#respond({ token });
+  }
+
+  async signOut(token: string, user: string): Promise<void> {
+    if (this.#deps.auth.isEnabled) await this.#deps.authenticator.logOut(token, user);
   }
 
   async change(change: UserChange, principal = ANONYMOUS) {
