@@ -29,12 +29,12 @@ import {
 } from '../proto/generated/etcd_rpc.js';
 import type {
   ProposedKey,
-  RejectedValue,
   RenderHostResponse,
   RenderPreviewResponse,
   RenderRefreshResponse,
   RenderStatusRequest,
   RenderStatusResponse,
+  RenderValidateResponse,
   RenderWaitRequest,
   RenderWaitResponse,
 } from '../proto/generated/render.js';
@@ -260,21 +260,25 @@ export class Client {
   }
 
   /** Asks the daemon at the current endpoint which of its templates would reject a change. Never retried. */
-  async renderValidate(keys: readonly ProposedKey[], timeoutMs: number): Promise<readonly RejectedValue[]> {
+  async renderValidate(
+    keys: readonly ProposedKey[],
+    timeoutMs: number,
+    reveal = false,
+  ): Promise<RenderValidateResponse> {
     const { RenderService, RenderValidateRequest } = await import('../proto/generated/render.js');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     const [only, ...others] = keys;
     const single = only?.value && others.length === 0 && { key: only.key, value: only.value };
-    const request = RenderValidateRequest.fromPartial(single || { keys: [...keys] });
-    return (await connection.unary(RenderService.validate, request, { timeoutMs })).rejections;
+    const request = RenderValidateRequest.fromPartial({ ...(single || { keys: [...keys] }), reveal });
+    return await connection.unary(RenderService.validate, request, { timeoutMs });
   }
 
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
-  async renderCheck(keys: readonly ProposedKey[]): Promise<RenderPreviewResponse> {
+  async renderCheck(keys: readonly ProposedKey[], reveal = false): Promise<RenderPreviewResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     const options = { timeoutMs: CHECK_TIMEOUT_MS };
-    return await connection.unary(RenderService.check, { keys: [...keys], revision: 0 }, options);
+    return await connection.unary(RenderService.check, { keys: [...keys], revision: 0, reveal }, options);
   }
 
   /** Calls any method, optionally with the caller's own codec. `kind` decides whether the call may be retried. */

@@ -194,7 +194,7 @@ export class RendererSession {
    * Says which templates would reject a change of the store's keys. A change that seems valid waits for nothing. Any other
    * is judged again with the configuration on disk and the present keys, and passes if those aren't known.
    */
-  async validate(change: readonly ProposedKey[]): ReturnType<Renderer['rejections']> {
+  async validate(change: readonly ProposedKey[], reveal = false): ReturnType<Renderer['rejections']> {
     if ((await this.renderer.rejections(change)).length === 0) return [];
     const position = await this.#deps.storePosition();
     if (position === undefined) return [];
@@ -202,7 +202,7 @@ export class RendererSession {
       this.#reloader.catchUpWithDisk(signal),
     );
     if (loadedAt === undefined) return [];
-    return await this.renderer.rejections(change, Math.max(position.revision, loadedAt));
+    return await this.renderer.rejections(change, Math.max(position.revision, loadedAt), reveal);
   }
 
   async status(): Promise<RenderStatusResponse> {

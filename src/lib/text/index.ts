@@ -42,4 +42,4 @@ export { TRIGGER_TEXT } from './trigger-text.js';
 export { truncated, truncatedList } from './truncate.js';
 export { withoutUserinfo } from './userinfo.js';
 export { addressesInValue, parseAddressOrUrl } from './value-addresses.js';
-export { REDACTION_REFERENCE, withoutVolatile } from './volatile.js';
+export { DISCARDED_TEXT, notRevealable, REDACTION_REFERENCE, withoutVolatile } from './volatile.js';

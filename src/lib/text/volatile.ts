@@ -8,6 +8,14 @@ const VOLATILE =
 /** What stands for a redacted text: a random ID, and a command that ends with a path, which may be quoted for a shell. */
 export const REDACTION_REFERENCE = /\[redacted ([\da-f]{8})(?:'[^']*'|\\'|[^[\]'\\])*\]/g;
 
+/** What stands for a redacted text that nobody has kept. */
+export const DISCARDED_TEXT = '[redacted: repeat this command with --reveal]';
+
+/** Replaces {@link DISCARDED_TEXT} for somebody who would be refused. */
+export function notRevealable(host: string): string {
+  return `[redacted: root on ${host} can see this with --reveal]`;
+}
+
 /** Removes the parts of a command's output that differ between runs and hosts, so that failures can be compared. */
 export function withoutVolatile(output: string): string {
   return output.replace(REDACTION_REFERENCE, '[redacted]').replace(VOLATILE, '0');

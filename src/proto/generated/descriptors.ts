@@ -81,9 +81,11 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"key","number":1,"type":"bytes"},
     {"name":"value","number":2,"type":"bytes"},
     {"name":"keys","number":3,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},
+    {"name":"reveal","number":4,"type":"bool"},
   ],
   "confetdpb.RenderValidateResponse": [
     {"name":"rejections","number":1,"type":"message","typeName":"confetdpb.RejectedValue","repeated":true},
+    {"name":"may_reveal","jsonName":"mayReveal","number":2,"type":"bool"},
   ],
   "confetdpb.RejectedValue": [
     {"name":"dest","number":1,"type":"string"},
@@ -94,6 +96,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.RenderPreviewRequest": [
     {"name":"keys","number":1,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},
     {"name":"revision","number":2,"type":"int64"},
+    {"name":"reveal","number":3,"type":"bool"},
   ],
   "confetdpb.ProposedKey": [
     {"name":"key","number":1,"type":"bytes"},
@@ -109,6 +112,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"more_unchecked","jsonName":"moreUnchecked","number":7,"type":"int64"},
     {"name":"unread_keys","jsonName":"unreadKeys","number":8,"type":"string","repeated":true},
     {"name":"near_misses","jsonName":"nearMisses","number":9,"type":"string","repeated":true},
+    {"name":"may_reveal","jsonName":"mayReveal","number":10,"type":"bool"},
   ],
   "confetdpb.PreviewedFile": [
     {"name":"dest","number":1,"type":"string"},

@@ -179,11 +179,15 @@ export interface RenderValidateRequest {
   value: Buffer;
   /** A change of several keys, instead of `key` and `value`. */
   keys: ProposedKey[];
+  /** Asks for the whole error of a sensitive file. Refused like `reveal` in a RenderWhyRequest. */
+  reveal: boolean;
 }
 
 export interface RenderValidateResponse {
   /** The first few that the caller may see. Empty if the daemon can't tell. A value needs only one of its key's types. */
   rejections: RejectedValue[];
+  /** As in RenderPreviewResponse. */
+  mayReveal: boolean;
 }
 
 export interface RejectedValue {
@@ -203,6 +207,8 @@ export interface RenderPreviewRequest {
    * proposed values.
    */
   revision: number;
+  /** Check only: treats no file as sensitive. Refused like `reveal` in a RenderWhyRequest. */
+  reveal: boolean;
 }
 
 export interface ProposedKey {
@@ -230,6 +236,8 @@ export interface RenderPreviewResponse {
   unreadKeys: string[];
   /** As in `RenderWaitResponse`. */
   nearMisses: string[];
+  /** Check only: the caller may set `reveal`. Never set by a daemon that doesn't know that field, and so ignores it. */
+  mayReveal: boolean;
 }
 
 export interface PreviewedFile {
@@ -1709,7 +1717,7 @@ export const Exit: MessageFns<Exit> = {
 };
 
 function createBaseRenderValidateRequest(): RenderValidateRequest {
-  return { key: EMPTY, value: EMPTY, keys: [] };
+  return { key: EMPTY, value: EMPTY, keys: [], reveal: false };
 }
 
 export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
@@ -1722,6 +1730,9 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
     }
     for (const v of message.keys) {
       ProposedKey.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.reveal !== false) {
+      writer.uint32(32).bool(message.reveal);
     }
     return writer;
   },
@@ -1757,6 +1768,12 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
             message.keys.push(ProposedKey.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.reveal = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1775,18 +1792,22 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
     message.key = object.key ?? EMPTY;
     message.value = object.value ?? EMPTY;
     message.keys = object.keys?.map((e) => ProposedKey.fromPartial(e)) || [];
+    message.reveal = object.reveal ?? false;
     return message;
   },
 };
 
 function createBaseRenderValidateResponse(): RenderValidateResponse {
-  return { rejections: [] };
+  return { rejections: [], mayReveal: false };
 }
 
 export const RenderValidateResponse: MessageFns<RenderValidateResponse> = {
   encode(message: RenderValidateResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.rejections) {
       RejectedValue.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.mayReveal !== false) {
+      writer.uint32(16).bool(message.mayReveal);
     }
     return writer;
   },
@@ -1810,6 +1831,12 @@ export const RenderValidateResponse: MessageFns<RenderValidateResponse> = {
             message.rejections.push(RejectedValue.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.mayReveal = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1826,6 +1853,7 @@ export const RenderValidateResponse: MessageFns<RenderValidateResponse> = {
   fromPartial<I extends Exact<DeepPartial<RenderValidateResponse>, I>>(object: I): RenderValidateResponse {
     const message = createBaseRenderValidateResponse();
     message.rejections = object.rejections?.map((e) => RejectedValue.fromPartial(e)) || [];
+    message.mayReveal = object.mayReveal ?? false;
     return message;
   },
 };
@@ -1912,7 +1940,7 @@ export const RejectedValue: MessageFns<RejectedValue> = {
 };
 
 function createBaseRenderPreviewRequest(): RenderPreviewRequest {
-  return { keys: [], revision: 0 };
+  return { keys: [], revision: 0, reveal: false };
 }
 
 export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
@@ -1922,6 +1950,9 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
     }
     if (message.revision !== 0) {
       writer.uint32(16).int64(message.revision);
+    }
+    if (message.reveal !== false) {
+      writer.uint32(24).bool(message.reveal);
     }
     return writer;
   },
@@ -1951,6 +1982,12 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
             message.revision = reader.int64Number();
             continue;
           }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.reveal = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1968,6 +2005,7 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
     const message = createBaseRenderPreviewRequest();
     message.keys = object.keys?.map((e) => ProposedKey.fromPartial(e)) || [];
     message.revision = object.revision ?? 0;
+    message.reveal = object.reveal ?? false;
     return message;
   },
 };
@@ -2044,6 +2082,7 @@ function createBaseRenderPreviewResponse(): RenderPreviewResponse {
     moreUnchecked: 0,
     unreadKeys: [],
     nearMisses: [],
+    mayReveal: false,
   };
 }
 
@@ -2075,6 +2114,9 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     }
     for (const v of message.nearMisses) {
       writer.uint32(74).string(v!);
+    }
+    if (message.mayReveal !== false) {
+      writer.uint32(80).bool(message.mayReveal);
     }
     return writer;
   },
@@ -2146,6 +2188,12 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
             message.nearMisses.push(reader.string());
             continue;
           }
+          case 10: {
+            if (tag !== 80) throw wrongWireType(tag);
+
+            message.mayReveal = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -2170,6 +2218,7 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     message.moreUnchecked = object.moreUnchecked ?? 0;
     message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
     message.nearMisses = object.nearMisses?.map((e) => e) || [];
+    message.mayReveal = object.mayReveal ?? false;
     return message;
   },
 };

@@ -17,6 +17,7 @@ export interface Rejection extends RejectedValue {
 export async function findRejections(
   change: readonly ProposedKey[],
   parts: DaemonParts,
+  reveal: boolean,
 ): Promise<readonly Rejection[]> {
   const { clock, mirror, sensitivity } = parts;
   const [oldKeys, keys] = [mirror.clone(), mirror.clone()];
@@ -38,12 +39,8 @@ export async function findRejections(
     if (trial.refused.length > 0) {
       const before = 'newFile' in file ? undefined : renderer.tryKeys({ resource, template, keys: oldKeys });
       const secrecy = strictest(...trial.lookups.map((lookups) => lookups.secrecy));
-      const problem = findOwnRefusal(
-        before,
-        trial,
-        written,
-        await sensitivity.wouldBeSensitive(resource, secrecy),
-      );
+      const isRedacted = !reveal && (await sensitivity.wouldBeSensitive(resource, secrecy));
+      const problem = findOwnRefusal(before, trial, written, isRedacted);
       if (problem !== undefined) rejections.push({ ...common, key: '', problem });
     }
     await clock.yield();

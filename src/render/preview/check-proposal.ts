@@ -8,7 +8,7 @@ import {
 import { findingOfProposal } from '../../success/index.js';
 import { combinedSubtrees, inSubtrees, type Snapshot, type Subtree } from '../backends/index.js';
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
-import { discardInPreview, sharingGroups } from '../desired/index.js';
+import { discard, sharingGroups, unredacted } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
 import { checkChange } from './check-change.js';
 import type { Verdict } from './checks.js';
@@ -105,6 +105,7 @@ export async function checkProposedKeys(
       revision: 0,
       errors: [],
       host: '',
+      mayReveal: false,
       hidden: unknown.hidden,
       unreadKeys: namesOutside(outdated, written),
       nearMisses: findNearMisses(written, declared, []),
@@ -126,6 +127,7 @@ export async function checkProposedKeys(
     unreadKeys: namesOutside([...outdated, ...visibility.hidden], rendering.unreadKeys),
     nearMisses: findNearMisses(rendering.unreadKeys, declared, rendering.newFiles.values()),
     host: '',
+    mayReveal: false,
     hidden: countAffected(visibility.hidden, proposal) + unknown.hidden,
   };
 }
@@ -169,7 +171,7 @@ async function findUnreadable<File extends Pick<Resource, 'subtrees'>>(
 
 /** Renders the files before and after the change, and compares the results. */
 async function renderShown(
-  { provenance }: CheckProposalDeps,
+  { previewer, provenance }: CheckProposalDeps,
   { keys, all, change }: Proposal,
   { isShown }: Visibility,
 ): Promise<Rendering> {
@@ -181,7 +183,9 @@ async function renderShown(
 
   const written = writtenNames(keys);
   const compared = all.flatMap(
-    ({ dest }) => compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced.get(dest), written) ?? [],
+    ({ dest }) =>
+      compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced.get(dest), written, previewer.reveals) ??
+      [],
   );
   const unrelated = await findUnrelatedFailures(compared, oldFiles, newFiles, keys, provenance);
   const { listed, unreadKeys } = withoutUnrelated(compared, unrelated, newFiles, written);
@@ -215,7 +219,7 @@ async function runChecks(
       .map((resource) => ({ resource, isSensitive: after.isSensitive(resource) })),
     renderUntouched: async () => (await after.render(isUntouched, EACH_ALONE)).filter(isInstallable),
     secret,
-    redact: discardInPreview,
+    redact: deps.previewer.reveals ? unredacted : discard,
     skipsMissingPrograms: deps.options.skipsUnavailable === true,
     revision: proposal.revision,
   });

@@ -1,9 +1,8 @@
-import { basename } from 'node:path';
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
 import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
-import { type Redact, sharingGroups } from '../desired/index.js';
+import { type Redact, sharingGroups, unredacted } from '../desired/index.js';
 import { tryReadDestination } from '../disk/index.js';
 import { causesOf, describeReason, newWarnings } from '../model/index.js';
 import {
@@ -22,17 +21,18 @@ import type { RenderDeps } from '../wiring.js';
 import type { PreviewFile } from './dry-run.js';
 import { findNewWarnings, type PassedCheck } from './new-warnings.js';
 import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.js';
+import { findSuspects, locatedIn } from './suspects.js';
 
 /** What the checks say about a file. Files that have failed the same command share one object. */
 export type Verdict =
   /** `warnings` are those of the service that are new with the files, one in each line. */
   | { readonly result: 'passed'; readonly warnings?: string }
-  /** `cause` is the only file of the command, or else the one in which its output locates the error. */
+  /** `suspects` are the files that may have the error: see {@link findSuspects}. Without them, the file itself has it. */
   | {
       readonly result: 'failed';
       readonly detail: string;
       readonly missingProgram: boolean;
-      readonly cause?: Resource | undefined;
+      readonly suspects?: readonly Resource[];
     }
   | { readonly result: 'unchecked'; readonly detail: string; readonly lacksSandbox?: true | undefined };
 
@@ -233,8 +233,6 @@ async function readFromDisk(
 /** Each repetition takes a sandbox of its own, so the output of further failures stays redacted. */
 const MAX_REPEATS = 3;
 
-const unredacted: Redact = (text) => text;
-
 /**
  * Repeats a command that has found an error in a file without secrets, this time with all secret files empty. Returns that
  * result if it is the same. Its output needs no redaction, because the command had no secret to quote.
@@ -313,7 +311,7 @@ function verdictOf(
   result: SandboxResult,
   redact: Redact,
   shown: ReadonlySet<string>,
-  { skipsMissingPrograms }: Pick<CheckRequest, 'skipsMissingPrograms'>,
+  { files, skipsMissingPrograms }: CheckRequest,
 ): Verdict {
   if (result.type === 'skipped')
     return { result: 'unchecked', detail: result.reason, lacksSandbox: result.lacksSandbox };
@@ -333,28 +331,8 @@ function verdictOf(
     result: 'failed',
     detail: describeFailure(command, result, redact, shown),
     missingProgram: program !== undefined,
-    cause:
-      command.files.length === 1
-        ? command.files[0]?.resource
-        : (locatedIn(command.files, result.output) ?? locatedByName(command.files, result.output)),
+    suspects: findSuspects(command, files, result.output),
   };
-}
-
-/** The file of which the output names a line. Later lines come first, because warnings precede the error. */
-function locatedIn(files: readonly Pick<ProposedFile, 'resource'>[], output: string): Resource | undefined {
-  for (const line of lastLines(output).split('\n').reverse())
-    for (const { resource } of files)
-      if (firstPosition(line, [{ path: resource.dest, dest: resource.dest }]) !== undefined) return resource;
-  return undefined;
-}
-
-/** The only file whose name the output has in another directory, as it has for a link in `sites-enabled`. */
-function locatedByName(files: readonly FileContent[], output: string): Resource | undefined {
-  const lines = lastLines(output);
-  const [first, ...others] = files.filter(
-    ({ resource: { dest } }) => firstPosition(lines, [{ path: `/${basename(dest)}`, dest }]) !== undefined,
-  );
-  return others.length === 0 ? first?.resource : undefined;
 }
 
 function describeFailure(

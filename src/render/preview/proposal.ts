@@ -37,7 +37,7 @@ export type { ProposedKey };
 export const MAX_FILES = 50;
 export const MAX_DIFF_CHARACTERS = 500_000;
 
-const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0 };
+const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0, mayReveal: false };
 const MAX_ERRORS = 50;
 const MAX_UNRELATED = 3;
 
@@ -248,6 +248,7 @@ export function compareFiles(
   after: PreviewFile | undefined,
   replaced: ReplacedFile | undefined,
   written: readonly string[],
+  reveals = false,
 ): PreviewedFile | undefined {
   const file = after ?? before;
   if (file === undefined) return undefined;
@@ -256,7 +257,8 @@ export function compareFiles(
   // A file that can't be rendered at present has nothing to compare with.
   const isKnown = before === undefined || before.failure === undefined;
   const diffIsPrivate = (isKnown && before?.isPrivate === true) || after?.isPrivate === true;
-  const sensitive = file.isSensitive || before?.isSensitive === true || replaced?.isSensitive === true;
+  const sensitive =
+    !reveals && (file.isSensitive || before?.isSensitive === true || replaced?.isSensitive === true);
   const warning = after && skippedOfChange(after.skipped, written);
   const skipped = warning && encodeReason(warning, { dest });
   const note = after?.warnings.find(({ isExpected }) => isExpected)?.message;

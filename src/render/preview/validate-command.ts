@@ -272,11 +272,7 @@ export async function checkOutput(
     const fileProblems = renderedFileProblems(file, skipped).map((problem) =>
       namingItem(problem, file.resource),
     );
-    // A failed command is reported with the file that has caused it. If that is unknown, no item is named.
-    const cause = verdict?.result === 'failed' ? verdict.cause : file.resource;
-    const checkProblems = verdictProblems(cause ?? file.resource, verdict).map((problem) =>
-      cause === undefined ? problem : namingItem(problem, cause),
-    );
+    const checkProblems = blamedProblems(file.resource, verdict);
     const errors = documentProblems([...fileProblems, ...checkProblems], 'error');
     problems.push(...fileProblems);
     // One verify command may fail for thousands of files.
@@ -365,7 +361,22 @@ async function runChecks(
   });
 }
 
-function verdictProblems({ dest, position }: Resource, verdict: Verdict | undefined): readonly Problem[] {
+/** Reports a failed command with the file that has caused it. If that is unknown, all suspects are named. */
+function blamedProblems(checked: Resource, verdict: Verdict | undefined): readonly ItemProblem[] {
+  const suspects = (verdict?.result === 'failed' && verdict.suspects) || [checked];
+  const [first = checked] = suspects;
+  if (suspects.length === 1)
+    return verdictProblems(first, verdict).map((problem) => namingItem(problem, first));
+  const named = suspects.slice(0, MAX_NAMED_ITEMS).map(({ dest }) => dest);
+  const more = suspects.length > named.length ? ', …' : '';
+  const dest = `one of ${suspects.length} files (${named.join(', ')}${more})`;
+  return verdictProblems({ dest, position: first.position }, verdict);
+}
+
+function verdictProblems(
+  { dest, position }: Pick<Resource, 'dest' | 'position'>,
+  verdict: Verdict | undefined,
+): readonly Problem[] {
   if (verdict === undefined) return [];
   if (verdict.result === 'passed')
     return (verdict.warnings?.split('\n') ?? []).map((line) => ({

@@ -38,5 +38,6 @@ export type {
   SlotRequest,
 } from './rollout/rollout-slots.js';
 export { isWaiting } from './rollout/slot-request.js';
+export { findLikelyCauses } from './rules/likely-causes.js';
 export { type OrderedFile, orderOf } from './rules/order.js';
 export { TimerQueue } from './timer-queue.js';

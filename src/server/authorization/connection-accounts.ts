@@ -1,7 +1,7 @@
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { Mutex } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { ConnectionOwner } from '../../lib/linux/index.js';
+import { type ConnectionOwner, importSocketOwner } from '../../lib/linux/index.js';
 
 /** Added by confetd's proxy, by etcd's JSON gateway and by the usual reverse proxies. */
 export const FORWARDING_HEADERS = ['via', 'grpcgateway-accept', 'forwarded', 'x-forwarded-for'];
@@ -32,6 +32,14 @@ export const localRootConnections = new WeakSet<object>();
 /** What {@link ConnectionAccounts.identify} has found; undefined for a client on another host. */
 export function accountNameOf(socket: object): string | undefined {
   return accountNames.get(socket);
+}
+
+/** Asks the kernel for the Unix user ID of a connection's client; undefined for a client on another host. */
+export async function accountOf(socket: unknown): Promise<number | undefined> {
+  if (!(socket instanceof Socket)) return undefined;
+  const { socketOwner } = await importSocketOwner();
+  const owner = socketOwner(socket);
+  return owner.kind === 'local' ? owner.uid : undefined;
 }
 
 /**

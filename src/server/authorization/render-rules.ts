@@ -70,7 +70,7 @@ export function isOverLoopback({ address }: Caller): boolean {
 }
 
 /** Whether the caller runs on this host as root or as the daemon's account, and so can read whatever the daemon can. */
-export async function isRootOrOwnAccount(caller: Caller): Promise<boolean> {
+export async function isRootOrOwnAccount(caller: Pick<Caller, 'account'>): Promise<boolean> {
   const account = await caller.account?.();
   return account !== undefined && [0, process.geteuid?.()].includes(account);
 }

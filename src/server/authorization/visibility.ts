@@ -67,6 +67,18 @@ export function maySee(viewer: Viewer, part: Part, { subtrees, isPrivate = false
   }
 }
 
+/**
+ * Like {@link Viewer.isOperator}, for a browser. Many programs can be made to send an HTTP request, so the account counts
+ * only together with a user or the link of `--demo`.
+ */
+export async function isOperatorOnPage(viewer: Viewer, caller: Caller): Promise<boolean> {
+  return (
+    (viewer.isUser || viewer.hasPageToken) &&
+    viewer.mayRead(WHOLE_HOST.subtrees) &&
+    (await isRootOrOwnAccount({ account: async () => await caller.httpAccount?.() }))
+  );
+}
+
 /** `pageToken` is that of the daemon, if it has one. */
 export async function viewerOf(
   { authorizer, pageToken }: { readonly authorizer: RenderRules; readonly pageToken: string | undefined },

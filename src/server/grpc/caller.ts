@@ -1,10 +1,10 @@
 import { Socket } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
 import { USER_HEADER } from '../../lib/index.js';
-import { importSocketOwner } from '../../lib/linux/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import {
   accountNameOf,
+  accountOf,
   FORWARDING_HEADERS,
   localRootConnections,
 } from '../authorization/connection-accounts.js';
@@ -36,12 +36,7 @@ export class GrpcCaller implements Caller {
    * the proxy.
    */
   async account(): Promise<number | undefined> {
-    if (this.#isForwarded) return undefined;
-    const { socket } = this.#stream;
-    if (!(socket instanceof Socket)) return undefined;
-    const { socketOwner } = await importSocketOwner();
-    const owner = socketOwner(socket);
-    return owner.kind === 'local' ? owner.uid : undefined;
+    return this.#isForwarded ? undefined : await accountOf(this.#stream.socket);
   }
 
   get accountName(): string | undefined {

@@ -3,7 +3,7 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { TLSSocket } from 'node:tls';
 import { USER_HEADER } from '../../lib/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
-import { accountNameOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
+import { accountNameOf, accountOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
 import { presentedPageToken } from '../authorization/page-token.js';
 import { REQUIRE_AUTHENTICATION, requestRestriction } from '../authorization/restricted-callers.js';
 import { clientAddress } from '../connection/unix-socket.js';
@@ -87,6 +87,14 @@ export class GatewayCaller extends HttpCaller {
 
   get claimedUser(): string {
     return percentDecoded(this.request.headers[USER_HEADER]?.toString() ?? '');
+  }
+
+  /** Undefined for requests through a proxy, like `accountName`. */
+  async httpAccount(): Promise<number | undefined> {
+    const { headers, response } = this.request;
+    return FORWARDING_HEADERS.some((name) => name in headers)
+      ? undefined
+      : await accountOf(response.req.socket);
   }
 
   onDisconnect(onCancel: () => void): void {

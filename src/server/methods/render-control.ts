@@ -65,10 +65,11 @@ export interface RenderControl {
   refresh(timeoutMs: number): Promise<RenderRefreshResponse>;
   /**
    * Why templates would reject a change, whose keys and values are byte strings. A key without a value is deleted.
-   * `newFile` is set for a file that the change would create.
+   * `newFile` is set for a file that the change would create. With `reveal`, the errors aren't redacted.
    */
   validate(
     change: readonly { readonly key: string; readonly value: string | undefined }[],
+    reveal?: boolean,
   ): Promise<readonly (RejectedValue & { readonly newFile?: ContentOrigin })[]>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
@@ -97,4 +98,6 @@ export interface CheckRequest {
   };
   /** For the subtrees of each file, whether the caller may read them. Other files are neither rendered nor checked. */
   readonly mayRead: (files: readonly (readonly string[])[]) => readonly boolean[];
+  /** Whether the diffs and errors of sensitive files are shown too. */
+  readonly reveal: boolean;
 }

@@ -9,7 +9,14 @@ import {
 } from '../../proto/generated/render.js';
 import { type BriefStatus, fitsInWait, WAIT_LIMITS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
-import { maySee, REPORTS, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
+import {
+  isOperatorOnPage,
+  maySee,
+  REPORTS,
+  type Viewer,
+  viewerOf,
+  WHOLE_HOST,
+} from '../authorization/visibility.js';
 import { joinProblems, type OwnProblems } from '../problems/list.js';
 import { publicProblems } from '../problems/reasons.js';
 import type { ServiceMethods } from './method.js';
@@ -198,19 +205,22 @@ export function renderMethods(
           )
         )
           throw etcdError('permissionDenied');
+        const viewer = await identify(principal, caller);
+        const mayReveal = viewer.isOperator;
+        if (request.reveal && !mayReveal) throw new ConfetdError('permission_denied', REVEAL_DENIED);
         const change = keys
           .map(({ key, value }) => ({ key: byteText(key), value: value && byteText(value) }))
           // No template sees a longer key, so none rejects its value.
           .filter(({ key }) => key.length <= MAX_NAME_LENGTH);
-        const rejections = change.length === 0 ? [] : await render.validate(change);
-        if (rejections.length === 0) return { rejections: [] };
-        const [viewer, { files }] = await Promise.all([identify(principal, caller), render.origins()]);
+        const rejections = change.length === 0 ? [] : await render.validate(change, request.reveal);
+        if (rejections.length === 0) return { rejections: [], mayReveal };
+        const { files } = await render.origins();
         // A type is a part of its template, and may be computed from whatever that reads.
         const shown = rejections.filter(({ dest, newFile }) => {
           const origin = newFile ?? files.get(dest);
           return origin !== undefined && maySee(viewer, 'message', origin);
         });
-        return { rejections: shown.slice(0, MAX_REJECTIONS) };
+        return { rejections: shown.slice(0, MAX_REJECTIONS), mayReveal };
       },
     }),
     preview: authorizer.method({
@@ -239,19 +249,23 @@ export function renderMethods(
       permission: 'user',
       linearizableAuth: true,
       check: checkProposal,
-      run: async ({ keys }, principal, caller) => {
+      run: async ({ keys, reveal }, principal, caller) => {
         await authorizer.authorizeCheck(
           principal,
           keys.map(({ key }) => key),
           caller,
         );
-        const viewer = { ...(await identify(principal, caller)), asksForSecrets: true };
+        const identified = await identify(principal, caller);
+        const mayReveal = identified.isOperator || (await isOperatorOnPage(identified, caller));
+        if (reveal && !mayReveal) throw new ConfetdError('permission_denied', REVEAL_DENIED);
+        const viewer = { ...identified, isOperator: identified.isOperator || reveal, asksForSecrets: true };
         const response = await render.check({
           keys,
           requester: { user: principal.user, address: caller.address, account: await caller.account?.() },
           mayRead: (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees })),
+          reveal,
         });
-        return redactPreview(viewer, response);
+        return { ...redactPreview(viewer, response), mayReveal };
       },
     }),
   };

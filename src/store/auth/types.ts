@@ -53,6 +53,8 @@ export interface Caller {
   readonly isLocalRoot?: boolean;
   /** The client's Unix user ID, if it runs on this host and the ID can be determined. */
   account?(): Promise<number | undefined>;
+  /** The same for a client of the JSON gateway, which has no `account`. Must not grant anything by itself. */
+  httpAccount?(): Promise<number | undefined>;
   /**
    * Calls the listener if the client disconnects or cancels before the response is sent. Absent if that can't be
    * detected.

@@ -96,9 +96,13 @@ export function fetchPreview(writes: readonly Omit<KeyWrite, 'base'>[], revision
 /** A host runs one check at a time, for at most a minute, so this leaves time to wait for another one. */
 const CHECK_TIMEOUT_MS = 125_000;
 
-/** Like {@link fetchPreview}, but also runs the services' checks on the files that would change. */
-export function fetchCheck(writes: readonly Omit<KeyWrite, 'base'>[]): Promise<Preview> {
-  return call<RenderPreviewResponse>('/render/check', { keys: proposedKeys(writes) }, CHECK_TIMEOUT_MS);
+/** Like {@link fetchPreview}, but also runs the services' checks on the files that would change. `reveal` is `--reveal`. */
+export function fetchCheck(writes: readonly Omit<KeyWrite, 'base'>[], reveal: boolean): Promise<Preview> {
+  return call<RenderPreviewResponse>(
+    '/render/check',
+    { keys: proposedKeys(writes), reveal },
+    CHECK_TIMEOUT_MS,
+  );
 }
 
 function proposedKeys(writes: readonly Omit<KeyWrite, 'base'>[]) {

@@ -210,7 +210,7 @@ export class HostileClient {
     for (const key of [...ownKeys, ...foreignKeys.map((name) => Buffer.from(name))]) {
       const keys = [{ key, value: Buffer.from('proposed') }];
       await this.#try(client.renderCheck(keys));
-      await this.#try(client.call(RenderService.preview, { keys, revision: 0 }, 'read'));
+      await this.#try(client.call(RenderService.preview, { keys, revision: 0, reveal: false }, 'read'));
     }
   }
 

@@ -392,3 +392,44 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     expect(await get('/db/password')).toBe('hunter2');
   });
 });
+
+test.skipIf(CHROMIUM === undefined)(
+  'a wrong port shows its reason at once, and the check of a sensitive file after a click',
+  async () => {
+    const cwd = scratch();
+    writeFiles(cwd, {
+      'templates/shop.hbs': 'listen {{validGetv "/shop/port" "port" "8000"}};\n',
+      'templates/db.tmpl': 'login {{getv "/db/login" ""}} hunter2\n',
+      'conf.d/all.toml':
+        '[[template]]\nsrc = "shop.hbs"\ndest = "shop.conf"\n' +
+        '[[template]]\nsrc = "db.tmpl"\ndest = "db.conf"\nkeys = ["/db"]\nmode = "0600"\n' +
+        `check_cmd = "! sed -n 's/.*bad/rejected/p' {{.src}} | grep ."\n`,
+    });
+    const daemon = await Daemon.start({ cwd, args: ['--demo', '--confdir', '.'] });
+    await using opened = await openPage(await linkOf(daemon));
+    const { page } = opened;
+    const save = async (key: string, value: string) => {
+      await page.goto(`${daemon.url}/ui#keys`);
+      await button(page, 'New key').click();
+      await page.getByLabel('Key', { exact: true }).fill(key);
+      await valueField(page).fill(value);
+      await button(page, 'Save').click({ timeout: 60_000 });
+      await button(page, 'Save anyway').waitFor({ timeout: 60_000 });
+    };
+    await save('/shop/port', 'banana');
+    await page
+      .locator('pre.output')
+      .getByText(/must be a whole number/)
+      .waitFor();
+    expect(await button(page, 'Reveal sensitive text').count()).toBe(0);
+    await button(page, 'Cancel').click();
+
+    await save('/db/login', 'bad');
+    await page.locator('pre.output').getByText('[redacted]').waitFor();
+    expect(await page.content()).not.toContain('hunter2');
+    await button(page, 'Reveal sensitive text').click();
+    await page.locator('pre.output').getByText('rejected hunter2').waitFor({ timeout: 60_000 });
+    await expectAccessible(page, 'check-revealed');
+    await daemon.stop();
+  },
+);

@@ -1,7 +1,9 @@
 import type { Client } from '../../../client/index.js';
+import { codeOf } from '../../../lib/index.js';
 import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
 import type { ProposedKey } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
+import { REVEAL_UNKNOWN } from './reveal.js';
 
 /** Longer than a daemon takes to load and render edited templates. A renderer that hangs must not prevent the write. */
 const MAX_TIMEOUT_MS = 15_000;
@@ -13,12 +15,20 @@ export async function refuseInvalidValue(
   client: Pick<Client, 'renderValidate'>,
   keys: readonly ProposedKey[],
   timeoutMs: number,
+  reveal = false,
 ): Promise<void> {
   const puts = keys.filter(({ value }) => value !== undefined);
   if (puts[0] === undefined) return;
-  const rejections = await client
-    .renderValidate(keys, Math.min(Math.max(timeoutMs, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS))
-    .catch(() => []);
+  const response = await client
+    .renderValidate(keys, Math.min(Math.max(timeoutMs, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS), reveal)
+    .catch((error: unknown) => {
+      // A refusal of --reveal must not let an invalid value pass.
+      if (reveal && codeOf(error) === 'permission_denied') throw error;
+      return undefined;
+    });
+  if (response === undefined) return;
+  const { rejections, mayReveal } = response;
+  if (reveal && !mayReveal) throw failure(REVEAL_UNKNOWN);
   if (rejections.length === 0) return;
   // All files of a for_each have the same template.
   const lines = new Set(

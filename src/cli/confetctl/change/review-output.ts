@@ -2,7 +2,9 @@ import { REPORTS_PERMISSION } from '../../../lib/index.js';
 import {
   type Colors,
   colored,
+  DISCARDED_TEXT,
   type GoJson,
+  notRevealable,
   plural,
   printable,
   printableLine,
@@ -64,7 +66,7 @@ export function changesJson(changes: readonly PlannedKeyChange[], isMasked: IsMa
 /** In the result, only the colors are control characters. */
 export function checkText(outcome: CheckOutcome, colors: Colors): string {
   if (outcome.type !== 'checked') return `\nnothing was checked: ${printable(outcome.reason)}\n`;
-  const { files, errors, unreadKeys, host } = outcome.response;
+  const { files, errors, unreadKeys, host, mayReveal } = outcome.response;
   const failed = files.flatMap(({ dest, effect, problem }) =>
     problem && effect === Effect.UNCHANGED ? dest : [],
   );
@@ -73,7 +75,8 @@ export function checkText(outcome: CheckOutcome, colors: Colors): string {
     ...files.map((file) => fileLines(file, colors)),
     ...[errors, unread, summaryLines(outcome.response)].map((lines) => lines.map((line) => printable(line))),
   ];
-  return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
+  const text = sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
+  return mayReveal ? text : text.replaceAll(DISCARDED_TEXT, () => notRevealable(printableLine(host)));
 }
 
 const EFFECTS: Readonly<Record<number, string>> = {

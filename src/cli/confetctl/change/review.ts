@@ -12,6 +12,7 @@ import type { Report } from '../invocation/report.js';
 import { maskedSubtrees, masking, readHostResources } from '../keys/masking.js';
 import type { PlannedKeyChange } from '../keys/plan.js';
 import { enforceContract } from '../wait/judge.js';
+import { REVEAL_UNKNOWN } from './reveal.js';
 import {
   type CheckOutcome,
   changesJson,
@@ -42,17 +43,18 @@ export async function review(
   report: Report,
   { changes, skipped, bypass = 'skip the checks with --check=false', warning }: Proposal,
   strictness: Strictness,
+  reveal = false,
 ): Promise<void> {
   const client = await invocation.client();
   const hosts = await readHostResources(client);
-  const outcome = skipped ?? (await check(invocation, changes, hosts ?? []));
+  const outcome = skipped ?? (await check(invocation, changes, hosts ?? [], reveal));
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
     ...(await maskedSubtrees(client, hosts)),
     ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
   ];
-  const isMasked = masking(sensitive);
+  const isMasked = reveal ? () => false : masking(sensitive);
   const colors = colorsOf(invocation.deps);
   const text = changesText(changes, isMasked, colors) + checkText(outcome, colors);
   await report(colors.isColorSupported ? Buffer.from(text) : text, {
@@ -105,13 +107,15 @@ async function check(
   invocation: Invocation,
   changes: readonly PlannedKeyChange[],
   hosts: readonly HostWithResources[],
+  reveal: boolean,
 ): Promise<CheckOutcome> {
   const client = await invocation.client();
   const keys = changes.map(({ key, value }) => ({ key, value }));
   const progress = invocation.progress();
   progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
   try {
-    const response = await client.renderCheck(keys);
+    const response = await client.renderCheck(keys, reveal);
+    if (reveal && !response.mayReveal) throw failure(REVEAL_UNKNOWN);
     const unreadKeys = response.unreadKeys.filter((name) => !mayReadElsewhere(hosts, response.host, name));
     return { type: 'checked', response: { ...response, unreadKeys } };
   } catch (error) {

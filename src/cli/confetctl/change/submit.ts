@@ -54,7 +54,7 @@ export interface Stored extends Summary {
  */
 export async function submitChange<Reviewed extends Proposal>(
   invocation: Invocation,
-  flags: WaitFlags,
+  flags: WaitFlags & { readonly reveal?: boolean },
   origins: WaitOrigins,
   change: Change<Reviewed>,
 ): Promise<void> {
@@ -68,7 +68,7 @@ export async function submitChange<Reviewed extends Proposal>(
       await checkListSyncs(invocation, flags, change);
       if (change.validated !== undefined) {
         const { refuseInvalidValue } = await import('./invalid-value.js');
-        await refuseInvalidValue(client, await change.validated(), flags.timeout);
+        await refuseInvalidValue(client, await change.validated(), flags.timeout, flags.reveal);
       }
     } catch (error) {
       throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);
@@ -80,7 +80,7 @@ export async function submitChange<Reviewed extends Proposal>(
     const proposal = await change.propose?.();
     if (proposal !== undefined) {
       const { review } = await import('./review.js');
-      await review(invocation, report, proposal, flags);
+      await review(invocation, report, proposal, flags, flags.reveal);
     }
     if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
 

@@ -17,6 +17,7 @@ export interface PreviewMethods {
     keys: readonly ProposedKey[],
     outdated: readonly OutdatedFile[],
     timeoutMs: number,
+    reveal: boolean,
   ): Promise<RenderPreviewResponse>;
   /** Delivers keys from the member in the main thread. */
   feed(message: FeedMessage): void;
@@ -90,10 +91,11 @@ export class PreviewClient {
     keys: readonly ProposedKey[],
     outdated: readonly OutdatedFile[],
     mayRead: PreviewCallbacks['mayRead'],
+    reveal = false,
   ): Promise<RenderPreviewResponse> {
     return this.#enqueue('check', (rpc) => {
       this.#mayRead = mayRead;
-      return rpc.call('check', keys, outdated, CHECK_COMMANDS_TIMEOUT_MS);
+      return rpc.call('check', keys, outdated, CHECK_COMMANDS_TIMEOUT_MS, reveal);
     });
   }
 

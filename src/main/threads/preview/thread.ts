@@ -72,6 +72,7 @@ async function check(
   keys: readonly ProposedKey[],
   outdated: readonly OutdatedFile[],
   timeoutMs: number,
+  reveal: boolean,
 ): Promise<RenderPreviewResponse> {
   const abort = new AbortController();
   const timer = clock.schedule(timeoutMs, () => abort.abort());
@@ -87,6 +88,7 @@ async function check(
           confdir,
           strict: options.strict === true,
           isForClient: true,
+          reveals: reveal,
           signal,
         }),
         load: (subtrees) => source.load(subtrees, signal),

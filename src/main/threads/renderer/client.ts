@@ -209,7 +209,7 @@ export class RendererClient implements RenderControl {
     return await this.#previews.preview(keys.map(decodeKey), revision);
   }
 
-  async check({ keys, requester, mayRead }: CheckRequest): Promise<RenderPreviewResponse> {
+  async check({ keys, requester, mayRead, reveal }: CheckRequest): Promise<RenderPreviewResponse> {
     const { log, flags, reportedAs } = this.#options;
     const proposed = keys.map(decodeKey);
     // No history records these keys, so this entry precedes the commands. The values may be secret.
@@ -221,7 +221,7 @@ export class RendererClient implements RenderControl {
       const outdated = notable.filter(
         ({ status }) => status?.reason?.code === 'ConfigInvalid' && status.reason.usesLastValid,
       );
-      const response = await this.#checks.check(proposed, outdated, mayRead);
+      const response = await this.#checks.check(proposed, outdated, mayRead, reveal);
       const hasFailed = response.files.some(({ check }) => check?.result === FileCheck_Result.FAILED);
       if (
         !hasFailed ||

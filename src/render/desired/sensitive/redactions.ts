@@ -1,5 +1,5 @@
 import type { Random } from '../../../lib/io/index.js';
-import { REDACTION_REFERENCE, shellQuote, withoutVolatile } from '../../../lib/text/index.js';
+import { DISCARDED_TEXT, REDACTION_REFERENCE, shellQuote, withoutVolatile } from '../../../lib/text/index.js';
 
 /**
  * Takes a text that may quote a sensitive file or its values, and returns what may be logged, stored and sent in its
@@ -7,17 +7,10 @@ import { REDACTION_REFERENCE, shellQuote, withoutVolatile } from '../../../lib/t
  */
 export type Redact = (text: string, summary?: string) => string;
 
-/** For a command of confetd that ends by itself, such as a one-shot run: nobody can ask it afterwards. */
-export const discard: Redact = (text, summary) =>
-  text && summarized(summary, '[redacted: repeat this command with --reveal]');
+/** For a one-shot run or a preview: nothing remains that could be asked afterwards. */
+export const discard: Redact = (text, summary) => text && summarized(summary, DISCARDED_TEXT);
 
-/** For a daemon's preview of proposed keys. The daemon keeps nothing of a preview, so the check has to be repeated. */
-export const discardInPreview: Redact = (text, summary) =>
-  text &&
-  summarized(
-    summary,
-    '[redacted, because it may quote a file that is sensitive, or hidden from this user: to see it, write the keys into a file, and run confetd validate --mock FILE --reveal as root on that host]',
-  );
+export const unredacted: Redact = (text) => text;
 
 const referenceTo = (id: string, dest: string): string =>
   `[redacted ${id}: see confetctl why --reveal ${shellQuote(dest)}]`;

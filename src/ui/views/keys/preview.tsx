@@ -1,5 +1,6 @@
 import { mayReadElsewhere } from '../../../fleet/index.js';
 import { type ByteString, REPORTS_PERMISSION } from '../../../lib/index.js';
+import { DISCARDED_TEXT, notRevealable } from '../../../lib/text/index.js';
 import { decodeUtf8, displayOutput } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import type { KeyWrite } from '../../api/kv.js';
@@ -150,7 +151,7 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
             : 'No file changes'}
       </h2>
       {files.map((file) => (
-        <FileDiff key={file.dest} file={file} impact={impact.of(file)} />
+        <FileDiff key={file.dest} file={file} impact={impact.of(file)} mayReveal={preview.may_reveal} />
       ))}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
       {errors.map((error) => (
@@ -179,7 +180,14 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
   );
 }
 
-function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly impact: FileImpact }) {
+interface FileDiffProps {
+  readonly file: PreviewedFile;
+  readonly impact: FileImpact;
+  /** Whether the form has a button for what is redacted. */
+  readonly mayReveal?: boolean | undefined;
+}
+
+function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
   const {
     dest = '',
     effect,
@@ -207,14 +215,8 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
   const verdict = effect === 'UNCHANGED' && check?.result !== 'FAILED' ? undefined : check?.detail;
   const output = [problem?.message ?? verdict, skipped?.message, ...(file.warnings ?? []), file.note]
     .filter((text) => text)
-    .join('\n');
-  // Errors may quote values, as the diff does. Those of a sensitive file arrive redacted.
-  const details = (
-    <>
-      {output !== '' && <pre class="output">{displayOutput(output)}</pre>}
-      {shownDiff !== '' && <Diff label={`Change of ${dest}`} lines={parseUnifiedDiff(shownDiff)} />}
-    </>
-  );
+    .join('\n')
+    .replaceAll(DISCARDED_TEXT, () => (mayReveal ? '[redacted]' : notRevealable(servingHost.value)));
   return (
     <div>
       <p class="row">
@@ -235,8 +237,12 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
         )
       )}
       {notice !== undefined && !isUnchanged && <p class="muted">{notice}</p>}
-      {output + shownDiff !== '' &&
-        (sensitive ? details : <MaskedDiff subtrees={subtrees}>{details}</MaskedDiff>)}
+      {output !== '' && <pre class="output">{displayOutput(output)}</pre>}
+      {shownDiff !== '' && (
+        <MaskedDiff subtrees={subtrees}>
+          <Diff label={`Change of ${dest}`} lines={parseUnifiedDiff(shownDiff)} />
+        </MaskedDiff>
+      )}
     </div>
   );
 }

@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { DISCARDED_TEXT } from '../../../lib/text/index.js';
 import { displayLine } from '../../api/bytes.js';
 import { GRPC_CODE, RpcError } from '../../api/gateway.js';
 import { compareAndSwap, type KeyValue, type KeyWrite } from '../../api/kv.js';
@@ -58,15 +59,15 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
   const preview = useAsync(() => fetchPreview(writes), [writesId], DEBOUNCE_MS);
   const result = check.type === 'finished' ? { value: check.response, error: '', isCurrent: true } : preview;
   const impact = useImpact(result.isCurrent && result.error === '' ? result.value : undefined, writes);
-  const runChecks = async () => {
+  const runChecks = async (reveal = false) => {
     lastCheck.value = { writesId, state: { type: 'running' } };
-    const state = await checkWrites(writes);
+    const state = await checkWrites(writes, reveal);
     lastCheck.value = { writesId, state };
     return state;
   };
-  const { isBusy, error, run } = useAction(async (action: 'check' | 'save') => {
-    if (action === 'check') {
-      await runChecks();
+  const { isBusy, error, run } = useAction(async (action: 'check' | 'reveal' | 'save') => {
+    if (action !== 'save') {
+      await runChecks(action === 'reveal');
       return;
     }
     if (check.type === 'not run' && isRejected(await runChecks())) return;
@@ -114,6 +115,11 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
             Run checks
           </button>
         )}
+        {check.type === 'finished' && check.response.may_reveal && hidesSecrets(check.response) && (
+          <button type="button" disabled={isDisabled} onClick={() => run('reveal')}>
+            Reveal sensitive text
+          </button>
+        )}
         {children}
         <button type="button" onClick={close}>
           Cancel
@@ -129,13 +135,18 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
   );
 }
 
-async function checkWrites(writes: readonly KeyWrite[]): Promise<CheckState> {
+async function checkWrites(writes: readonly KeyWrite[], reveal: boolean): Promise<CheckState> {
   try {
-    return { type: 'finished', response: await fetchCheck(writes) };
+    return { type: 'finished', response: await fetchCheck(writes, reveal) };
   } catch (error) {
     if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return { type: 'no renderer' };
     return { type: 'error', message: errorMessage(error) };
   }
+}
+
+/** The output for a file that isn't sensitive is redacted too, if its service reads one that is. */
+function hidesSecrets({ files = [] }: Preview): boolean {
+  return files.some(({ sensitive, check }) => sensitive || check?.detail?.includes(DISCARDED_TEXT));
 }
 
 function isRejected(check: CheckState): boolean {

@@ -118,7 +118,7 @@ test.each([
   const load = () => sourceOf({ '/web/a': '1', '/db': 'password', '/dbs/db': '1' }).load();
   const { check, seen } = setUp([WEB, { ...items, sensitive: true }], { load });
   const found = await check('bad', '/web/a', ['/dbs/db']);
-  const detail = expect.stringMatching(/\[redacted.*confetd validate --mock FILE --reveal/);
+  const detail = expect.stringMatching(/\[redacted: repeat this command with --reveal/);
   expect(found.files).toMatchObject([{ check: { detail } }]);
   expect(seen.map(({ content }) => String(content))).toContain('db password');
 });

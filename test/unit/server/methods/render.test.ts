@@ -136,7 +136,10 @@ describe('in a cluster with users', () => {
 
   test('a user who may write a key learns which of the files that they may see reject a value', async () => {
     const validate = (key: string) =>
-      methods.validate({ key: Buffer.from(key), value: Buffer.from('x'), keys: [] }, as('web'));
+      methods.validate(
+        { key: Buffer.from(key), value: Buffer.from('x'), keys: [], reveal: false },
+        as('web'),
+      );
     expect(await validate('/web/a')).toMatchObject({
       rejections: [{ dest: '/etc/web' }, { dest: '/etc/web/new' }],
     });
@@ -289,13 +292,13 @@ describe('in a cluster with users', () => {
     const grant = 'role grant-permission ROLE read /_confetd/ --prefix';
     for (const method of [methods.pause, methods.resume, methods.accept, methods.retry])
       await expect(method({ dest: '/etc/web', forMs: 0 }, as('server'))).rejects.toThrow(grant);
-    const request = { keys: [{ key: Buffer.from('/web/a'), value: undefined }], revision: 0 };
+    const request = { keys: [{ key: Buffer.from('/web/a'), value: undefined }], reveal: false, revision: 0 };
     expect((await methods.preview(request, as('server'))).files).toMatchObject([{ diff: '' }]);
     expect((await methods.check(request, as('server'))).files).toMatchObject([
       { diff: '', check: { result: FileCheck_Result.FAILED, detail: expect.stringContaining(grant) } },
     ]);
     const { rejections } = await methods.validate(
-      { key: Buffer.from('/web/a'), value: Buffer.from('x'), keys: [] },
+      { key: Buffer.from('/web/a'), value: Buffer.from('x'), keys: [], reveal: false },
       as('server'),
     );
     expect(rejections).toHaveLength(2);
@@ -312,6 +315,7 @@ describe('in a cluster with users', () => {
   test('a preview requires permission to write the keys, and shows files whose keys the user may read', async () => {
     const preview = (...names: readonly string[]) => ({
       keys: names.map((name) => ({ key: Buffer.from(name), value: undefined })),
+      reveal: false,
       revision: 0,
     });
     const { files, errors } = await methods.preview(preview('/web/a'), as('web'));
@@ -325,20 +329,24 @@ describe('in a cluster with users', () => {
 
   test('no call passes an oversized key to the renderer', async () => {
     const key = Buffer.from(`/web${'/a'.repeat(1_000)}`);
-    const proposal = { keys: [{ key, value: undefined }], revision: 0 };
+    const proposal = { keys: [{ key, value: undefined }], reveal: false, revision: 0 };
     const wait = (keys: Buffer[]) => methods.wait(RenderWaitRequest.fromPartial({ keys }), as('web'));
     expect(() => wait([key])).toThrow('2000 bytes each');
     expect(() => wait(Array(1_000).fill(key.subarray(0, 501)))).toThrow('500000 in all');
     expect(() => methods.preview(proposal, as('web'))).toThrow('more than 2000 bytes');
     await expect(async () => methods.check(proposal, as('web'))).rejects.toThrow('more than 2000 bytes');
-    expect(await methods.validate({ key, value: Buffer.from('x'), keys: [] }, as('web'))).toEqual({
+    expect(
+      await methods.validate({ key, value: Buffer.from('x'), keys: [], reveal: false }, as('web')),
+    ).toEqual({
       rejections: [],
+      mayReveal: false,
     });
   });
 
   test('a check requires permission to write exactly its keys, however many, and covers readable files only', async () => {
     const proposal = (...names: readonly string[]) => ({
       keys: names.map((name) => ({ key: Buffer.from(name), value: undefined })),
+      reveal: false,
       revision: 0,
     });
     const many = Array.from({ length: 5_000 }, (_, index) => `/web/${index}`);
@@ -360,7 +368,7 @@ describe('in a cluster with users', () => {
       render,
       memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open),
     );
-    const request = { keys: [{ key: Buffer.from('/db'), value: undefined }], revision: 0 };
+    const request = { keys: [{ key: Buffer.from('/db'), value: undefined }], reveal: false, revision: 0 };
     const privateFile = async (caller: Caller) => (await check(request, caller)).files[1];
     const redacted = await privateFile(ANONYMOUS_CALLER);
     expect(redacted).toMatchObject({ diff: '', check: { result: FileCheck_Result.FAILED } });
@@ -372,7 +380,11 @@ describe('in a cluster with users', () => {
   });
 
   test('a user who may read a key may preview its earlier changes', async () => {
-    const changed = (key: string) => ({ keys: [{ key: Buffer.from(key), value: undefined }], revision: 7 });
+    const changed = (key: string) => ({
+      keys: [{ key: Buffer.from(key), value: undefined }],
+      reveal: false,
+      revision: 7,
+    });
     const { files } = await methods.preview(changed('/web/a'), as('web'));
     expect(files.map(({ dest }) => dest)).toEqual(['/etc/web']);
     await expect(methods.preview(changed('/db'), as('web'))).rejects.toThrow(DENIED);
@@ -382,14 +394,14 @@ describe('in a cluster with users', () => {
     const open = new FakeMember();
     const authorizer = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);
     const { preview } = renderMethods(render, authorizer);
-    const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
+    const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], reveal: false, revision: 0 };
     await expect(preview(request, ANONYMOUS_CALLER)).rejects.toThrow('it requires users');
     const { files } = await preview({ ...request, revision: 7 }, ANONYMOUS_CALLER);
     expect(files).toMatchObject(Array(4).fill({ diff: '', diffIsPrivate: true }));
   });
 
   test('the token of --demo allows a preview without users, and nothing else', async () => {
-    const request = { keys: [{ key: Buffer.from('/db'), value: undefined }], revision: 0 };
+    const request = { keys: [{ key: Buffer.from('/db'), value: undefined }], reveal: false, revision: 0 };
     const preview = async (serving: FakeMember, caller: Caller) => {
       const authorizer = memberRenderAuthorizer(new MemberGate(serving, new NodeClock(), 1_000), serving);
       return await renderMethods(render, authorizer, 'right').preview(request, caller);
@@ -542,7 +554,11 @@ test("a diff that doesn't exist isn't said to be withheld", async () => {
 
 test('without a member, nobody can read files through a preview', async () => {
   const { preview } = renderMethods(render, localRenderAuthorizer(false));
-  const request = { keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }], revision: 0 };
+  const request = {
+    keys: [{ key: Buffer.from('/db/a'), value: Buffer.from('1') }],
+    reveal: false,
+    revision: 0,
+  };
   await expect(preview(request, { ...ANONYMOUS_CALLER, address: '127.0.0.1' })).rejects.toThrow(
     'it requires users',
   );
@@ -563,7 +579,7 @@ test('health checks learn which files are not ready, but not why', async () => {
 
 test("without a member, only root and the daemon's account may run checks", async () => {
   const { check } = renderMethods(render, localRenderAuthorizer(false));
-  const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
+  const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], reveal: false, revision: 0 };
   const from = (address: string, uid?: number): Caller => ({
     ...ANONYMOUS_CALLER,
     address,

@@ -2,6 +2,7 @@ import { buffer } from 'node:stream/consumers';
 import { type FlagValues, flag } from '../../../../lib/flags/index.js';
 import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
 import { putJson } from '../../../output/json.js';
+import { REVEAL_FLAG } from '../../change/reveal.js';
 import { previousIn, submitChange } from '../../change/submit.js';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
 import { parseLeaseId, utf8 } from '../../invocation/arguments.js';
@@ -61,6 +62,7 @@ export const put = command({
     check: flag.boolean(
       'first show how files would change, and store the key only if their checks run and pass; with --check=false, --wait stores even an invalid value',
     ),
+    ...REVEAL_FLAG,
     ...WAIT_FLAGS,
   },
   async run(invocation, flags, origins) {

@@ -3,6 +3,7 @@ import { flag } from '../../../../lib/flags/index.js';
 import type { KeyValue } from '../../../../proto/generated/etcd_kv.js';
 import { deleteOp, modifiedAt, putOp } from '../../../../proto/index.js';
 import { failure } from '../../../exit-error.js';
+import { REVEAL_FLAG } from '../../change/reveal.js';
 import { type Proposal, tooLargeToCheck } from '../../change/review.js';
 import { type Summary, submitChange } from '../../change/submit.js';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
@@ -32,6 +33,7 @@ export const rollback = command({
     revision: flag.integer('the revision to restore'),
     ...MAX_TXN_OPS_FLAG,
     'dry-run': flag.boolean('show and check the changes without writing them'),
+    ...REVEAL_FLAG,
     ...WAIT_FLAGS,
   },
   async run(invocation, flags, origins) {

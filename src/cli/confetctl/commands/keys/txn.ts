@@ -10,6 +10,7 @@ import {
 import type { ProposedKey } from '../../../../proto/generated/render.js';
 import { EXIT, ExitError } from '../../../exit-error.js';
 import { txnJson } from '../../../output/json.js';
+import { REVEAL_FLAG } from '../../change/reveal.js';
 import { previousIn, submitChange } from '../../change/submit.js';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
 import type { RangeSelector } from '../../invocation/arguments.js';
@@ -32,6 +33,7 @@ export const txn = command({
   flags: {
     interactive: flag.boolean('prompt for each part', { short: 'i' }),
     check: flag.boolean('with --check=false, --wait stores even an invalid value', { default: true }),
+    ...REVEAL_FLAG,
     ...WAIT_FLAGS,
   },
   async run(invocation, { check, ...flags }, origins) {

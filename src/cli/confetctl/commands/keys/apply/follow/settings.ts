@@ -27,9 +27,9 @@ export function sourceCommand(
     throw badArguments(
       `${mode} has no --dry-run or -w: use them with one list, as in COMMAND | confetctl apply -`,
     );
-  if (flags.check && origins.check === 'flag')
+  if (flags.reveal || (flags.check && origins.check === 'flag'))
     throw badArguments(
-      `${mode} has no --check: each list is stored, and each host then checks its own files`,
+      `${mode} has no ${flags.reveal ? '--reveal' : '--check'}: each list is stored, and each host then checks its own files`,
     );
   if (flags.strict && !flags.wait && flags.drain === '')
     throw badArguments(`with ${mode}, --strict needs --wait or --drain`);
