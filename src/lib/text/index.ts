@@ -16,6 +16,7 @@ export {
   wellFormed,
 } from './byte-text.js';
 export { COLOR_CHOICES, type Colors, colored, usesColor } from './colors.js';
+export { decodeText, NotUtf8Error, withoutByteOrderMark } from './decode.js';
 export { closestMatch, didYouMean, didYouMeanClause } from './did-you-mean.js';
 export { filesNamed, type NamedFile } from './file-names.js';
 export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
