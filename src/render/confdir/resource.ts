@@ -78,7 +78,7 @@ export function readResource(
     prefix,
     subtrees: forEach === undefined ? subtrees : watchedSubtrees(forEach),
     mode: FILE.mode.read(fields),
-    sensitive: sensitivityOf(FILE.sensitive.read(fields), context),
+    ...secrecyOf(FILE.sensitive.read(fields), context),
     workspace: dest === undefined || isAbsolute(dest) ? context.templates : context.cwd,
     ...readOwnership(fields, env),
     renderTimeoutMs: FILE.renderTimeoutMs.given(fields) ?? context.defaults.renderTimeoutMs,
@@ -167,6 +167,14 @@ function readRole(fields: Fields, recipe: Recipe | undefined, isInGroup: boolean
     'role',
     `${recipe.name} has no role ${JSON.stringify(role)}: expected one of ${[...names].join(', ')}`,
   );
+}
+
+function secrecyOf(
+  configured: boolean | undefined,
+  context: FileContext,
+): Pick<Resource, 'sensitive' | 'isRevealed'> {
+  const isRevealed = context.secrets === 'none' && configured !== false;
+  return { sensitive: sensitivityOf(configured, context), ...(isRevealed && { isRevealed }) };
 }
 
 /** Applies {@link Secrets} to the `sensitive` of a template or a hook. */

@@ -39,6 +39,8 @@ export interface Resource extends Values<typeof PLAIN_FILE>, ReloadSettings {
   readonly newMode?: number | undefined;
   /** Whether its content and values are kept out of logs and reports. If undefined, that depends on its secrets, and on who may read it. */
   readonly sensitive: boolean | undefined;
+  /** Set if only --reveal has turned `sensitive` off. That shows the file to the user, but not to other accounts. */
+  readonly isRevealed?: boolean;
   /**
    * The working directory if `dest` was written as a relative path, otherwise the templates directory. Its mode, and
    * those of the directories above it, don't make the file sensitive: in a home or temporary directory, everything is

@@ -1,6 +1,6 @@
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
-import { withoutVolatile } from '../../lib/text/index.js';
+import { hasPrivateKey, withoutVolatile } from '../../lib/text/index.js';
 import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
 import { type Redact, sharingGroups, unredacted } from '../desired/index.js';
 import { tryReadDestination } from '../disk/index.js';
@@ -301,7 +301,9 @@ export async function withOwners(
     const { dest, mode, owner, group } = resource;
     const uid = resource.uid ?? (owner === undefined ? undefined : await accounts.user(owner));
     const gid = resource.gid ?? (group === undefined ? undefined : await accounts.group(group));
-    owned.push({ dest, content, mode, uid, gid, isSensitive });
+    const isPrivate =
+      resource.isRevealed === true && (mode === undefined ? hasPrivateKey(content) : (mode & 0o004) === 0);
+    owned.push({ dest, content, mode, uid, gid, isSensitive: isSensitive || isPrivate });
   }
   return owned;
 }

@@ -269,6 +269,17 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     );
   });
 
+  test('without namespaces, --reveal gives no private file to the account that checks', async () => {
+    const check = 'check_cmd = "cat {{.src}}; false"';
+    const cwd = directoryWith({
+      'templates/a': 'a\n',
+      'templates/key': keyPair().key,
+      'conf.d/a.toml': resource('a', 'secret', `${check}\nmode = "0600"`) + resource('key', 'key', check),
+    });
+    const output = await validate({ isRoot: true, hasNamespaces: false }, cwd, {}, '--reveal');
+    for (const name of ['secret', 'key']) expect(output).toContain(`${name} is unchecked: it is sensitive`);
+  });
+
   test("a file that its check doesn't read has not passed", async () => {
     const cwd = directoryWith({
       'templates/a': 'a',
