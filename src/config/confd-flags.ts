@@ -98,7 +98,7 @@ export const CONFD_FLAGS = {
       { default: 'replace', oneOf: PREFIX_MODES },
     ),
     interval: flag.seconds(
-      'how often all files are rendered again, which also repairs edits by hand, and how often the command and vault backends are read',
+      'how often all files are rendered again, which also repairs edits by hand, and how often the command, vault and file backends are read',
       600,
     ),
     watch: flag.boolean('watch the backend for changes; false: only poll it every --interval', {

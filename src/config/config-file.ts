@@ -62,9 +62,9 @@ function parse(
   path: string,
   text: string,
 ): { readonly table: TomlTable; readonly entries: readonly FileEntry[] } {
-  const isYaml = /\.(?:ya?ml|json)$/.test(path);
+  const isYaml = /\.(?:ya?ml|json)$/i.test(path);
   const { table, error: syntaxError } = isYaml ? { table: {}, error: undefined } : parseToml(text);
-  if (isYaml || (syntaxError !== undefined && !path.endsWith('.toml'))) {
+  if (isYaml || (syntaxError !== undefined && !/\.toml$/i.test(path))) {
     const entries = yamlEntries(path, text);
     if (entries !== undefined) return { table: {}, entries };
     if (isYaml && text.replace(/^\s*#.*$/gm, '').trim() !== '') {

@@ -22,7 +22,7 @@ const VARIABLE = /^\s*(\w+)=(?:"(.*)"|'(.*)'|(.*?))\s*$/;
  */
 export function readMemberIdentity(path: string): MemberIdentity {
   if (!existsSync(path)) fail(path, 'no such file');
-  const isYaml = /\.ya?ml$/.test(path);
+  const isYaml = /\.ya?ml$/i.test(path);
   const env = isYaml ? { CONFETD_CONFIG_FILE: path } : { ...packageVariables(path), ...readVariables(path) };
   const { flags } = readConfig([], env) ?? fail(path, 'expected the settings of a daemon');
   const file = flags['config-file'];

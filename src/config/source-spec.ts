@@ -116,7 +116,12 @@ function backendSpec(flags: LayerFlags, env: NodeJS.ProcessEnv): BackendSpec {
           'the file backend needs --file PATH, repeated for each YAML or JSON file',
         );
       }
-      return { type: 'file', paths: flags.file.map((path) => resolve(path)), filter: flags.filter };
+      return {
+        type: 'file',
+        paths: flags.file.map((path) => resolve(path)),
+        filter: flags.filter,
+        intervalMs: flags.interval,
+      };
     case 'directory':
       return { type: 'directory', path: resolve(flags.location), ...relistOptions(flags) };
     case 'command':

@@ -24,6 +24,7 @@ export {
 } from './address.js';
 export { AssertionError, assert, unreachable } from './assert.js';
 export { type Backoff, backoffMs } from './backoff.js';
+export { isBackup, isBackupOfKeys, KEYS_EXTENSION, VOLUME_LINK } from './backup-files.js';
 export {
   ALL_KEYS,
   type ByteString,

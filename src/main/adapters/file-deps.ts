@@ -37,11 +37,11 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     env: givenEnvironment(),
     loadHelpers: async (texts, timeoutMs) => new (await importHelpers()).Helpers(texts, timeoutMs),
     engine: async (extension, disk) => {
-      if (extension === '.hbs') {
+      if (extension.toLowerCase() === '.hbs') {
         const { HandlebarsEngine } = await importHandlebarsEngine();
         return new HandlebarsEngine(disk ?? blockingDisk);
       }
-      if (extension === '.handlebars') return undefined;
+      if (extension.toLowerCase() === '.handlebars') return undefined;
       // As in confd, the extension doesn't matter: `src = "haproxy.cfg"` is a Go template too.
       const { GoTemplateEngine } = await importGoTemplateEngine();
       if (disk !== undefined) return new GoTemplateEngine(disk);

@@ -7,9 +7,18 @@ import {
   VALIDATE_FLAGS,
 } from '../../config/index.js';
 import { ConfetdError } from '../../lib/index.js';
+import { writeStderr } from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import { combinedSubtrees, type Snapshot, type Source } from '../../render/backends/index.js';
-import type { Resource } from '../../render/confdir/index.js';
+import { printableLine } from '../../lib/text/index.js';
+import {
+  combinedSubtrees,
+  listKeyFiles,
+  type Snapshot,
+  type Source,
+  type SourceSpec,
+  skippedBackup,
+} from '../../render/backends/index.js';
+import { describeSkippedFiles, type Resource } from '../../render/confdir/index.js';
 import {
   checkBackendKeys,
   checkOutput,
@@ -120,6 +129,15 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
       }
     };
 
+  if (!commandFlags.resource) for (const line of await describeSkippedFiles(confdir)) note(line);
+  const backend = commandFlags['check-backend']
+    ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env)
+    : undefined;
+  for (const path of [...commandFlags.mock, ...unfilteredKeyFiles(backend)]) {
+    // Loading the keys reports a path that can't be read.
+    const { backups } = await listKeyFiles(path).catch(() => ({ backups: [] }));
+    for (const backup of backups) note(skippedBackup(backup));
+  }
   const result = await validateConfdir({
     deps,
     confdir,
@@ -135,6 +153,17 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   return printValidationResult(result, { json: commandFlags.output === 'json', strict: flags.strict })
     ? 0
     : 1;
+}
+
+/** Prints what is no problem, and so doesn't count with --strict. */
+function note(line: string): void {
+  writeStderr(`${printableLine(line)}\n`);
+}
+
+/** The paths of the file backends that have no --filter. */
+function unfilteredKeyFiles(spec: SourceSpec | undefined): readonly string[] {
+  if (spec?.type === 'layered') return spec.layers.flatMap(unfilteredKeyFiles);
+  return spec?.type === 'file' && (spec.filter ?? '*') === '*' ? spec.paths : [];
 }
 
 async function loadMockKeys(paths: readonly string[], signal: AbortSignal): Promise<Snapshot> {

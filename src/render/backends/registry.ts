@@ -98,8 +98,9 @@ async function openBackend(
     case 'env':
       return new EnvSource(deps.env);
     case 'file': {
-      const { FileSource, pollPaths } = await import('./file/source.js');
-      const watch = pollMs === undefined ? deps.watch : pollPaths(clock, pollMs);
+      const { FileSource, pollPaths, watchAndPoll } = await import('./file/source.js');
+      const watching = spec.intervalMs ? watchAndPoll(deps.watch, clock, spec.intervalMs) : deps.watch;
+      const watch = pollMs === undefined ? watching : pollPaths(clock, pollMs);
       return new FileSource(spec.paths, watch, spec.filter, spec.strict);
     }
     case 'directory': {

@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemCode } from '../../lib/index.js';
+import { TOML_EXTENSION } from './directory.js';
 
 export const CONFETD_DIRECTORY = '/etc/confetd';
 export const CONFD_DIRECTORY = '/etc/confd';
@@ -28,7 +29,9 @@ function hasTomlFile(directory: string, depth: number): boolean {
   try {
     return readdirSync(directory)
       .filter((name) => !name.startsWith('.'))
-      .some((name) => name.endsWith('.toml') || (depth > 0 && hasTomlFile(join(directory, name), depth - 1)));
+      .some(
+        (name) => TOML_EXTENSION.test(name) || (depth > 0 && hasTomlFile(join(directory, name), depth - 1)),
+      );
   } catch (error) {
     // An unprivileged user should get a permission error for the daemon's directory, not results from the other one.
     return systemCode(error) === 'EACCES';

@@ -3,14 +3,14 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { findFiles, readCurrentBytes } from './directory.js';
+import { findFiles, readCurrentBytes, TOML_EXTENSION } from './directory.js';
 
-/** The directories of a configuration, and which of their files count. Editors leave backups that end with `~`. */
+/** The directories of a configuration, and which of their files count. */
 const PARTS: Readonly<Record<string, (path: string) => boolean>> = {
-  'conf.d': (path) => path.endsWith('.toml'),
-  services: (path) => path.endsWith('.toml'),
-  templates: (path) => !path.endsWith('~'),
-  helpers: (path) => /\.c?js$/.test(path) && !path.includes('node_modules/'),
+  'conf.d': (path) => TOML_EXTENSION.test(path),
+  services: (path) => TOML_EXTENSION.test(path),
+  templates: () => true,
+  helpers: (path) => /\.c?js$/i.test(path) && !path.includes('node_modules/'),
 };
 const DIGEST_LENGTH = 12;
 /** Files are read synchronously, for at most this long at a time. */
@@ -19,7 +19,7 @@ const MAX_FILE_BYTES = 16 << 20;
 
 /**
  * Identifies the contents of conf.d, templates, helpers and services by 12 hexadecimal digits. Hosts with the same files have the
- * same digest, whatever their paths, times and modes. Hidden files don't count, and one that can't be read counts by its
+ * same digest, whatever their paths, times and modes. Hidden files and backups don't count, and one that can't be read counts by its
  * name. Never rejects.
  */
 export async function configDigest(confdir: string, clock: Clock): Promise<string> {

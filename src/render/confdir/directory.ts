@@ -1,7 +1,7 @@
-import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, constants, type Dirent, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { completeFiles, readdir, realpath, stat } from '../../lib/fs/index.js';
-import { messageOf, systemCode } from '../../lib/index.js';
+import { isBackup, messageOf, systemCode, VOLUME_LINK } from '../../lib/index.js';
 import { fileProblem, type Problem } from './problem.js';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */
@@ -9,43 +9,70 @@ const MAX_FILES = 10_000;
 const MAX_DEPTH = 32;
 const MAX_FILE_BYTES = 1 << 20;
 
+export const TOML_EXTENSION = /\.toml$/i;
+
+/** The paths are sorted, and relative to the directory. */
+interface Listing {
+  readonly files: readonly string[];
+  /** The other files, except hidden ones. */
+  readonly skipped: readonly string[];
+  readonly problems: readonly Problem[];
+}
+
 /**
  * Returns the sorted paths of the `.toml` files under a directory, relative to it. Symbolic links are followed, but
  * each directory is visited once. Hidden directories are skipped, such as `..data` of a Kubernetes volume, whose files
  * also appear as links under their own names, and so are `.#NAME` and `._NAME`, which editors and macOS create.
  * @throws A Node.js system error if the directory itself can't be read.
  */
-export function findTomlFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
-  return findFiles(directory, (path) => path.endsWith('.toml'));
+export async function findTomlFiles(directory: string): Promise<Listing> {
+  const { files, skipped, problems } = await findFiles(directory, (path) => TOML_EXTENSION.test(path));
+  // What a file defines is named after it, without the extension. Of equal names, that in lower case is the last.
+  const nameOf = (path: string): string => path.replace(TOML_EXTENSION, '');
+  const byName = new Map(files.map((path) => [nameOf(path), path]));
+  const isUsed = (path: string): boolean => byName.get(nameOf(path)) === path;
+  const conflicts = files
+    .filter((path) => !isUsed(path))
+    .map((path) =>
+      fileProblem(
+        join(directory, path),
+        `has the same name as ${byName.get(nameOf(path))}: rename one of them`,
+      ),
+    );
+  return { files: files.filter(isUsed), skipped, problems: [...problems, ...conflicts] };
 }
 
 /** Like {@link findTomlFiles}, for all files. Hidden ones count, such as `.env.hbs`, but not what editors leave behind. */
-export function listFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
-  return findFiles(directory, (path) => !/(?:~|\.sw[op]|\.DS_Store)$/.test(path), /^\.[^.#_]/);
+export function listFiles(directory: string): Promise<Listing> {
+  return findFiles(directory, (path) => !/(?:\.sw[op]|\.DS_Store)$/.test(path), /^\.[^.#_]/);
 }
 
-/** Like {@link findTomlFiles}, for the files whose paths pass a test. Of hidden files, only those count whose names match. */
+/** Like {@link findTomlFiles}, for the files whose paths pass a test, except backups. Of hidden files, only those count whose names match. */
 export async function findFiles(
   directory: string,
   isWanted: (path: string) => boolean,
-  hiddenFiles = /^\.[^.#_].*\.toml$/,
-): Promise<{ files: string[]; problems: Problem[] }> {
+  hiddenFiles = /^\.[^.#_].*\.toml$/i,
+): Promise<Listing> {
   const files: string[] = [];
+  const skipped: string[] = [];
   const problems: Problem[] = [];
   const problem = (path: string, message: string) => problems.push(fileProblem(path, message));
   const visited = new Set([await realpath(directory)]);
-  const pending: { path: string; depth: number }[] = [{ path: '', depth: 0 }];
+  const pending = [{ path: '', depth: 0, isInVolume: false }];
   for (let current = pending.pop(); current !== undefined; current = pending.pop()) {
     const currentPath = join(directory, current.path);
-    let entries: Awaited<ReturnType<typeof listEntries>>;
+    let entries: readonly Dirent[];
     try {
-      entries = await listEntries(currentPath, hiddenFiles);
+      entries = await readdir(currentPath, { withFileTypes: true });
     } catch (error) {
       if (current.path === '') throw error;
       problem(currentPath, `the directory can't be read: ${messageOf(error)}`);
       continue;
     }
+    const names = new Set(entries.map(({ name }) => name));
+    const isInVolume = current.isInVolume || names.has(VOLUME_LINK);
     for (const entry of entries) {
+      if (entry.name.startsWith('.') && (entry.isDirectory() || !hiddenFiles.test(entry.name))) continue;
       const path = join(current.path, entry.name);
       let isDirectory = entry.isDirectory();
       if (entry.isSymbolicLink() || isDirectory) {
@@ -56,25 +83,20 @@ export async function findFiles(
         if (isDirectory && real !== undefined) visited.add(real);
       }
       if (isDirectory) {
-        if (current.depth < MAX_DEPTH) pending.push({ path, depth: current.depth + 1 });
+        if (current.depth < MAX_DEPTH) pending.push({ path, depth: current.depth + 1, isInVolume });
         else problem(join(directory, path), `nested deeper than ${MAX_DEPTH} directories: move it up`);
-      } else if (isWanted(path)) {
+      } else if (isWanted(path) && (isInVolume || !isBackup(entry.name, names))) {
         files.push(path);
+      } else {
+        skipped.push(path);
       }
     }
     if (files.length > MAX_FILES) {
       problem(directory, `contains more than ${MAX_FILES} files: only those read first are used`);
-      return { files: files.slice(0, MAX_FILES).sort(), problems };
+      return { files: files.slice(0, MAX_FILES).sort(), skipped: skipped.sort(), problems };
     }
   }
-  return { files: files.sort(), problems };
-}
-
-async function listEntries(directory: string, hiddenFiles: RegExp) {
-  const entries = await readdir(directory, { withFileTypes: true });
-  return entries.filter(
-    (entry) => !entry.name.startsWith('.') || (hiddenFiles.test(entry.name) && !entry.isDirectory()),
-  );
+  return { files: files.sort(), skipped: skipped.sort(), problems };
 }
 
 /** Returns the bytes of a configuration file once it is complete, or the reason why it can't be read. */

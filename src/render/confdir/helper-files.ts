@@ -4,7 +4,7 @@ import type { ReservedDirectory } from './ownership.js';
 
 /** Whether an entry of CONFDIR/helpers is loaded. Editors and Kubernetes create hidden ones. */
 export function isHelperFile(name: string): boolean {
-  return /^[^.].*\.c?js$/.test(name);
+  return /^[^.].*\.c?js$/i.test(name);
 }
 
 /**

@@ -45,6 +45,7 @@ export { checkUserOf, inRole, withUsedRole } from './roles.js';
 export { confdSchema } from './schema.js';
 export { MAX_OUTPUT_BYTES } from './settings/declarations.js';
 export { areDelimiters } from './settings/value-types.js';
+export { describeSkippedFiles } from './skipped-files.js';
 export { needsServiceForSyntax, syntaxOf, syntaxOfTemplate } from './syntax.js';
 export {
   envsubstPlaceholder,

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { givenEnvironment, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { ExecSettings } from '../service/index.js';
-import { findTomlFiles, readConfigFile } from './directory.js';
+import { findTomlFiles, readConfigFile, TOML_EXTENSION } from './directory.js';
 import { readDrafts } from './draft.js';
 import { type Environment, recordingEnvironment } from './environment.js';
 import { withSupervisedCommand } from './exec.js';
@@ -174,7 +174,7 @@ function parse(
   const context = {
     ...optionsContext(options),
     file,
-    name: name.replace(/\.toml$/, ''),
+    name: name.replace(TOML_EXTENSION, ''),
     templates: resolve(confdir, 'templates'),
     env: recordingEnvironment(options.env, used),
     recipes,

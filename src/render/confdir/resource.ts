@@ -97,7 +97,7 @@ export function readResource(
     item: undefined,
     absent: false,
   };
-  if (resource.delimiters !== undefined && extname(src ?? '') === '.hbs')
+  if (resource.delimiters !== undefined && extname(src ?? '').toLowerCase() === '.hbs')
     fields.error(
       'delimiters',
       'delimiters are only for Go templates: in Handlebars, write \\{{ for literal braces',

@@ -15,7 +15,7 @@ import type { Resource } from './types.js';
 
 const STANDARD_INPUT = ['-', '/dev/stdin'];
 const STANDARD_OUTPUT = ['-', '/dev/stdout'];
-const EXTENSION = /(?<=[^/])\.(?:hbs|tmpl|template)$/;
+const EXTENSION = /(?<=[^/])\.(?:hbs|tmpl|template)$/i;
 
 export interface ArgumentOptions extends LoadOptions {
   /** The path that stands for standard input. */
@@ -131,7 +131,7 @@ function resourceFor(
 
 /** Images such as nginx's pass `*.template` to envsubst. confetd would copy such a file with its variables unreplaced. */
 async function rejectEnvsubst(path: string): Promise<void> {
-  if (!path.endsWith('.template') || inspect(path)?.isFile() !== true) return;
+  if (!/\.template$/i.test(path) || inspect(path)?.isFile() !== true) return;
   // Loading the template reports why it can't be read.
   const text = await readFile(path, 'latin1').catch(() => '');
   const found = envsubstPlaceholder(text);

@@ -22,7 +22,7 @@ export function selectResources(
   };
   for (const selector of selectors) {
     if (resources.some((resource) => matches(selector, resource))) continue;
-    const advice = selector.endsWith('.toml')
+    const advice = /\.toml$/i.test(selector)
       ? ''
       : `\nIf it is a template, render it with environment variables like this: confetd render env --template ${selector}`;
     throw new ConfetdError(

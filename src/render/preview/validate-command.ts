@@ -132,7 +132,7 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
 
 /** A render knows only the base name of a Go template. */
 function placeOf({ file, line, column }: ErrorPosition): string {
-  return `${file.endsWith('.hbs') ? file : basename(file)}:${line}:${column}`;
+  return `${/\.hbs$/i.test(file) ? file : basename(file)}:${line}:${column}`;
 }
 
 function resolveResourceFile(confdir: string, name: string): string {

@@ -93,7 +93,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       includers.some(({ srcPath }) => srcPath !== file) &&
       (await files.version(file)) === 'missing'
     ) {
-      const effect = file.endsWith('.hbs')
+      const effect = /\.hbs$/i.test(file)
         ? 'the content of its partial block is used'
         : 'a render that reaches its include fails';
       problems.push(fileProblem(file, `does not exist, so ${effect}`, 'warning'));
@@ -116,10 +116,10 @@ async function referenceProblems(
   const problems: Problem[] = [];
   let keys: readonly KeyReference[] = [];
   try {
-    if (extname(file) === '.hbs') {
+    if (extname(file).toLowerCase() === '.hbs') {
       const { handlebarsReferences } = await import('./handlebars-references.js');
       keys = handlebarsReferences(text, file);
-    } else if (extname(file) === '.tmpl') {
+    } else if (extname(file).toLowerCase() === '.tmpl') {
       const { goReferences } = await import('./go-references.js');
       const found = goReferences(text, basename(file), options);
       keys = found.keys;
@@ -172,7 +172,7 @@ async function findTemplateFiles(
       visited.add(real);
       for (const name of await listDirectory(path, files)) {
         if (name.startsWith('.')) continue;
-        const isTemplate = ['.hbs', '.tmpl'].includes(extname(name));
+        const isTemplate = ['.hbs', '.tmpl'].includes(extname(name).toLowerCase());
         (isTemplate ? paths : subdirectories).push(join(path, name));
         if (paths.length + subdirectories.length > MAX_FILES)
           return { paths: paths.sort(), isTruncated: true };

@@ -4,6 +4,7 @@ import type { Clock, Dns, Random } from '../../../lib/io/index.js';
 import type { LocalSocket } from '../../../lib/local-socket/index.js';
 import type { RunCommand, StartChild } from '../../../lib/subprocess/index.js';
 import type { Member } from '../../../proto/generated/etcd_rpc.js';
+import type { KeyFiles } from '../../../render/backends/index.js';
 import type { OperatingSystem, Probe } from '../../../render/service/index.js';
 import type { Output } from '../../output/printer.js';
 import type { StatusStream } from '../../progress.js';
@@ -109,7 +110,7 @@ export interface CliDeps {
   /** Reads a file of any size in chunks. */
   streamFile(path: string): AsyncIterable<Buffer>;
   /** The file itself, or the files of keys in a directory, in the order of their names. */
-  listKeyFiles(path: string): Promise<readonly string[]>;
+  listKeyFiles(path: string): Promise<KeyFiles>;
   /** The sockets of the daemons on this host. */
   localSockets(): Promise<readonly LocalSocket[]>;
   isListening(address: { readonly host: string; readonly port: number }, timeoutMs: number): Promise<boolean>;

@@ -7,7 +7,7 @@ import {
   readToEnd,
   withEntry,
 } from '../../../lib/fs/index.js';
-import { messageOf } from '../../../lib/index.js';
+import { isBackup, messageOf, VOLUME_LINK } from '../../../lib/index.js';
 import { byteText } from '../../../lib/text/index.js';
 
 const MAX_ENTRIES = 10_000;
@@ -16,9 +16,6 @@ const MAX_FILE_BYTES = 16 << 20;
 const MAX_TOTAL_BYTES = 64 << 20;
 /** How often a volume is read if Kubernetes replaces it each time. */
 const MAX_ATTEMPTS = 5;
-
-/** In a mounted Secret or ConfigMap, the link to the directory with the current version of all files. */
-const VOLUME_LINK = '..data';
 
 export interface ReadOptions {
   /** Whether a key is needed, or a key below it may be. Other files aren't opened. */
@@ -50,14 +47,14 @@ class DirectoryReader {
     this.#options = options;
   }
 
-  /** Names that editors use are skipped, except in a volume, where a key may be `.dockerconfigjson`. */
+  /** Hidden files and backups are skipped, except in a volume, where a key may be `.dockerconfigjson`. */
   async read(path: string, key: string, depth: number, isInVolume: boolean): Promise<Pairs> {
     if (depth > MAX_DEPTH) throw pathError(path, `nested deeper than ${MAX_DEPTH} directories`);
     const isRead = (name: string): boolean =>
       (isInVolume || !(name.startsWith('.') || name.endsWith('~'))) &&
       this.#options.isWanted(`${key}/${name}`);
-    const names = this.#list(path, isRead);
-    if (names.includes(VOLUME_LINK)) return await this.#readVolume(path, key, depth);
+    const names = new Set(this.#list(path, isRead));
+    if (names.has(VOLUME_LINK)) return await this.#readVolume(path, key, depth);
     const pairs: Pairs[] = [];
     for (const name of names) {
       if (!isRead(name)) continue;
@@ -66,7 +63,8 @@ class DirectoryReader {
       const stats = inspect(entry);
       if (stats?.isDirectory()) pairs.push(await this.read(entry, entryKey, depth + 1, isInVolume));
       // Sockets, pipes and devices have no content.
-      else if (stats?.isFile()) pairs.push([[entryKey, await this.#readFile(entry)]]);
+      else if (stats?.isFile() && (isInVolume || !isBackup(name, names)))
+        pairs.push([[entryKey, await this.#readFile(entry)]]);
     }
     return pairs.flat();
   }

@@ -1,17 +1,13 @@
-import { constants, open, readdir, stat } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { constants, open } from 'node:fs/promises';
 import { completeFiles } from '../../../lib/fs/index.js';
-import { compileGlob, type Glob, messageOf, systemCode } from '../../../lib/index.js';
+import { type Glob, KEYS_EXTENSION, messageOf, systemCode } from '../../../lib/index.js';
+import { listFiles, listKeyFiles } from './directory.js';
 import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './keys-file.js';
 import { type KeysAndLists, mergeKeysFiles } from './lists.js';
 
 /** Based on measured parsing time: one second parses 5 MB of YAML or 500 MB of JSON. */
 const MAX_YAML_BYTES = 64 << 20;
 const MAX_JSON_BYTES = 256 << 20;
-const MAX_DEPTH = 32;
-const MAX_FILES = 10_000;
-const ANY_NAME = compileGlob('*');
-const DOCUMENTATION = /^README|\.md$/;
 
 export type ReadKeysResult =
   | {
@@ -31,7 +27,7 @@ export type ReadKeysResult =
  */
 export async function readKeys(
   paths: readonly string[],
-  names = ANY_NAME,
+  names?: Glob,
   strict = false,
 ): Promise<ReadKeysResult> {
   const contents: KeysAndLists[] = [];
@@ -44,9 +40,10 @@ export async function readKeys(
   try {
     for (const path of paths) {
       current = root = path;
-      for (const file of await (strict ? listKeyFiles(path) : listFiles(path, names))) {
+      const { files } = await (strict ? listKeyFiles(path) : listFiles(path, names));
+      for (const file of files) {
         current = file;
-        const options = { name: file, isJson: file.endsWith('.json'), strict, wholeLists: strict };
+        const options = { name: file, isJson: /\.json$/i.test(file), strict, wholeLists: strict };
         const text = await completeFiles.read(file, () => readText(file, strict));
         const parsed = await parseKeysFile(text, options);
         if (parsed.error !== undefined) return { error: `${parsed.error}${formatHint(file, root, strict)}` };
@@ -65,35 +62,6 @@ export async function readKeys(
   }
 }
 
-/** The files that `confetctl apply` and `--mock` read. Unlike confd's backend, they skip a directory's documentation. */
-export async function listKeyFiles(path: string): Promise<string[]> {
-  const files = await listFiles(path, ANY_NAME);
-  return files.filter((file) => file === path || !DOCUMENTATION.test(basename(file)));
-}
-
-/**
- * Returns the file itself, or the files of a directory whose names match, sorted by name. Hidden files need a pattern
- * that begins with a dot. Hidden directories and the backups of editors are skipped.
- */
-async function listFiles(path: string, names: Glob): Promise<string[]> {
-  if (!(await stat(path)).isDirectory()) return [path];
-  const files: string[] = [];
-  const walk = async (directory: string, depth: number): Promise<void> => {
-    if (depth > MAX_DEPTH) throw new Error(`nested deeper than ${MAX_DEPTH} directories`);
-    for (const name of (await readdir(directory)).sort()) {
-      const isHidden = name.startsWith('.');
-      if ((isHidden && !names.literal.startsWith('.')) || name.endsWith('~')) continue;
-      const entry = join(directory, name);
-      if ((await stat(entry)).isDirectory()) {
-        if (!isHidden) await walk(entry, depth + 1);
-      } else if (names.matches(name)) files.push(entry);
-      if (files.length > MAX_FILES) throw new Error(`more than ${MAX_FILES} files`);
-    }
-  };
-  await walk(path, 0);
-  return files;
-}
-
 async function readText(path: string, strict: boolean): Promise<string> {
   // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -101,7 +69,7 @@ async function readText(path: string, strict: boolean): Promise<string> {
     const stats = await file.stat();
     if (!stats.isFile()) throw new Error('not a regular file');
     if (strict && stats.size > MAX_STRICT_BYTES) throw new Error(TOO_LARGE);
-    const isJson = path.endsWith('.json');
+    const isJson = /\.json$/i.test(path);
     const maxBytes = isJson ? MAX_JSON_BYTES : MAX_YAML_BYTES;
     if (stats.size > maxBytes)
       throw new Error(
@@ -115,7 +83,7 @@ async function readText(path: string, strict: boolean): Promise<string> {
 
 /** Advice for a file whose name suggests that it is neither YAML nor JSON. `root` is the path that the user gave. */
 function formatHint(file: string, root: string, strict: boolean): string {
-  if (/\.(?:ya?ml|json)$/.test(file)) return '';
+  if (KEYS_EXTENSION.test(file)) return '';
   // A directory may contain other files, such as a README.
   if (file !== root)
     return `; if it contains no keys, ${strict ? 'move it out of the directory' : 'leave it out with --filter "*.yaml"'}`;

@@ -12,6 +12,8 @@ export interface FileSpec {
   readonly filter?: string;
   /** Rejects what `confetctl apply` rejects, such as duplicates. */
   readonly strict?: boolean;
+  /** How often watched files are read although no change was reported. */
+  readonly intervalMs?: number;
 }
 
 /**
@@ -47,7 +49,7 @@ export class FileSource implements Source {
   readonly name = 'file';
   readonly #paths: readonly string[];
   readonly #watch: WatchPaths;
-  readonly #filter: Glob;
+  readonly #filter: Glob | undefined;
   readonly #strict: boolean;
   readonly #subscribers = new Set<FileSubscriber>();
   readonly #revisions: LocalRevisions;
@@ -71,7 +73,7 @@ export class FileSource implements Source {
   constructor(paths: readonly string[], watch: WatchPaths, filter = '*', strict = false) {
     this.#paths = paths;
     this.#watch = watch;
-    this.#filter = compileFilter(filter);
+    this.#filter = filter === '*' ? undefined : compileFilter(filter);
     this.#strict = strict;
     this.#revisions = new LocalRevisions(`file:${paths.join(',')}`);
   }
@@ -206,6 +208,15 @@ function compileFilter(pattern: string): Glob {
   } catch (error) {
     throw new ConfetdError('usage', `--filter ${JSON.stringify(pattern)}: ${messageOf(error)}`);
   }
+}
+
+/** Also reports a possible change at every interval, because a watcher misses some, such as a switched link's. */
+export function watchAndPoll(watch: WatchPaths, clock: Clock, intervalMs: number): WatchPaths {
+  return async (paths, listener) => {
+    const watcher = await watch(paths, listener);
+    const poller = await pollPaths(clock, intervalMs)(paths, listener);
+    return { close: () => poller.close().then(() => watcher.close()) };
+  };
 }
 
 /** Reports a possible change at every interval, without watching anything. */

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { systemCode } from '../../../../lib/index.js';
 import type { TemplateFunction } from '../../function.js';
 import { functions as builtInFunctions } from '../../functions/registry.js';
@@ -12,6 +13,7 @@ import { addChecks } from './statements.js';
 
 /** Maximum number of files and directories that are searched for the partials that a computed name can mean. */
 const MAX_DIRECTORY_ENTRIES = 1000;
+const EXTENSION = /\.hbs$/i;
 
 /**
  * The engine for `.hbs` files: Handlebars with the keys as data (directory.ts). It doesn't escape HTML, and a value
@@ -90,7 +92,19 @@ class Compilation {
       throw templateError(location, `${JSON.stringify(name)} is not a path under the templates directory`);
     if (this.#partials.size >= MAX_FILES)
       throw templateError(location, `the template includes more than ${MAX_FILES} files`);
-    this.#partials.set(name, await this.#file(`${this.#directory}/${file}`, location, true));
+    this.#partials.set(name, await this.#file(await this.#pathOf(file), location, true));
+  }
+
+  /** The path of a partial's file, whose extension may be in another case. */
+  async #pathOf(file: string): Promise<string> {
+    const path = `${this.#directory}/${file}`;
+    const [directory, wanted] = [posix.dirname(path), posix.basename(path)];
+    // The file may be readable in a directory that can't be listed.
+    const names = await this.#disk.list(directory).catch((): readonly string[] => []);
+    const found = names.includes(wanted)
+      ? wanted
+      : names.find((name) => name.replace(EXTENSION, '.hbs') === wanted);
+    return found === undefined ? path : `${directory}/${found}`;
   }
 
   /** Adds every `.hbs` file as a partial. An error in one of them only fails a render that uses it. */
@@ -98,13 +112,13 @@ class Compilation {
     const paths = [this.#directory];
     for (const path of paths) {
       const names = await listDirectory(this.#disk, path);
-      if (names !== undefined || path.endsWith('.hbs')) this.#files.add(path);
+      if (names !== undefined || EXTENSION.test(path)) this.#files.add(path);
       paths.push(...(names ?? []).filter((name) => !name.startsWith('.')).map((name) => `${path}/${name}`));
       if (paths.length > MAX_DIRECTORY_ENTRIES) {
         const reason = `${this.#directory} has more than ${MAX_DIRECTORY_ENTRIES} files`;
         throw templateError(location, `the name of this partial can't be computed, because ${reason}`);
       }
-      if (names !== undefined || !path.endsWith('.hbs')) continue;
+      if (names !== undefined || !EXTENSION.test(path)) continue;
       const name = path.slice(this.#directory.length + 1, -'.hbs'.length);
       await this.#addPartial({ name, location }).catch((error: unknown) => {
         this.#partials.set(name, () => {
@@ -114,7 +128,7 @@ class Compilation {
     }
     // A file may name another one with its extension.
     for (const { name } of this.#analysis.references) {
-      const program = this.#partials.get(name.replace(/\.hbs$/, ''));
+      const program = this.#partials.get(name.replace(EXTENSION, ''));
       if (program !== undefined) this.#partials.set(name, program);
     }
   }
@@ -140,7 +154,7 @@ class Compilation {
 /** Returns a partial's path below the templates directory; undefined if its name would lead out of that. */
 function fileOf(name: string): string | undefined {
   if (name.split('/').some((segment) => /^\.*$|[\0\\]/.test(segment))) return undefined;
-  return name.endsWith('.hbs') ? name : `${name}.hbs`;
+  return EXTENSION.test(name) ? name : `${name}.hbs`;
 }
 
 function isMissingFile(error: unknown): boolean {

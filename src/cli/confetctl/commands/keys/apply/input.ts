@@ -1,18 +1,19 @@
 import { isUtf8 } from 'node:buffer';
 import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../../lib/index.js';
-import { goQuote, invalidUtf8Position } from '../../../../../lib/text/index.js';
+import { goQuote, invalidUtf8Position, printableLine } from '../../../../../lib/text/index.js';
 import {
   type KeysAndLists,
   MAX_STRICT_BYTES,
   mergeKeysFiles,
   parseKeysFile,
+  skippedBackup,
   TOO_LARGE,
 } from '../../../../../render/backends/index.js';
 import { failure } from '../../../../exit-error.js';
 import type { CliDeps } from '../../../invocation/deps.js';
 import { isUnder } from '../../../keys/bulk.js';
 
-type InputDeps = Pick<CliDeps, 'stdin' | 'streamFile' | 'listKeyFiles'>;
+type InputDeps = Pick<CliDeps, 'stdin' | 'stderr' | 'streamFile' | 'listKeyFiles'>;
 
 /** Reads and merges the files that `apply` is given; the path `-` is standard input. All keys must be under the prefix. */
 export async function readInput(
@@ -22,7 +23,9 @@ export async function readInput(
 ): Promise<KeysAndLists> {
   const contents: KeysAndLists[] = [];
   for (const path of paths) {
-    const files = path === '-' ? [path] : await deps.listKeyFiles(path).catch(unreadable(path));
+    const { files, backups } =
+      path === '-' ? { files: [path], backups: [] } : await deps.listKeyFiles(path).catch(unreadable(path));
+    for (const backup of backups) await deps.stderr(`${printableLine(skippedBackup(backup))}\n`);
     if (files.length === 0) throw failure(`${path} has no files: if you mean no keys, write {} into one`);
     for (const file of files) contents.push(await readFile(deps, file, prefix));
   }
@@ -32,7 +35,7 @@ export async function readInput(
 async function readFile(deps: InputDeps, path: string, prefix: string): Promise<KeysAndLists> {
   const name = path === '-' ? 'standard input' : path;
   const text = await readText(path === '-' ? deps.stdin : deps.streamFile(path), name);
-  return await parseKeys(text, prefix, { name, isJson: path.endsWith('.json'), wholeLists: true });
+  return await parseKeys(text, prefix, { name, isJson: /\.json$/i.test(path), wholeLists: true });
 }
 
 /** Parses a keys file, all of whose keys and lists must be under the prefix. */

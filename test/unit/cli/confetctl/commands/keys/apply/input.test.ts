@@ -6,7 +6,8 @@ import { readInput } from '../../../../../../../src/cli/confetctl/commands/keys/
 function read(...texts: readonly string[]) {
   const deps = {
     stdin: Readable.from([]),
-    listKeyFiles: async () => texts.map((_, index) => `${index}.yaml`),
+    listKeyFiles: async () => ({ files: texts.map((_, index) => `${index}.yaml`), backups: [] }),
+    stderr: async () => {},
     streamFile: (path: string) => Readable.from([texts[Number.parseInt(path, 10)] ?? '']),
   };
   return readInput(deps, ['keys'], '/web/');
