@@ -195,7 +195,7 @@ function withSchemes(flags: Omit<DaemonFlags, 'layers'>) {
   };
 }
 
-/** The backends for which confd matches a resource's keys as plain prefixes, not as paths. Layers use paths. */
+/** The backends in which confd lets a Go template read any key that begins with an entry of `keys`. */
 const SELECTIONS: Readonly<Record<string, KeyMatching>> = { file: 'text', consul: 'text', env: 'variables' };
 
 /** The flags that affect how conf.d is read. */

@@ -79,6 +79,7 @@ export {
   inSubtrees,
   keyOfChange,
   keyRanges,
+  mayFind,
   outermostSubtrees,
   revisionOfChange,
   SubtreeSet,

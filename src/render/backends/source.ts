@@ -27,7 +27,8 @@ export interface PairLease {
 
 /**
  * A path that selects itself and everything under `path/`; '' selects every key. It has no trailing slash. The special
- * form `path//` selects every key that begins with the text `path`, as `keys` does in some backends of confd.
+ * form `path//` selects every key that begins with the text `path`, which a Go template may look up in some
+ * backends of confd: see `mayFind`.
  */
 export type Subtree = string;
 

@@ -65,6 +65,17 @@ export function inSubtrees(subtrees: readonly Subtree[], key: string): boolean {
   return subtrees.some((subtree) => inSubtree(subtree, key));
 }
 
+/**
+ * Whether a lookup may find a key. `start` is the lookup's key, its directory, or its pattern up to the first wildcard.
+ * A subtree `path//` is only the path, unless `start` begins with that text.
+ */
+export function mayFind(subtrees: readonly Subtree[], start: string, key: string): boolean {
+  return subtrees.some((subtree) => {
+    const path = textPrefix(subtree);
+    return inSubtree(path === undefined || start.startsWith(path) ? subtree : path, key);
+  });
+}
+
 /** Finds the subtrees that contain another one, in a time that doesn't depend on their number. */
 export class SubtreeSet {
   readonly #subtrees: ReadonlySet<Subtree>;

@@ -48,8 +48,9 @@ export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[
 
   function ofTemplate(fields: Fields): Draft {
     const dest = readExpanded(fields, FILE.dest, env);
+    const src = readExpanded(fields, FILE.src, env);
     const keys = ifValid(() => {
-      const selection = readSubtrees(fields, context);
+      const selection = readSubtrees(fields, context, src);
       const forEach = readForEach(fields, selection, undefined, env);
       const subtrees = forEach === undefined ? selection.subtrees : watchedSubtrees(forEach);
       return { subtrees, declaresKeys: !subtrees.includes(selection.prefix) };

@@ -10,8 +10,8 @@ export const PREFIX_MODES = ['replace', 'join'] as const;
 
 /**
  * What `keys = ["/app"]` selects. In every backend: `/app` and everything under `/app/`. With `text`, as in confd's
- * file and consul backends, also keys such as `/app_name`. With `variables`, the same, and both `/My_App` and `/my/app`
- * stand for the variable MY_APP.
+ * file and consul backends, a Go template may also name keys such as `/app_name`. With `variables`,
+ * the same, and both `/My_App` and `/my/app` stand for the variable MY_APP.
  */
 export type KeyMatching = 'paths' | 'text' | 'variables';
 
@@ -40,7 +40,7 @@ export function directoryOf(pattern: string): string {
 }
 
 /** Reads the prefix and `keys` of a template. */
-export function readSubtrees(fields: Fields, context: KeysContext): Selection {
+export function readSubtrees(fields: Fields, context: KeysContext, src = ''): Selection {
   const prefix = readPrefix(fields, context);
   const keys = readKeys(fields, context);
   // As in confd, the entry stays a name. One with `[` is likely to be meant as that.
@@ -51,7 +51,10 @@ export function readSubtrees(fields: Fields, context: KeysContext): Selection {
       `keys of a template takes no patterns, so ${JSON.stringify(key)} selects only a key of that name: write ${directory}, and use the pattern in gets or for_each`,
     );
   }
-  return select(prefix, keys, context);
+  const selected = select(prefix, keys, context);
+  if (context.selection === 'paths' || /\.hbs$/i.test(src)) return selected;
+  const subtrees = selected.subtrees.map((path) => (path === '' || path === prefix ? path : `${path}//`));
+  return { ...selected, subtrees };
 }
 
 /** {@link directoryOf}, for a message. */
@@ -77,8 +80,7 @@ export function readHookKeys(fields: Fields, context: KeysContext): Selection & 
         'keys',
         `keys: ${mistake}: name a directory to select all keys below it, or write one * for each level`,
       );
-    const isText = context.selection !== 'paths' && !WILDCARD.test(key) && joinKey(prefix, key) !== prefix;
-    return isText ? `${pattern}*` : pattern || '/*';
+    return pattern || '/*';
   });
   return { ...select(prefix, keys.map(directoryOf), context), patterns: [...new Set(patterns)] };
 }
@@ -96,10 +98,7 @@ function readKeys(fields: Fields, { env }: KeysContext): readonly string[] {
 
 function select(prefix: string, keys: readonly string[], { selection }: KeysContext): Selection {
   const normalize = selection === 'variables' ? variableKey : (key: string): string => key;
-  const subtrees = keys.map((key) => {
-    const path = normalize(joinKey(prefix, key));
-    return path === '' || path === prefix || selection === 'paths' ? path : `${path}//`;
-  });
+  const subtrees = keys.map((key) => normalize(joinKey(prefix, key)));
   // No key from the environment begins with a prefix such as `/My_App`, so, as in confd, it isn't removed from the
   // keys.
   return { prefix: normalize(prefix) === prefix ? prefix : '', subtrees: [...new Set(subtrees)] };

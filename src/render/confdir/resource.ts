@@ -54,7 +54,7 @@ export function readResource(
   const src = readExpanded(fields, FILE.src, env);
   const srcPath = src === undefined ? undefined : sourcePath(fields, src, context.templates);
   const { dest, destPath } = group?.destination ?? readDestination(fields, context);
-  const { prefix, subtrees } = readSubtrees(fields, context);
+  const { prefix, subtrees } = readSubtrees(fields, context, src);
   const forEach = readForEach(fields, { prefix, subtrees }, dest, env);
   const stageDir = readExpanded(fields, FILE.stageDir, env);
   const outputFormat = FILE.outputFormat.read(fields);

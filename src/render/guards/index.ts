@@ -25,4 +25,5 @@ export {
   hasKeys,
   isVault,
   populatedIn,
+  wasPopulated,
 } from './lost-keys.js';

@@ -56,6 +56,11 @@ export function populatedIn(keys: Mirror, subtrees: readonly string[]): readonly
   );
 }
 
+/** Whether the stored result of {@link populatedIn} has an entry, which an earlier release may have stored as `path//`. */
+export function wasPopulated(populated: readonly string[], entry: string): boolean {
+  return populated.includes(entry) || populated.includes(`${entry}//`);
+}
+
 /** How a message names an entry of `keys`. */
 export function entryName(subtree: string): string {
   return (textPrefix(subtree) ?? subtree) || '/';

@@ -13,7 +13,7 @@ import {
   type SourcePosition,
 } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import { countKeys, entryIn, hasHistory, populatedIn } from '../guards/index.js';
+import { countKeys, entryIn, hasHistory, populatedIn, wasPopulated } from '../guards/index.js';
 import { explain } from '../model/index.js';
 import { Blockage, type LossCause } from './blockage.js';
 import type { Checkpoint } from './checkpoints.js';
@@ -141,7 +141,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
         this.#options
           .hook()
           .subtrees.map((subtree) => ({ ...vanished(layer), id: entryIn(layer, this.#keys, subtree) }))
-          .filter(({ id }) => saved?.populated.includes(id)),
+          .filter(({ id }) => wasPopulated(saved?.populated ?? [], id)),
       );
     // A lagging member may still have keys that were deleted later, so its snapshot shows no return.
     if (isFirst && !isBehind) this.#restoreBlockage(snapshot);

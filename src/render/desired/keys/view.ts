@@ -8,6 +8,7 @@ import {
   type LayerKeys,
   listedVariable,
   type Mirror,
+  mayFind,
   overrides,
   type Pair,
   textPrefix,
@@ -142,7 +143,7 @@ export class MirrorView implements KeyView {
     if (directory === undefined) return [];
     const names = this.#directories(directory);
     for (const leaf of this.#mirror.children(directory).leaves) {
-      if (this.#isVisible(`${directory}/${leaf}`)) names.add(leaf);
+      if (this.#isVisible(`${directory}/${leaf}`, directory)) names.add(leaf);
     }
     // A key is listed under its own name, which has no slash at its end.
     const isKey =
@@ -264,7 +265,7 @@ export class MirrorView implements KeyView {
   #contents(directory: string): { entries: KeyEntry[]; pairs: readonly Pair[] } {
     const all = this.#mirror.contents(directory);
     const areAllVisible = this.#isVisible(directory);
-    const pairs = areAllVisible ? all.pairs : all.pairs.filter(({ key }) => this.#isVisible(key));
+    const pairs = areAllVisible ? all.pairs : all.pairs.filter(({ key }) => this.#isVisible(key, directory));
     const entryOf = (full: string, value: string | undefined, isDirectory: boolean): KeyEntry => ({
       name: full.slice(directory.length + 1),
       key: full.slice(this.#prefix.length),
@@ -273,7 +274,7 @@ export class MirrorView implements KeyView {
     });
     const paths = all.directories.map((name) => `${directory}/${name}`);
     const subdirectories = new Set(
-      areAllVisible ? paths : paths.filter((path) => this.#hasVisibleKeys(path)),
+      areAllVisible ? paths : paths.filter((path) => this.#hasVisibleKeys(path, directory)),
     );
     const hasSubdirectories = subdirectories.size > 0;
     const entries = pairs.map(({ key, value }) =>
@@ -338,7 +339,7 @@ export class MirrorView implements KeyView {
     return inByteOrder(
       this.#mirror
         .withPrefix(beginning)
-        .filter((pair) => matches(pair) && (areAllVisible || this.#isVisible(pair.key))),
+        .filter((pair) => matches(pair) && (areAllVisible || this.#isVisible(pair.key, beginning))),
     );
   }
 
@@ -366,23 +367,23 @@ export class MirrorView implements KeyView {
     return new Set(
       this.#isVisible(directory)
         ? names
-        : names.filter((name) => this.#hasVisibleKeys(`${directory}/${name}`)),
+        : names.filter((name) => this.#hasVisibleKeys(`${directory}/${name}`, directory)),
     );
   }
 
   /** Whether a directory contains anything visible. */
-  #hasVisibleKeys(directory: string): boolean {
-    if (inSubtrees(this.#subtrees, directory)) return true;
+  #hasVisibleKeys(directory: string, start = directory): boolean {
+    if (mayFind(this.#subtrees, start, directory)) return true;
     return this.#subtrees.some((subtree) => {
       if (!subtree.startsWith(`${directory}/`)) return false;
-      const beginning = textPrefix(subtree);
-      if (beginning === undefined && this.#mirror.get(subtree) !== undefined) return true;
-      return this.#mirror.hasPrefix(beginning ?? `${subtree}/`);
+      const path = textPrefix(subtree) ?? subtree;
+      return this.#mirror.get(path) !== undefined || this.#mirror.hasPrefix(`${path}/`);
     });
   }
 
-  #isVisible(name: string): boolean {
-    return this.#whole || inSubtrees(this.#subtrees, name);
+  /** `start` is what the template has looked up: see {@link mayFind}. */
+  #isVisible(name: string, start = name): boolean {
+    return this.#whole || mayFind(this.#subtrees, start, name);
   }
 
   #trimmed(pair: Pair): Pair {
@@ -463,13 +464,14 @@ class RecordedLookups implements Dependencies {
   }
 
   isAffectedBy(name: string): boolean {
-    if (this.#subtrees !== undefined && !inSubtrees(this.#subtrees, name)) return false;
+    if (!this.#mayFind(name, name)) return false;
     if (this.keys.has(name) || this.markers.has(name)) return true;
-    return this.#isListed(name) || isAtOrBelow(this.trees, name);
+    return this.#isListed(name) || nearestAtOrAbove(this.trees, name) !== undefined;
   }
 
   isOutsideLists(name: string): boolean {
-    return this.globs.size + this.directories.size > 0 && !this.#isListed(name);
+    const isUnnamed = !this.keys.has(name) && !this.#mayFind('', name);
+    return (isUnnamed || this.globs.size + this.directories.size > 0) && !this.#isListed(name);
   }
 
   reads(name: string): boolean {
@@ -490,9 +492,15 @@ class RecordedLookups implements Dependencies {
   #isListed(name: string): boolean {
     const key = this.#trim(name);
     if (key === undefined) return false;
-    for (const glob of this.globs.values()) if (glob.matches(key)) return true;
+    for (const glob of this.globs.values())
+      if (glob.matches(key) && this.#mayFind(this.#prefix + glob.literal, name)) return true;
     // A directory's listing can change with any key under it, and with a key that has the directory's name.
-    return isAtOrBelow(this.directories, name);
+    const directory = nearestAtOrAbove(this.directories, name);
+    return directory !== undefined && this.#mayFind(directory, name);
+  }
+
+  #mayFind(start: string, name: string): boolean {
+    return this.#subtrees === undefined || mayFind(this.#subtrees, start, name);
   }
 
   /** The name as the template sees it; undefined if it is outside the prefix. */
@@ -503,9 +511,9 @@ class RecordedLookups implements Dependencies {
   }
 }
 
-function isAtOrBelow(directories: ReadonlySet<string>, name: string): boolean {
-  if (directories.size === 0) return false;
+function nearestAtOrAbove(directories: ReadonlySet<string>, name: string): string | undefined {
+  if (directories.size === 0) return undefined;
   for (let end = name.length; end >= 0; end = end === 0 ? -1 : name.lastIndexOf('/', end - 1))
-    if (directories.has(name.slice(0, end))) return true;
-  return false;
+    if (directories.has(name.slice(0, end))) return name.slice(0, end);
+  return undefined;
 }

@@ -42,7 +42,7 @@ describe('as in confd', () => {
 
 describe('keys select what they do in confd', () => {
   const selected = async (toml: string, selection?: 'paths' | 'text' | 'variables', prefix?: string) => {
-    await write('a.toml', template(toml));
+    await write('a.toml', template(toml).replace('.hbs', '.tmpl'));
     const [resource] = (await load(root, { selection, prefix })).resources;
     return [resource?.prefix, ...(resource?.subtrees ?? [])];
   };
@@ -51,8 +51,21 @@ describe('keys select what they do in confd', () => {
     expect(await selected('keys = ["/app", "b/*", "/"]')).toEqual(['', '/app', '/b', '']);
   });
 
-  test('by text prefix in files and in Consul', async () => {
+  test('by text prefix in files and in Consul, for a Go template', async () => {
     expect(await selected('keys = ["/app", "/"]', 'text', 'p')).toEqual(['/p', '/p/app//', '/p']);
+  });
+
+  test('by path in files and in Consul, for Handlebars and for hooks', async () => {
+    const hook = (keys: string) => `[[hook]]\nkeys = ${keys}\ncommand = "true"\n`;
+    const resource = '[template]\nsrc = "a.HBS"\ndest = "/a"\nkeys = ["/app"]\n';
+    await write('a.toml', resource + hook('["/app"]') + hook('["/app", "/b/*/c"]'));
+    const { resources, hooks } = await load(root, { selection: 'text' });
+    expect([...resources, ...hooks].map(({ subtrees }) => subtrees)).toEqual([
+      ['/app'],
+      ['/app'],
+      ['/app', '/b'],
+    ]);
+    expect(hooks[1]?.patterns).toEqual(['/app', '/b/*/c']);
   });
 
   test("by the variable's name in the environment", async () => {

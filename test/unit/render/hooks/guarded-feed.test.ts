@@ -78,6 +78,12 @@ test.each([true, false])(
   },
 );
 
+test('a checkpoint in which keys selected by their text still shows that the hook had keys', () => {
+  const stored = { origin: 'consul:a', revision: 1, subtrees: ['/a//'], guard: { populated: ['/a//'] } };
+  expect(setup('consul:a', [], {}, stored).feed.block?.kind).toBe('vanished');
+  expect(setup('consul:a', [pair('1')], {}, stored).feed.block).toBeUndefined();
+});
+
 describe('a source that has lost its keys', () => {
   const pairs = THREE.map((name) => pair(name));
 

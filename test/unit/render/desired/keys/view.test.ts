@@ -20,6 +20,35 @@ const prod = (subtrees: readonly string[] = ['/prod']): MirrorView =>
   new MirrorView(createMirror(keys), { prefix: '/prod', subtrees });
 const names = (view: MirrorView, pattern: string): string[] => view.glob(pattern).map((pair) => pair.key);
 
+describe('an entry of keys that a Go template may continue', () => {
+  const mirror = createMirror({ '/app/x': '1', '/app-b/x': '2', '/apple': '3', '/other': '4' });
+  const view = (): MirrorView => new MirrorView(mirror, { prefix: '', subtrees: ['/app//'] });
+
+  test('selects more for a lookup that begins with it', () => {
+    expect(view().get('/apple')?.value).toBe('3');
+    expect(names(view(), '/app*/x')).toEqual(['/app-b/x', '/app/x']);
+    expect(view().ls('/app-b')).toEqual(['x']);
+  });
+
+  test('is a path for any other lookup', () => {
+    const above = view();
+    expect(names(above, '/*/x')).toEqual(['/app/x']);
+    expect([above.ls('/'), above.lsdir('/')]).toEqual([['app'], ['app']]);
+    expect(above.entries('').map(({ name }) => name)).toEqual(['app']);
+    expect(['/app/x', '/app-b/x', '/apple'].filter((key) => above.dependencies.isAffectedBy(key))).toEqual([
+      '/app/x',
+    ]);
+  });
+
+  test('counts only the continuations that were read', () => {
+    const named = view();
+    named.get('/apple');
+    expect(['/app/x', '/app-b/x', '/apple'].filter((key) => named.dependencies.isOutsideLists(key))).toEqual([
+      '/app-b/x',
+    ]);
+  });
+});
+
 describe('order', () => {
   /** As Go sorts them, by bytes; UTF-16 has U+FF5E after 😀. */
   const sorted = ['a', 'é', '\uff5e', '😀'];
