@@ -303,12 +303,14 @@ export function isLoadAssumed({ file, observed }: Pick<Change, 'file' | 'observe
 
 /**
  * What a rollback puts back. If the file was edited by hand, that is the applied content, provided that this process
- * still has it: the edit has passed no check, and the service would be reloaded with it.
+ * still has it: the edit has passed no check, and the service would be reloaded with it. That content may
+ * be secret, so it gets the wanted mode and owner instead of the edit's.
  */
-function previousOf({ file, observed: { file: found } }: Change): JournalEntry['previous'] {
+function previousOf({ file, observed: { file: found, wanted } }: Change): JournalEntry['previous'] {
   if (found === undefined) return undefined;
-  const content = file.appliedContent && appliedContent(file, found);
-  return { content: content ?? found.content, mode: found.mode, uid: found.uid, gid: found.gid };
+  const content = (file.appliedContent && appliedContent(file, found)) ?? found.content;
+  const { mode, uid = found.uid, gid = found.gid } = content === found.content ? found : wanted;
+  return { content, mode, uid, gid };
 }
 
 function entryOf(change: Change, copy: string | undefined): JournalEntry {

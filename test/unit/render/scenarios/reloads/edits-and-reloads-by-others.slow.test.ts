@@ -135,6 +135,14 @@ test('a due reload that follows a rollback also counts for a file whose edit the
   expect([reloaded, rig.service.running]).toEqual([[['/out/x', '/out/y']], { x: '1', y: '2' }]);
 });
 
+test("a rollback that drops an edit doesn't give the applied content the edit's mode", async () => {
+  const rig = await started({}, { verifyCmd: 'verify', mode: 0o600 });
+  rig.files.put('/out/x', 'by hand', 0o644);
+  rig.onRun = () => (rig.out('x') === 'broken' ? 1 : 0);
+  await rig.put({ '/a': 'broken' });
+  expect([rig.out('x'), rig.files.mode('/out/x')]).toEqual(['1', 0o600]);
+});
+
 test.each([0, 1])('a verification that has read an edit counts for nothing: exit code %i', async (code) => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => {
