@@ -2,7 +2,7 @@
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, eventually, runConfetd } from '../../support/daemon.js';
+import { Daemon, directoryWith, eventually, runConfetd, writeFiles } from '../../support/daemon.js';
 import { replayServer } from '../../unit/render/backends/replay-server.js';
 
 const MARKER = 'hunter2';
@@ -122,6 +122,17 @@ describe('a file that reads a password', () => {
     expect(await run({ apiToken: MARKER }, 'render --diff')).toContain('differs, and is sensitive');
   });
 
+  test("is hidden from its service's output if its render fails before it reads the password", async () => {
+    const reload = 'reload_cmd = "cat a b; ! grep -q bad b"';
+    const { cwd, run } = oneShot('{{atoi (getv "/port")}} {{getv "/password"}}', reload);
+    writeFiles(cwd, { 'templates/b.tmpl': '{{getv "/b"}}', 'conf.d/b.toml': resource('b', reload) });
+    const line = '--onetime --state-dir none';
+    await run({ port: 1, password: MARKER, b: 'good' }, line);
+    const keys = { port: 'x', password: MARKER, b: 'bad' };
+    expect(await run(keys, line)).not.toContain(MARKER);
+    expect(await run(keys, `${line} --reveal`)).toContain(MARKER);
+  });
+
   test('is shown with sensitive = false', async () => {
     const { run } = oneShot('{{getv "/password"}}', 'sensitive = false');
     expect(await run({ password: MARKER }, 'render --diff')).toContain(MARKER);
@@ -138,6 +149,7 @@ test('a daemon hides secrets, and nothing else', async () => {
       resource('db') +
       resource('tls', 'keys = ["/tls"]\nverify_cmd = "cat tls; ! grep -q bad tls"') +
       hook('/db') +
+      hook('/db/host') +
       hook('/web'),
   });
   const daemon = await Daemon.start({ args: ['--confdir', confdir], cwd: confdir });
@@ -161,11 +173,14 @@ test('a daemon hides secrets, and nothing else', async () => {
   await ctl('put', '--wait', '/db/password', MARKER);
   await ctl('put', '--check', '/web/port', '8080');
   await ctl('put', '--wait', '/web/port', '8080');
+  await ctl('put', '--wait', '/db/host', 'db1');
   await ctl('put', '--', '/unread', KEY);
   await ctl('status');
   await ctl('why', join(confdir, 'db'));
   expect(await ctl('history', '--prefix', '/')).toContain('"8080"');
   await eventually(() => expect(daemon.process.output).toContain('said 8080'));
+  // Of the two hooks for this key, only the one that also gets the password is hidden.
+  await eventually(() => expect(daemon.process.output.match(/said db1/g)).toHaveLength(1));
   expect(shown + daemon.process.output).not.toContain(MARKER);
   expect((await daemon.confetctl('history', '--reveal', '/db/password')).stdout).toContain(MARKER);
 });

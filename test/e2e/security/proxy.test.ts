@@ -70,7 +70,8 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
     const resource = (name: string) =>
       `[[template]]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.conf"\nkeys = ["/${name}"]\ncheck_cmd = "! grep odd {{.src}}"\n`;
     writeFiles(directory, {
-      'conf.d/all.toml': resource('web') + resource('db'),
+      // Only the permissions are to hide the file with the password.
+      'conf.d/all.toml': `${resource('web')}${resource('db')}sensitive = false\n`,
       'templates/web.tmpl': '{{getv "/web/port"}} {{getv "/web/extra" ""}}\n',
       'templates/db.tmpl': '{{getv "/db/password"}}\n',
     });
