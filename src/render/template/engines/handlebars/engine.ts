@@ -42,6 +42,7 @@ class Compilation {
   readonly #directory: string;
   readonly #functions: ReadonlyMap<string, TemplateFunction>;
   readonly #analysis = new TemplateAnalysis();
+  readonly #listings = new Map<string, readonly string[]>();
   readonly #partials = new Map<string, Program>();
   readonly #files = new Set<string>();
   /** The text of the first file. */
@@ -100,7 +101,9 @@ class Compilation {
     const path = `${this.#directory}/${file}`;
     const [directory, wanted] = [posix.dirname(path), posix.basename(path)];
     // The file may be readable in a directory that can't be listed.
-    const names = await this.#disk.list(directory).catch((): readonly string[] => []);
+    const names =
+      this.#listings.get(directory) ?? (await this.#disk.list(directory).catch((): readonly string[] => []));
+    this.#listings.set(directory, names);
     const found = names.includes(wanted)
       ? wanted
       : names.find((name) => name.replace(EXTENSION, '.hbs') === wanted);
