@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { Unquoted } from '../../lib/documents/index.js';
 import { formatFloat } from './go-float.js';
 import { cleanKey } from './subtree.js';
 
@@ -8,10 +9,12 @@ const MAX_DEPTH = 200;
 /** Receives the keys, as a Map does. */
 interface KeySink {
   set(key: string, value: string): void;
+  /** Gets the values of a document that have no quotes, including its nulls. */
+  readonly setUnquoted?: (key: string, value: Unquoted) => void;
   /** Gets each name as it is written, before `..` and repeated slashes are resolved. False skips the entry. */
   readonly acceptsName?: ((name: string) => boolean) | undefined;
-  /** Gets each name below the top level as it is written, with the key of its map. May throw to refuse the name. */
-  readonly checkNestedName?: ((name: string, parent: string) => void) | undefined;
+  /** Gets each name as it is written, and below the top level, the key of its map. May throw to refuse the name. */
+  readonly checkName?: (name: string, parent: string | undefined) => void;
   /** Gets each list, as a directory with a final slash. */
   readonly setList?: (directory: string, length: number) => void;
 }
@@ -31,14 +34,19 @@ export function flatten(root: unknown, into: KeySink): void {
 
 function walk(value: unknown, key: string, depth: number, into: KeySink): void {
   if (depth > MAX_DEPTH) throw new Error(`nested deeper than ${MAX_DEPTH} levels`);
+  if (value instanceof Unquoted) {
+    into.setUnquoted?.(cleanKey(key), value);
+    return;
+  }
   if (Array.isArray(value)) into.setList?.(posix.join(key, '/'), value.length);
   const children = childEntries(value);
   if (children !== undefined) {
     for (const [name, child] of children) {
       const text = segmentName(name);
       // The name of a directory may end with a slash.
-      if (into.acceptsName?.(typeof child === 'object' ? text.replace(/\/$/, '') : text) === false) continue;
-      if (depth > 0) into.checkNestedName?.(text, key);
+      const isDirectory = typeof child === 'object' && !(child instanceof Unquoted);
+      if (into.acceptsName?.(isDirectory ? text.replace(/\/$/, '') : text) === false) continue;
+      into.checkName?.(text, depth > 0 ? key : undefined);
       walk(child, posix.join(key, text), depth + 1, into);
     }
     return;

@@ -31,8 +31,14 @@ export type { ClusterClient } from './etcdv3/client.js';
 export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.js';
 export { type KeyFiles, listKeyFiles, skippedBackup } from './file/directory.js';
 export { formatKeysFile } from './file/format.js';
-export { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './file/keys-file.js';
-export { enclosingItems, type KeysAndLists, mergeKeysFiles } from './file/lists.js';
+export { hasNoValues, parseKeysFile } from './file/keys-file.js';
+export {
+  enclosingItems,
+  type FileContents,
+  findConflict,
+  type KeysAndLists,
+  mergeKeysFiles,
+} from './file/lists.js';
 export { flatten } from './flatten.js';
 export { type FloatVerb, formatFloat } from './go-float.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';

@@ -39,6 +39,7 @@ export class Mirror {
   #denials: Snapshot['denials'];
   #isIntact: boolean | undefined;
   #hasBlankFile: boolean | undefined;
+  #ignored: string | undefined;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
   /** The source has reported that its keys can't be trusted, as the embedded store does during a CORRUPT alarm. */
@@ -92,6 +93,10 @@ export class Mirror {
     return this.#hasBlankFile;
   }
 
+  get ignored(): string | undefined {
+    return this.#ignored;
+  }
+
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#build(snapshot.pairs);
@@ -104,6 +109,7 @@ export class Mirror {
     this.#denials = snapshot.denials;
     this.#isIntact = snapshot.isIntact;
     this.#hasBlankFile = snapshot.hasBlankFile;
+    this.#ignored = snapshot.ignored;
     this.#epoch++;
     this.newest = undefined;
   }
@@ -237,6 +243,7 @@ export class Mirror {
     copy.#layers = this.#layers;
     copy.#denials = this.#denials;
     copy.#hasBlankFile = this.#hasBlankFile;
+    copy.#ignored = this.#ignored;
     copy.#isIntact = this.#isIntact;
     copy.#epoch = this.#epoch;
     copy.newest = this.newest;

@@ -66,12 +66,11 @@ export interface SourceDeps {
 export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<Source> {
   if (spec.type === 'layered') {
     const { LayeredSource } = await import('./layered/source.js');
+    const specs = withJoinedFiles(spec.layers);
     const layers = await Promise.all(
-      spec.layers.map((layer) =>
-        openSource(layer.type === 'vault' ? { ...layer, isLayer: true } : layer, deps),
-      ),
+      specs.map((layer) => openSource(layer.type === 'vault' ? { ...layer, isLayer: true } : layer, deps)),
     );
-    return new LayeredSource(layers, layers[spec.layers.findIndex(isStore)]);
+    return new LayeredSource(layers, layers[specs.findIndex(isStore)]);
   }
   const { timing } = spec;
   // The client of etcd's v3 API reads its TLS files itself.
@@ -82,6 +81,26 @@ export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<So
   if (timing?.loadAttempts === undefined) return source;
   const { withRetries } = await import('./retry.js');
   return withRetries(source, timing, deps);
+}
+
+/**
+ * Lets the lists and nulls of a layer of files act on the files below it. Neighbouring layers of files become one, so that
+ * a change reaches them at the same moment.
+ */
+function withJoinedFiles(layers: readonly BackendSpec[]): readonly BackendSpec[] {
+  const joined: BackendSpec[] = [];
+  for (const [index, layer] of layers.entries()) {
+    if (layer.type !== 'file') {
+      joined.push(layer);
+      continue;
+    }
+    const below = joined.at(-1);
+    if (below?.type === 'file') joined.pop();
+    const paths = below?.type === 'file' ? [...below.paths, ...layer.paths] : layer.paths;
+    const above = layers.slice(index + 1).flatMap((higher) => (higher.type === 'file' ? higher.paths : []));
+    joined.push({ ...layer, paths, above });
+  }
+  return joined;
 }
 
 /** Has one case for each backend. All but the smallest are imported on demand, so that a run loads only what it uses. */
@@ -101,7 +120,7 @@ async function openBackend(
       const { FileSource, pollPaths, watchAndPoll } = await import('./file/source.js');
       const watching = spec.intervalMs ? watchAndPoll(deps.watch, clock, spec.intervalMs) : deps.watch;
       const watch = pollMs === undefined ? watching : pollPaths(clock, pollMs);
-      return new FileSource(spec.paths, watch, spec.filter, spec.strict);
+      return new FileSource(spec.paths, watch, spec.filter, spec.strict, spec.above);
     }
     case 'directory': {
       const { DirectoryStore } = await import('./directory/store.js');

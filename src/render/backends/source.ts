@@ -13,7 +13,7 @@ export interface Pair {
   readonly modRevision: number;
   /** Set if the key is deleted when a lease ends. */
   readonly lease?: PairLease;
-  /** Set if the value differs from its unquoted text in YAML, as `511` does from `0777`. */
+  /** Set if the value differs from its unquoted text in YAML or JSON, as `511` does from `0777`. */
   readonly isConverted?: true;
   /** Set if several environment variables give this key, as `A_B` and `a__b` do: the value of each, by its name. */
   readonly variables?: ReadonlyMap<string, string>;
@@ -77,6 +77,8 @@ export interface Snapshot extends SourcePosition {
   readonly isIntact?: boolean | undefined;
   /** One of the local files is blank, so the keys of the others don't show that nothing is lost. */
   readonly hasBlankFile?: boolean | undefined;
+  /** For local files: the place of the first content that gives no key, such as a second document, and the remedy. */
+  readonly ignored?: string | undefined;
   /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
   readonly currentRevision?: number | undefined;
   /** The origin of {@link SourceListener.resumeFrom}, if that is another store whose history this one continues. */
@@ -88,7 +90,8 @@ export interface Snapshot extends SourcePosition {
 }
 
 /** The keys of one of several backends, including those that a higher layer overrides. They never change. */
-export interface LayerKeys extends Pick<Snapshot, 'origin' | 'denials' | 'isIntact' | 'hasBlankFile'> {
+export interface LayerKeys
+  extends Pick<Snapshot, 'origin' | 'denials' | 'isIntact' | 'hasBlankFile' | 'ignored'> {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;

@@ -74,7 +74,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
   test('apply takes directories and several files, and a dry run can say whether the store differs', async () => {
     const directory = scratch();
     writeFiles(directory, {
-      'keys/a.yaml': 'a: 1\nb: 1',
+      'keys/a.yaml': 'a: 1\nc: 1',
       'keys/sub/b.json': '{"b": 2}',
       'c.yaml': 'c: 3',
       'empty/.hidden': '',

@@ -231,12 +231,22 @@ test('a backend warns of a value that YAML converts, whereas --mock keeps its te
   for (const backend of ['file=keys/a.yaml', 'command=cat keys/a.yaml'])
     expect(await sh(`render --backend '${backend}' --template b.tmpl`)).toMatchObject({
       stdout: 'b=5349\n',
-      stderr: expect.stringContaining('the unquoted YAML value of "/other" was converted'),
+      stderr: expect.stringContaining('the unquoted value of "/other" was converted'),
     });
   expect(await sh('render --mock keys --template b.tmpl')).toMatchObject({
     stdout: 'b=012345\n',
     stderr: '',
   });
+});
+
+test('the backend file warns of a second document, which fails --strict, and the backend command refuses it', async () => {
+  const { cwd, sh } = workspace();
+  writeFiles(cwd, { 'two.yaml': 'other: 1\n---\nother: 2\n' });
+  const stderr = expect.stringContaining(':2:1: a second document begins here');
+  const render = (flags: string) => sh(`render ${flags} --template b.tmpl`);
+  expect(await render('--backend file=two.yaml')).toMatchObject({ code: 0, stdout: 'b=1\n', stderr });
+  expect(await render('--backend file=two.yaml --backend env --strict')).toMatchObject({ code: 1, stderr });
+  expect(await render("--backend 'command=cat two.yaml' --timeout 1s")).toMatchObject({ stdout: '', stderr });
 });
 
 test('a template on standard input is neither ignored nor copied with the placeholders of envsubst', async () => {

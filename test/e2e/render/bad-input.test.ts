@@ -219,16 +219,16 @@ function unescaped(lines: string): string {
   return lines.replaceAll('\\"', '"').replaceAll('\\n', '\n');
 }
 
-describe('a 100 MB value', () => {
-  const value = 'x'.repeat(100 << 20);
+describe('a 15 MiB value', () => {
+  const value = 'x'.repeat(15 << 20);
 
-  test('from a file: templates that print it fail with their position, and everything else is rendered', async () => {
+  test('from a file: templates that print it five times fail with their position, and everything else is rendered', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'keys.json': JSON.stringify({ a: 'fine', big: value }),
       'templates/good.tmpl': '{{getv "/a"}}',
-      'templates/big.tmpl': 'one\n{{getv "/big"}}',
-      'templates/big.hbs': 'one\n{{getv "/big"}}',
+      'templates/big.tmpl': '{{getv "/big"}}\n'.repeat(5),
+      'templates/big.hbs': '{{getv "/big"}}\n'.repeat(5),
       'templates/file.tmpl': `\n{{file "${directory}/keys.json"}}`,
       ...Object.fromEntries(
         ['good.tmpl', 'big.tmpl', 'big.hbs', 'file.tmpl'].map((name) => [
@@ -248,19 +248,19 @@ describe('a 100 MB value', () => {
     const { code, stderr } = await once('keys.json');
     expect(code).toBe(1);
     expect(stderr).toContain(
-      'executing "big.tmpl" at <getv "/big">: error calling getv: the output exceeds its limit',
+      'big.tmpl:5:2: executing "big.tmpl" at <{{getv "/big"}}>: the output exceeds its limit',
     );
     expect(stderr).toMatch(
-      new RegExp(String.raw`big\.hbs:2:3: getv: the output ${OUTPUT_TOO_LONG} 67108864 bytes`),
+      new RegExp(String.raw`big\.hbs:5:3: the output ${OUTPUT_TOO_LONG} 67108864 bytes`),
     );
     expect(stderr).toMatch(/file\.tmpl:2:2: .*larger than 4194304 bytes/);
     expect(readFileSync(join(directory, 'good.tmpl.out'), 'utf8')).toBe('fine');
     for (const name of ['big.tmpl', 'big.hbs', 'file.tmpl'])
       expect(existsSync(join(directory, `${name}.out`))).toBe(false);
-    writeFileSync(join(directory, 'keys.yaml'), `a: changed\nbig: "${value}"\n`);
+    writeFileSync(join(directory, 'keys.yaml'), `a: changed\nbig: "${value}${value}"\n`);
     const yaml = await once('keys.yaml');
     expect([yaml.code, readFileSync(join(directory, 'good.tmpl.out'), 'utf8')]).toEqual([1, 'fine']);
-    expect(yaml.stderr).toMatch(/keys\.yaml: longer than 67108864 bytes: write it as JSON/);
+    expect(yaml.stderr).toMatch(/keys\.yaml: larger than 16 MiB: split it/);
   }, 120_000);
 });
 

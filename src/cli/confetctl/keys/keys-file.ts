@@ -1,4 +1,5 @@
-import { formatKeysFile, MAX_STRICT_BYTES } from '../../../render/backends/index.js';
+import { MAX_DOCUMENT_BYTES } from '../../../lib/documents/index.js';
+import { formatKeysFile } from '../../../render/backends/index.js';
 import type { CliDeps } from '../invocation/deps.js';
 
 /** Prints the result of `export`, and on standard error what its reader should know. */
@@ -10,9 +11,9 @@ export async function printKeysFile(
   const { text, flatBecause } = await formatKeysFile(keys, format);
   const bytes = Buffer.from(text);
   if (flatBecause !== undefined) await deps.stderr(`written in the flat form, because ${flatBecause}\n`);
-  if (bytes.length > MAX_STRICT_BYTES)
+  if (bytes.length > MAX_DOCUMENT_BYTES)
     await deps.stderr(
-      `warning: apply reads at most ${MAX_STRICT_BYTES >> 20} MiB: export longer prefixes into several files\n`,
+      `warning: apply reads at most ${MAX_DOCUMENT_BYTES >> 20} MiB: export longer prefixes into several files\n`,
     );
   await deps.stdout(bytes);
 }

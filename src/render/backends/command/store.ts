@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { maskCredentials } from '../../../lib/credentials/index.js';
+import { MAX_DOCUMENT_BYTES } from '../../../lib/documents/index.js';
 import { messageOf } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import { describeExit, type RunCommand, withheldVariables } from '../../../lib/subprocess/index.js';
@@ -17,7 +18,6 @@ export interface CommandBackendSpec extends RelistOptions {
   readonly command: string;
 }
 
-const MAX_OUTPUT_BYTES = 16 << 20;
 const MAX_QUOTED_CHARACTERS = 300;
 
 export interface CommandStoreDeps {
@@ -49,12 +49,13 @@ export class CommandStore implements KeyStore {
     const text = await this.#output(signal);
     // JSON that was cut off may still be valid YAML, so it isn't left to the YAML parser.
     const isJson = /^\s*[{[]/.test(text);
-    const { keys, converted, error } = await parseKeysFile(text, {
+    const { keys, converted, ignored, error } = await parseKeysFile(text, {
       name: 'its output',
       isJson,
       isList: true,
     });
     if (error !== undefined) throw new Error(error);
+    if (ignored !== undefined) throw new Error(ignored);
     return {
       keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
       converted,
@@ -79,11 +80,11 @@ export class CommandStore implements KeyStore {
       env: withheldVariables(),
       onStdout: (chunk) => {
         bytes += chunk.length;
-        if (bytes > MAX_OUTPUT_BYTES) overflow.abort();
+        if (bytes > MAX_DOCUMENT_BYTES) overflow.abort();
         else chunks.push(chunk);
       },
     });
-    if (overflow.signal.aborted) throw new Error(`it has printed more than ${MAX_OUTPUT_BYTES >> 20} MiB`);
+    if (overflow.signal.aborted) throw new Error(`it has printed more than ${MAX_DOCUMENT_BYTES >> 20} MiB`);
     if (!ok) {
       const how = exit.type === 'cancelled' ? `killed: ${messageOf(signal.reason)}` : describeExit(exit);
       throw new Error(this.#describeFailure(how, maskCredentials(output)));

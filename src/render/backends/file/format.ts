@@ -2,7 +2,7 @@ import { loadPackage } from '../../../lib/index.js';
 import { bytesOf, goQuote, hasLoneBytes, printable, printableJson } from '../../../lib/text/index.js';
 import { itemsOfList } from '../numbered-entries.js';
 import { ancestorIn } from './keys-file.js';
-import { plainScalar } from './parse.js';
+import { plainScalar } from './scalars.js';
 
 /** Well below the depth that the parser accepts. */
 const MAX_NESTED_SEGMENTS = 64;

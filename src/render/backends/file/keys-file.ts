@@ -5,21 +5,22 @@
  * - Flat: a list at the top, of `{key, value}`. With `key_base64` and `value_base64` it can hold any bytes.
  */
 
+import { type Data, DocumentError, readJson, readYaml, Unquoted } from '../../../lib/documents/index.js';
 import { messageOf } from '../../../lib/index.js';
-import { byteText, goQuote, isRecord } from '../../../lib/text/index.js';
-import { flatten, formatScalar } from '../flatten.js';
+import { byteText, goQuote } from '../../../lib/text/index.js';
+import { flatten } from '../flatten.js';
 import { cleanKey } from '../subtree.js';
-import type { KeysAndLists } from './lists.js';
-import { parseText } from './parse.js';
+import type { FileContents } from './lists.js';
+import { plainScalar } from './scalars.js';
 
-/** The limit for a file that is parsed strictly. The parser needs about 100 times the size of a file in memory. */
-export const MAX_STRICT_BYTES = 16 << 20;
-export const TOO_LARGE = `larger than ${MAX_STRICT_BYTES >> 20} MiB: split it into several files`;
+/** Each key repeats the names of its directories, so a small file with a long name could otherwise fill the memory. */
+const MAX_TOTAL_KEY_LENGTH = 256 << 20;
 
 export interface KeysFileOptions {
   /** The name of the file, for messages. */
   readonly name: string;
-  readonly isJson: boolean;
+  /** By default, the extension of the name decides, or without a known one, whether the text begins like JSON. */
+  readonly isJson?: boolean;
   /**
    * Rejects what confd accepts but is probably a mistake: a duplicate, a second YAML document, and in the nested form, a
    * value beside children and a name that would lose a slash. Values keep their text, where confd would turn `1.10` into `1.1`.
@@ -30,8 +31,8 @@ export interface KeysFileOptions {
    * then be `{}` or `[]`, because a failed command leaves nothing in a pipe, and jq prints `null` for a missing field.
    */
   readonly isList?: boolean;
-  /** Whether each list in the nested form is one value, even an empty one. Otherwise the result has no `lists`. */
-  readonly wholeLists?: boolean;
+  /** With `isList`: whether an empty list or a null counts as a value, because it deletes stored items or other files' keys. */
+  readonly mayRemove?: boolean;
   /**
    * For names that others have chosen, of which one must not invalidate the rest. Gets each name or key as it is written,
    * and returns false to skip the entry. The rules of `strict` for the nested form then don't apply.
@@ -39,110 +40,156 @@ export interface KeysFileOptions {
   readonly acceptsName?: (name: string) => boolean;
 }
 
+export interface ParsedKeysFile extends FileContents {
+  /** The keys whose values differ from their unquoted text. */
+  readonly converted: ReadonlySet<string>;
+  /** Without `strict`: the place of the first content that gives no key, and the remedy. */
+  readonly ignored: string | undefined;
+  /** The text has no key, and doesn't say so with `[]` or `{}`. A failed generator leaves nothing, or `web:`. */
+  readonly isBlank: boolean;
+}
+
 export type KeysFile =
-  | (KeysAndLists & {
-      /** The keys whose values differ from their unquoted text in YAML; undefined if there are none. */
-      readonly converted?: ReadonlySet<string>;
-      /** The text has no key, and doesn't say so with `[]` or `{}`. A failed generator leaves nothing, or `web:`. */
-      readonly isBlank: boolean;
-      readonly error?: never;
-    })
-  | {
-      readonly keys?: never;
-      readonly lists?: never;
-      readonly converted?: never;
-      readonly isBlank?: never;
-      readonly error: string;
-    };
+  | (ParsedKeysFile & { readonly error?: never })
+  | ({ readonly [Field in keyof ParsedKeysFile]?: never } & { readonly error: string });
 
 /** Never throws. An error has the form `name:line:column: message` or `name: message`, and never quotes a value. */
-export async function parseKeysFile(
-  text: string,
-  { name, isJson, strict = false, isList = false, wholeLists = false, acceptsName }: KeysFileOptions,
-): Promise<KeysFile> {
-  const { value: root, literal, error } = await parseText(text, isJson, strict);
-  if (error !== undefined)
-    return { error: `${name}${error.line === 0 ? '' : `:${error.line}:${error.column}`}: ${error.message}` };
+export async function parseKeysFile(text: string, options: KeysFileOptions): Promise<KeysFile> {
+  const {
+    name,
+    isJson = looksLikeJson(name, text),
+    strict = false,
+    isList = false,
+    mayRemove = false,
+  } = options;
+  const describe = (error: unknown): string => {
+    const position = error instanceof DocumentError ? error.position : undefined;
+    return `${name}${position ? `:${position.line}:${position.column}` : ''}: ${messageOf(error)}`;
+  };
   try {
-    const lists = new Map<string, number>();
-    const keys = keysOf(root, strict, acceptsName, wholeLists ? lists : undefined);
-    if (isList && keys.size + lists.size === 0 && !isEmptyCollection(root)) {
-      if (keysOf(root, false).size > 0) return { error: `${name} has no entry with a valid name` };
-      return { error: `${name} has no values: if you mean no keys, write {}` };
+    const document = isJson ? readJson(text) : readYaml(text);
+    if (strict && document.ignored !== undefined) throw document.ignored;
+    const { root } = document;
+    const { keys, lists, nulls, converted, repeated } = contentsOf(root, options);
+    if (strict && repeated !== undefined) throw repeated;
+    if (strict && options.acceptsName === undefined && root instanceof Map) rejectValueBesideChildren(keys);
+    if (isList && keys.size + (mayRemove ? lists.size + nulls.size : 0) === 0 && !isEmptyCollection(root)) {
+      if (contentsOf(root, {}).keys.size > 0) return { error: `${name} has no entry with a valid name` };
+      return { error: hasNoValues(name) };
     }
+    const ignored = document.ignored ?? repeated;
     const isBlank = keys.size === 0 && !hasOnlyCollections(root);
-    if (literal === undefined) return { keys, lists, isBlank };
-    const written = keysOf(literal, strict);
-    const converted = new Set([...keys.keys()].filter((key) => written.get(key) !== keys.get(key)));
-    return { keys, lists, converted, isBlank };
+    return { name, keys, lists, nulls, converted, ignored: ignored && describe(ignored), isBlank };
   } catch (error) {
-    return { error: `${name}: ${messageOf(error)}` };
+    return { error: describe(error) };
   }
 }
 
-function keysOf(
-  root: unknown,
-  strict: boolean,
-  acceptsName?: KeysFileOptions['acceptsName'],
-  lists?: Map<string, number>,
-): ReadonlyMap<string, string> {
+export function hasNoValues(name: string): string {
+  return `${name} has no values: if you mean no keys, write {}`;
+}
+
+function looksLikeJson(name: string, text: string): boolean {
+  return /\.json$/i.test(name) || (!/\.ya?ml$/i.test(name) && /^\s*(?:\[\s*)?\{\s*"/.test(text));
+}
+
+/** `repeated` is about the first key that the document gives twice, under names that are written differently. */
+function contentsOf(
+  root: Data,
+  { strict, acceptsName }: Pick<KeysFileOptions, 'strict' | 'acceptsName'>,
+): Omit<ParsedKeysFile, 'name' | 'ignored' | 'isBlank'> & { readonly repeated: Error | undefined } {
   const keys = new Map<string, string>();
-  const set = (key: string, value: string): void => {
-    if (strict && keys.has(key)) throw new Error(`the key ${goQuote(key)} occurs twice: remove one`);
-    keys.set(key, value);
+  const lists = new Map<string, number>();
+  const nulls = new Set<string>();
+  const converted = new Set<string>();
+  let repeated: Error | undefined;
+  let totalLength = 0;
+  const textOf = (value: string | Unquoted): string => {
+    if (typeof value === 'string') return value;
+    return strict ? value.text : (plainScalar(value.text) ?? '');
+  };
+  const set = (key: string, value: string | Unquoted): void => {
+    if (keys.has(key)) repeated ??= new Error(`the key ${goQuote(key)} occurs twice: remove one`);
+    const text = textOf(value);
+    keys.set(key, text);
+    if (value instanceof Unquoted && value.text !== text) converted.add(key);
+    else converted.delete(key);
   };
   if (Array.isArray(root)) {
     for (const [index, item] of root.entries()) {
       const [key, value] = flatEntry(item, `item ${index + 1} of the list`);
       if (acceptsName?.(key) !== false) set(key, value);
     }
-  } else {
-    const checksNames = strict && acceptsName === undefined;
+  } else if (root instanceof Map) {
     flatten(root, {
       set,
+      setUnquoted(key, value) {
+        if (!value.isNull) set(key, value);
+        else if (value.text !== '') nulls.add(key);
+      },
+      setList: (list, length) => lists.set(list, length),
       acceptsName,
-      checkNestedName: checksNames ? rejectLostSlash : undefined,
-      setList: (list, length) => lists?.set(list, length),
+      checkName(name, parent) {
+        totalLength += (parent?.length ?? 0) + name.length;
+        if (totalLength > MAX_TOTAL_KEY_LENGTH)
+          throw new Error(
+            `the keys' paths add up to more than ${MAX_TOTAL_KEY_LENGTH >> 20} MiB: shorten the names`,
+          );
+        if (name.startsWith('// '))
+          throw new Error('a name begins with "// ", but JSON has no comments: remove it');
+        if (strict && acceptsName === undefined && parent !== undefined) rejectLostSlash(name, parent);
+      },
     });
-    if (checksNames) rejectValueBesideChildren(keys);
-  }
-  return keys;
+  } else if (!(root instanceof Unquoted && root.isNull))
+    throw new Error('expected a map of keys at the top, in YAML or JSON');
+  return { keys, lists, nulls, converted, repeated };
 }
 
-function isEmptyCollection(value: unknown): boolean {
-  if (value instanceof Map) return value.size === 0;
-  return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
+function isEmptyCollection(data: Data): boolean {
+  return data instanceof Map ? data.size === 0 : Array.isArray(data) && data.length === 0;
 }
 
 /** True for `{}` and `{deny: []}`, but not for `{web: null}`. */
-function hasOnlyCollections(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  return (value instanceof Map ? [...value.values()] : Object.values(value)).every(hasOnlyCollections);
+function hasOnlyCollections(data: Data): boolean {
+  return (data instanceof Map || Array.isArray(data)) && [...data.values()].every(hasOnlyCollections);
 }
 
-const FLAT_FIELDS: readonly unknown[] = ['key', 'key_base64', 'value', 'value_base64'];
+const FLAT_FIELDS: readonly string[] = ['key', 'key_base64', 'value', 'value_base64'];
 
-function flatEntry(item: unknown, where: string): [key: string, value: string] {
-  const fields = item instanceof Map ? item : new Map(isRecord(item) ? Object.entries(item) : []);
-  if (fields.size === 0 || [...fields.keys()].some((name) => !FLAT_FIELDS.includes(name)))
+function flatEntry(item: Data, where: string): [key: string, value: string | Unquoted] {
+  if (
+    !(item instanceof Map) ||
+    item.size === 0 ||
+    [...item.keys()].some((name) => !FLAT_FIELDS.includes(name))
+  )
     throw new Error(`${where}: expected the fields key and value, or a map of keys at the top`);
-  const key = flatField(fields, 'key', where);
+  const key = writtenText(flatField(item, 'key', where));
   if (key === '') throw new Error(`${where}: the key is empty`);
-  return [key, flatField(fields, 'value', `the key ${goQuote(key)}`)];
+  return [key, flatField(item, 'value', `the key ${goQuote(key)}`)];
 }
 
-function flatField(fields: ReadonlyMap<unknown, unknown>, name: 'key' | 'value', where: string): string {
+function flatField(
+  fields: ReadonlyMap<string, Data>,
+  name: 'key' | 'value',
+  where: string,
+): string | Unquoted {
   const encodedName = `${name}_base64`;
   const isEncoded = fields.has(encodedName);
   if (isEncoded === fields.has(name)) throw new Error(`${where}: expected either ${name} or ${encodedName}`);
-  const text = formatScalar(fields.get(isEncoded ? encodedName : name));
-  if (text === undefined) throw new Error(`${where}: the ${name} must be text: put it in quotes`);
-  if (!isEncoded) return text;
+  const value = fields.get(isEncoded ? encodedName : name);
+  if (typeof value !== 'string' && (!(value instanceof Unquoted) || value.isNull))
+    throw new Error(`${where}: the ${name} must be text: put it in quotes`);
+  if (!isEncoded) return value;
   // Node.js skips whatever isn't base64, so the result is encoded again and compared.
+  const text = writtenText(value);
   const bytes = Buffer.from(text, 'base64');
   if (bytes.toString('base64') !== text.replace(/\s/g, ''))
     throw new Error(`${where}: ${encodedName} is not base64 with padding`);
   return byteText(bytes);
+}
+
+function writtenText(value: string | Unquoted): string {
+  return typeof value === 'string' ? value : value.text;
 }
 
 /** Joining a name to its parent's key drops each part of the name that is empty, `.` or `..`, together with its slash. */

@@ -1,13 +1,11 @@
 import { constants, open } from 'node:fs/promises';
+import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../../lib/documents/index.js';
 import { completeFiles } from '../../../lib/fs/index.js';
 import { type Glob, KEYS_EXTENSION, messageOf, systemCode } from '../../../lib/index.js';
+import { decodeText, NotUtf8Error } from '../../../lib/text/index.js';
 import { listFiles, listKeyFiles } from './directory.js';
-import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './keys-file.js';
-import { type KeysAndLists, mergeKeysFiles } from './lists.js';
-
-/** Based on measured parsing time: one second parses 5 MB of YAML or 500 MB of JSON. */
-const MAX_YAML_BYTES = 64 << 20;
-const MAX_JSON_BYTES = 256 << 20;
+import { type ParsedKeysFile, parseKeysFile } from './keys-file.js';
+import { findConflict, mergeKeysFiles } from './lists.js';
 
 export type ReadKeysResult =
   | {
@@ -16,6 +14,8 @@ export type ReadKeysResult =
       /** The files that aren't blank: see `KeysFile`. */
       readonly documents: ReadonlySet<string>;
       readonly hasBlankFile: boolean;
+      /** See `ParsedKeysFile`. */
+      readonly ignored: string | undefined;
       readonly error?: never;
     }
   | { readonly error: string };
@@ -23,59 +23,67 @@ export type ReadKeysResult =
 /**
  * Reads the keys of all files, where later files override earlier ones; in directories only files with matching names
  * count. Returns the first error as `file:line:column: message`. With `strict`, the files are selected,
- * parsed and merged as by `confetctl apply`.
+ * parsed and merged as by `confetctl apply`. For `above`, see `FileSpec`.
  */
 export async function readKeys(
   paths: readonly string[],
   names?: Glob,
   strict = false,
+  above: readonly string[] = [],
 ): Promise<ReadKeysResult> {
-  const contents: KeysAndLists[] = [];
-  const converted = new Set<string>();
-  const documents = new Set<string>();
-  let hasBlankFile = false;
+  /** The files of each path. */
+  const groups: ParsedKeysFile[][] = [];
   /** The path that is being read, and the one of `paths` that it belongs to. */
   let current = '';
   let root = '';
   try {
-    for (const path of paths) {
+    for (const path of [...paths, ...above]) {
       current = root = path;
+      const group: ParsedKeysFile[] = [];
       const { files } = await (strict ? listKeyFiles(path) : listFiles(path, names));
       for (const file of files) {
         current = file;
-        const options = { name: file, isJson: /\.json$/i.test(file), strict, wholeLists: strict };
-        const text = await completeFiles.read(file, () => readText(file, strict));
-        const parsed = await parseKeysFile(text, options);
+        const text = await completeFiles.read(file, () => readText(file));
+        const parsed = await parseKeysFile(text, { name: file, strict });
         if (parsed.error !== undefined) return { error: `${parsed.error}${formatHint(file, root, strict)}` };
-        contents.push(parsed);
-        for (const key of parsed.keys.keys()) {
-          if (parsed.converted?.has(key)) converted.add(key);
-          else converted.delete(key);
-        }
-        if (parsed.isBlank) hasBlankFile = true;
-        else documents.add(file);
+        group.push(parsed);
       }
+      const conflict = strict ? findConflict(group) : undefined;
+      if (conflict !== undefined) return { error: conflict };
+      groups.push(group);
     }
-    return { keys: mergeKeysFiles(contents).keys, converted, documents, hasBlankFile };
+    return combine(groups.slice(0, paths.length).flat(), groups.slice(paths.length).flat());
   } catch (error) {
-    return { error: `${current}: ${describeError(error)}${formatHint(current, root, strict)}` };
+    const message = error instanceof NotUtf8Error ? error.message : `${current}: ${describeError(error)}`;
+    return { error: `${message}${formatHint(current, root, strict)}` };
   }
 }
 
-async function readText(path: string, strict: boolean): Promise<string> {
+function combine(files: readonly ParsedKeysFile[], above: readonly ParsedKeysFile[]): ReadKeysResult {
+  const { keys, removing } = mergeKeysFiles(files, above);
+  const converted = new Set<string>();
+  for (const file of files) {
+    for (const key of converted.size === 0 ? [] : file.keys.keys()) converted.delete(key);
+    for (const key of file.converted) converted.add(key);
+  }
+  const documents = files.filter((file) => !file.isBlank || removing.has(file));
+  return {
+    keys,
+    converted,
+    documents: new Set(documents.map(({ name }) => name)),
+    hasBlankFile: documents.length < files.length,
+    ignored: files.find(({ ignored }) => ignored !== undefined)?.ignored,
+  };
+}
+
+async function readText(path: string): Promise<string> {
   // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = await file.stat();
     if (!stats.isFile()) throw new Error('not a regular file');
-    if (strict && stats.size > MAX_STRICT_BYTES) throw new Error(TOO_LARGE);
-    const isJson = /\.json$/i.test(path);
-    const maxBytes = isJson ? MAX_JSON_BYTES : MAX_YAML_BYTES;
-    if (stats.size > maxBytes)
-      throw new Error(
-        `longer than ${maxBytes} bytes${isJson ? '' : ': write it as JSON, which may have 256 MiB'}`,
-      );
-    return new TextDecoder('utf-8', { fatal: true }).decode(await file.readFile());
+    if (stats.size > MAX_DOCUMENT_BYTES) throw new Error(TOO_LARGE);
+    return decodeText(await file.readFile(), path);
   } finally {
     await file.close();
   }
@@ -93,7 +101,6 @@ function formatHint(file: string, root: string, strict: boolean): string {
 }
 
 function describeError(error: unknown): string {
-  if (error instanceof TypeError) return 'not UTF-8 text: save the file in that encoding';
   if (systemCode(error) === 'ENOENT') return 'no such file: correct the path, or create it';
   if (systemCode(error) === 'EACCES') return 'no permission to read it: change its mode or its owner';
   return messageOf(error);

@@ -8,6 +8,8 @@ import { readKeys } from './read.js';
 export interface FileSpec {
   readonly type: 'file';
   readonly paths: readonly string[];
+  /** The paths of higher layers of files. Their lists and nulls remove keys from this layer, but their keys aren't added. */
+  readonly above?: readonly string[];
   /** A pattern (Go's path.Match) for the names of files in directories; all files by default. */
   readonly filter?: string;
   /** Rejects what `confetctl apply` rejects, such as duplicates. */
@@ -35,6 +37,7 @@ interface FileSubscriber {
   /** As in its last snapshot. */
   isIntact?: boolean;
   hasBlankFile?: boolean;
+  ignored?: string | undefined;
 }
 
 /**
@@ -48,6 +51,7 @@ interface FileSubscriber {
 export class FileSource implements Source {
   readonly name = 'file';
   readonly #paths: readonly string[];
+  readonly #above: readonly string[];
   readonly #watch: WatchPaths;
   readonly #filter: Glob | undefined;
   readonly #strict: boolean;
@@ -63,6 +67,7 @@ export class FileSource implements Source {
   #maxDocuments = 0;
   #isIntact = false;
   #hasBlankFile = false;
+  #ignored: string | undefined;
   #closed = false;
 
   /**
@@ -70,7 +75,14 @@ export class FileSource implements Source {
    * files in directories by name.
    * @throws `usage` if the filter isn't a valid pattern.
    */
-  constructor(paths: readonly string[], watch: WatchPaths, filter = '*', strict = false) {
+  constructor(
+    paths: readonly string[],
+    watch: WatchPaths,
+    filter = '*',
+    strict = false,
+    above: readonly string[] = [],
+  ) {
+    this.#above = above;
     this.#paths = paths;
     this.#watch = watch;
     this.#filter = filter === '*' ? undefined : compileFilter(filter);
@@ -115,6 +127,7 @@ export class FileSource implements Source {
       ...this.#revisions.snapshot(subtrees),
       isIntact: this.#isIntact,
       hasBlankFile: this.#hasBlankFile,
+      ignored: this.#ignored,
     };
   }
 
@@ -123,7 +136,10 @@ export class FileSource implements Source {
       for (const subscriber of this.#subscribers) reportOutage(subscriber, message);
     };
     try {
-      return await this.#watch(this.#paths, { onChange: () => void this.#refresh(), onError });
+      return await this.#watch([...this.#paths, ...this.#above], {
+        onChange: () => void this.#refresh(),
+        onError,
+      });
     } catch (error) {
       onError(`can't watch ${this.#paths.join(', ')}: ${String(error)}`);
       return { close: () => Promise.resolve() };
@@ -146,7 +162,7 @@ export class FileSource implements Source {
   }
 
   async #read(): Promise<string | undefined> {
-    const result = await readKeys(this.#paths, this.#filter, this.#strict);
+    const result = await readKeys(this.#paths, this.#filter, this.#strict, this.#above);
     if (this.#closed) return 'the source is closed';
     if (result.error !== undefined) {
       for (const subscriber of this.#subscribers) reportOutage(subscriber, result.error);
@@ -158,6 +174,7 @@ export class FileSource implements Source {
     this.#documents = documents;
     this.#maxDocuments = Math.max(this.#maxDocuments, documents.size);
     this.#hasBlankFile = hasBlankFile;
+    this.#ignored = result.ignored;
     this.#isIntact = documents.size > 0 && !hasBlankFile && documents.size === this.#maxDocuments;
     for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);
     return undefined;
@@ -176,7 +193,8 @@ export class FileSource implements Source {
     // A repair may change no key, and still release what was blocked.
     const isRepaired =
       (this.#isIntact && !subscriber.isIntact) || (subscriber.hasBlankFile && !this.#hasBlankFile);
-    if (!started || mayHaveLost || isRepaired) {
+    if (!started || mayHaveLost || isRepaired || subscriber.ignored !== this.#ignored) {
+      subscriber.ignored = this.#ignored;
       subscriber.hasBlankFile = this.#hasBlankFile;
       subscriber.isIntact = this.#isIntact;
       listener.snapshot(this.#snapshot(subtrees));

@@ -1,11 +1,12 @@
+import { type Data, DocumentError, JsonError, readJson, Unquoted } from '../../../lib/documents/index.js';
 import {
   bytesOf,
   byteText,
   findJsonSyntaxError,
   goJsonString,
-  jsonKind,
+  parseLongInteger,
   wellFormed,
-  withLongIntegers,
+  withoutByteOrderMark,
 } from '../../../lib/text/index.js';
 import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
@@ -17,12 +18,12 @@ import {
   isAbsent,
   isList,
   KvPair,
-  newMap,
   SrvRecord,
   Time,
   Uint,
   type Value,
 } from '../values.js';
+import { documentValue } from './document.js';
 
 /**
  * Parses JSON. Numbers become {@link Float64}, and objects become maps without a prototype. `kind` is the expected
@@ -31,25 +32,9 @@ import {
  */
 export function unmarshalJson(text: string, context: ParseContext, kind?: 'object' | 'array'): Value {
   const { language } = context;
-  let parsed: unknown;
-  // As in Go, invalid characters are replaced with U+FFFD.
-  const json = wellFormed(text);
-  try {
-    parsed = JSON.parse(json);
-  } catch (error) {
-    const { message, at } = findJsonSyntaxError(text);
-    // The message contains only the position, because the text may be a secret.
-    throw new FunctionError(
-      language === 'go'
-        ? message
-        : phrase`not valid JSON${{ text: describePosition(text, at), summary: '' }}`,
-      {
-        cause: error,
-      },
-    );
-  }
-  const actualKind = jsonKind(parsed);
-  const value = toValueOrDepthError(json, parsed, context);
+  const root = readRoot(text, context);
+  const actualKind = kindOf(root);
+  const value = documentValue(root, context, (literal) => literalValue(literal, context));
   if (kind === undefined || actualKind === kind || actualKind === 'null') return value;
   if (language === 'go') {
     const type = kind === 'object' ? 'map[string]interface {}' : '[]interface {}';
@@ -69,35 +54,40 @@ function describePosition(text: string, offset: number | undefined): string {
 
 type ParseContext = Pick<FunctionContext, 'language' | 'tick'>;
 
-/** Rejects nesting that would overflow the call stack, with Go's error. */
-function toValueOrDepthError(json: string, parsed: unknown, context: ParseContext): Value {
+function readRoot(text: string, context: ParseContext): Data {
   try {
-    return toValue(context.language === 'go' ? parsed : withLongIntegers(json, parsed), context);
-  } catch (error) {
-    throw error instanceof RangeError
-      ? new FunctionError(phrase`exceeded max depth`, { cause: error })
-      : error;
+    // As in Go, invalid characters are replaced with U+FFFD, and a repeated name has its last value.
+    return readJson(wellFormed(text), () => context.tick()).root;
+  } catch (cause) {
+    if (!(cause instanceof DocumentError)) throw cause;
+    if (!(cause instanceof JsonError)) throw new FunctionError(phrase`${plain(cause.message)}`, { cause });
+    const json = withoutByteOrderMark(text);
+    const { message, at } = findJsonSyntaxError(json);
+    // The message contains only the position, because the text may be a secret.
+    throw new FunctionError(
+      context.language === 'go'
+        ? message
+        : phrase`not valid JSON${{ text: describePosition(json, at), summary: '' }}`,
+      { cause },
+    );
   }
 }
 
-function toValue(parsed: unknown, context: ParseContext): Value {
-  context.tick();
-  if (typeof parsed === 'number') {
-    if (!Number.isFinite(parsed))
-      throw new FunctionError(phrase`json: cannot unmarshal number into Go value of type float64`);
-    return new Float64(parsed);
-  }
-  if (
-    typeof parsed === 'string' ||
-    typeof parsed === 'boolean' ||
-    typeof parsed === 'bigint' ||
-    parsed === null
-  )
-    return parsed;
-  if (Array.isArray(parsed)) return parsed.map((item) => toValue(item, context));
-  return newMap(
-    Object.entries(parsed as object).map(([key, value]) => [key, toValue(value, context)] as const),
-  );
+/** The name that Go uses for a JSON value's type. */
+function kindOf(data: Data): string {
+  if (typeof data === 'string') return 'string';
+  if (!(data instanceof Unquoted)) return Array.isArray(data) ? 'array' : 'object';
+  if (data.isNull) return 'null';
+  return data.text === 'true' || data.text === 'false' ? 'bool' : 'number';
+}
+
+function literalValue({ text }: Unquoted, { language }: ParseContext): Value {
+  if (text === 'true' || text === 'false') return text === 'true';
+  const long = language === 'go' ? undefined : parseLongInteger(text);
+  if (long !== undefined) return long;
+  const number = Number(text);
+  if (Number.isFinite(number)) return new Float64(number);
+  throw new FunctionError(phrase`json: cannot unmarshal number into Go value of type float64`);
 }
 
 /** Writes JSON like Go's json.Marshal: keys are sorted, and `<`, `>`, `&` and line separators are escaped. */

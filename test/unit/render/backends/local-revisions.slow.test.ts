@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { parseText } from '../../../../src/render/backends/file/parse.js';
+import { parseKeysFile } from '../../../../src/render/backends/file/keys-file.js';
 import { LocalRevisions } from '../../../../src/render/backends/local-revisions.js';
 
 setFlagsFromString('--expose-gc');
@@ -13,8 +13,8 @@ test("a key doesn't keep the version of the file in which it has last changed", 
   const heapAfterEdits = async (edits: number): Promise<number> => {
     for (let edit = 0; edit < edits; edit++) {
       lines.push(`/web/servers/${lines.length}: server${lines.length}.example.com`);
-      const { value } = await parseText(lines.join('\n'), false);
-      revisions.update(value as Map<string, string>);
+      const { keys } = await parseKeysFile(lines.join('\n'), { name: 'k.yaml' });
+      revisions.update(keys ?? new Map());
     }
     collectGarbage();
     return process.memoryUsage().heapUsed;

@@ -104,7 +104,8 @@ test.each(['yaml', 'json'] as const)('any keys are read back from %s exactly', a
     const { text, flatBecause } = await formatKeysFile(keys, language);
     if (keys.size > 0) forms.add(flatBecause === undefined ? 'nested' : 'flat');
     const read = await parseKeysFile(text, { name: 'keys', isJson: language === 'json', strict });
-    expect(read).toEqual({ keys, lists: expect.any(Map), isBlank: false });
+    const nothingElse = { nulls: new Set(), converted: new Set(), ignored: undefined, isBlank: false };
+    expect(read).toEqual({ name: 'keys', keys, lists: expect.any(Map), ...nothingElse });
   });
   await fc.assert(property, { numRuns: 1_000 });
   expect(forms.size).toBe(2);

@@ -33,9 +33,9 @@ const failure = (files: Record<string, string | Buffer>) =>
   );
 
 describe('keys of files', () => {
-  test('have the items of an earlier list in the backend, but not for --mock', async () => {
+  test('lack the items of an earlier list, in the backend and for --mock', async () => {
     const files = { 'a.yaml': 'l: [a, b]', 'b.json': '{"l": ["c"]}' };
-    expect(await loadKeys(files)).toEqual({ '/l/0': 'c', '/l/1': 'b' });
+    expect(await loadKeys(files)).toEqual({ '/l/0': 'c' });
     const mock = new FileSource(Object.keys(files).map(at), never, '*', true);
     expect((await mock.load([''], signal)).pairs).toMatchObject([{ key: '/l/0', value: 'c' }]);
   });
@@ -177,10 +177,12 @@ describe('a broken file', () => {
     expect(await json('{"a": 1')).toMatch(/^source \/a\.json:1:8: not valid JSON: \S/);
     expect(await json('{"a": tru}')).toMatch(/^source \/a\.json:1:10: not valid JSON: \S/);
     expect(await json('{"a": 1} x')).toMatch(/^source \/a\.json:1:10: not valid JSON: \S/);
-    expect(await failure({ 'a.yaml': 'a\n' })).toBe('source /a.yaml: expected a map of keys at the top');
+    expect(await failure({ 'a.yaml': 'a\n' })).toBe(
+      'source /a.yaml: expected a map of keys at the top, in YAML or JSON',
+    );
     expect(await failure({ 'a.yaml': '- a\n' })).toBe(`source /a.yaml: item 1 of the list: ${BAD_LIST_ITEM}`);
     expect(await failure({ 'a.yaml': Buffer.from([0x61, 0x3a, 0x20, 0xff]) })).toMatch(/not UTF-8/);
-    expect(await failure({ 'a.yaml': '? {x: 1}\n: y\n' })).toMatch(/expected keys that are text or numbers/);
+    expect(await failure({ 'a.yaml': '? {x: 1}\n: y\n' })).toMatch(/:1:3: a key that is a list or a map/);
     const deep = `a: ${'['.repeat(5000)}${']'.repeat(5000)}`;
     expect(await failure({ 'a.yaml': deep })).toMatch(/^source \/a\.yaml/);
     const bomb = `a: &a [x]\n${'bcdefgh'.replace(/./g, (n, i: number) => `${n}: &${n} [${`*${'abcdefg'[i]},`.repeat(20)}]\n`)}`;
@@ -191,7 +193,7 @@ describe('a broken file', () => {
     await mkdir(at('d'));
     await writeFile(at('d/README'), 'Keys\n');
     await expect(new FileSource([at('d')], never).load([''], signal)).rejects.toThrow(
-      `${at('d/README')}: expected a map of keys at the top; if it contains no keys, leave it out with --filter "*.yaml"`,
+      `${at('d/README')}: expected a map of keys at the top, in YAML or JSON; if it contains no keys, leave it out with --filter "*.yaml"`,
     );
   });
 

@@ -1,13 +1,14 @@
-import { isUtf8 } from 'node:buffer';
+import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../../../../lib/documents/index.js';
 import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../../lib/index.js';
-import { goQuote, invalidUtf8Position, printableLine } from '../../../../../lib/text/index.js';
+import { decodeText, goQuote, printableLine } from '../../../../../lib/text/index.js';
 import {
+  type FileContents,
+  findConflict,
+  hasNoValues,
   type KeysAndLists,
-  MAX_STRICT_BYTES,
   mergeKeysFiles,
   parseKeysFile,
   skippedBackup,
-  TOO_LARGE,
 } from '../../../../../render/backends/index.js';
 import { failure } from '../../../../exit-error.js';
 import type { CliDeps } from '../../../invocation/deps.js';
@@ -21,21 +22,29 @@ export async function readInput(
   paths: readonly string[],
   prefix: string,
 ): Promise<KeysAndLists> {
-  const contents: KeysAndLists[] = [];
+  const contents: FileContents[] = [];
   for (const path of paths) {
     const { files, backups } =
       path === '-' ? { files: [path], backups: [] } : await deps.listKeyFiles(path).catch(unreadable(path));
     for (const backup of backups) await deps.stderr(`${printableLine(skippedBackup(backup))}\n`);
     if (files.length === 0) throw failure(`${path} has no files: if you mean no keys, write {} into one`);
-    for (const file of files) contents.push(await readFile(deps, file, prefix));
+    const start = contents.length;
+    for (const file of files) {
+      const name = file === '-' ? 'standard input' : file;
+      const text = await readText(file === '-' ? deps.stdin : deps.streamFile(file), name);
+      contents.push(await parseKeys(text, prefix, { name, mayRemove: true }));
+    }
+    const conflict = findConflict(contents.slice(start));
+    if (conflict !== undefined) throw failure(conflict);
   }
-  return mergeKeysFiles(contents);
-}
-
-async function readFile(deps: InputDeps, path: string, prefix: string): Promise<KeysAndLists> {
-  const name = path === '-' ? 'standard input' : path;
-  const text = await readText(path === '-' ? deps.stdin : deps.streamFile(path), name);
-  return await parseKeys(text, prefix, { name, isJson: /\.json$/i.test(path), wholeLists: true });
+  const { keys, lists, removing } = mergeKeysFiles(contents);
+  // A file of nulls that removes nothing, or everything, is more likely the output of a failed generator.
+  for (const file of contents) {
+    const hasOnlyNulls = file.nulls.size > 0 && file.keys.size + file.lists.size === 0;
+    if (hasOnlyNulls && (!removing.has(file) || keys.size + lists.size === 0))
+      throw failure(hasNoValues(file.name));
+  }
+  return { keys, lists };
 }
 
 /** Parses a keys file, all of whose keys and lists must be under the prefix. */
@@ -43,11 +52,11 @@ export async function parseKeys(
   text: string,
   prefix: string,
   options: Parameters<typeof parseKeysFile>[1],
-): Promise<KeysAndLists> {
+): Promise<FileContents> {
   const { name } = options;
-  const { keys, lists, error } = await parseKeysFile(text, { ...options, strict: true, isList: true });
+  const { keys, lists, nulls, error } = await parseKeysFile(text, { ...options, strict: true, isList: true });
   if (error !== undefined) throw failure(error);
-  for (const key of [...keys.keys(), ...lists.keys()]) {
+  for (const key of [...keys.keys(), ...(options.mayRemove ? lists.keys() : [])]) {
     if (key.startsWith(RESERVED_DIRECTORY))
       throw failure(`${name}: the key ${goQuote(key)} is reserved for confetd: remove it`);
     if (!isUnder(prefix, key))
@@ -55,7 +64,7 @@ export async function parseKeys(
         `${name}: the key ${goQuote(key)} is not under --prefix ${prefix}: a keys file has whole keys, including the prefix`,
       );
   }
-  return { keys, lists };
+  return { name, keys, lists, nulls };
 }
 
 async function readText(stream: AsyncIterable<Buffer | string>, name: string): Promise<string> {
@@ -65,16 +74,17 @@ async function readText(stream: AsyncIterable<Buffer | string>, name: string): P
     for await (const chunk of stream) {
       chunks.push(Buffer.from(chunk));
       size += Buffer.byteLength(chunk);
-      if (size > MAX_STRICT_BYTES) break;
+      if (size > MAX_DOCUMENT_BYTES) break;
     }
   } catch (error) {
     unreadable(name)(error);
   }
-  if (size > MAX_STRICT_BYTES) throw failure(`${name}: ${TOO_LARGE}`);
-  const bytes = Buffer.concat(chunks);
-  if (isUtf8(bytes)) return new TextDecoder().decode(bytes);
-  const { line, column } = invalidUtf8Position(bytes);
-  throw failure(`${name}:${line}:${column}: not UTF-8 text: save the file in that encoding`);
+  if (size > MAX_DOCUMENT_BYTES) throw failure(`${name}: ${TOO_LARGE}`);
+  try {
+    return decodeText(Buffer.concat(chunks), name);
+  } catch (error) {
+    throw failure(messageOf(error));
+  }
 }
 
 function unreadable(name: string): (error: unknown) => never {

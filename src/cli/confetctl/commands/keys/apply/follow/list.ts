@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { MAX_STRICT_BYTES } from '../../../../../../render/backends/index.js';
+import { MAX_DOCUMENT_BYTES } from '../../../../../../lib/documents/index.js';
 import { failure } from '../../../../../exit-error.js';
 import { parseKeys } from '../input.js';
 
@@ -41,8 +41,10 @@ export class ListBuffer {
   /** Throws if the list gets too large. */
   push(chunk: Buffer): void {
     this.#size += chunk.length;
-    if (this.#size > MAX_STRICT_BYTES)
-      throw failure(`a list is larger than ${MAX_STRICT_BYTES >> 20} MiB: divide it among several prefixes`);
+    if (this.#size > MAX_DOCUMENT_BYTES)
+      throw failure(
+        `a list is larger than ${MAX_DOCUMENT_BYTES >> 20} MiB: divide it among several prefixes`,
+      );
     this.#chunks.push(chunk);
   }
 

@@ -2,15 +2,19 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { readInput } from '../../../../../../../src/cli/confetctl/commands/keys/apply/input.js';
 
-/** Reads a directory whose files have these texts. */
+/** Reads files with these texts, each as an argument of its own. */
 function read(...texts: readonly string[]) {
   const deps = {
     stdin: Readable.from([]),
-    listKeyFiles: async () => ({ files: texts.map((_, index) => `${index}.yaml`), backups: [] }),
+    listKeyFiles: async (path: string) => ({ files: [path], backups: [] }),
     stderr: async () => {},
     streamFile: (path: string) => Readable.from([texts[Number.parseInt(path, 10)] ?? '']),
   };
-  return readInput(deps, ['keys'], '/web/');
+  return readInput(
+    deps,
+    texts.map((_, index) => `${index}.yaml`),
+    '/web/',
+  );
 }
 
 test.each(['{}', '[]', '# No servers are left.\n---\n{ }\n'])('%j means no keys', async (text) => {
