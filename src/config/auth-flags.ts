@@ -1,8 +1,10 @@
 // The flags of authentication that name files or have a syntax of their own: --auth-token and --root-password-file.
+
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { ConfetdError, messageOf, parseDuration } from '../lib/index.js';
 import type { Clock, Random } from '../lib/io/index.js';
+import { decodeText } from '../lib/text/index.js';
 import { importJwtTokens, SimpleTokens, type TokenProvider } from '../store/auth/index.js';
 import type { DaemonFlags } from './flags.js';
 
@@ -108,7 +110,7 @@ export async function readRootPassword(path: string): Promise<string | undefined
   if (path === '') return undefined;
   let password: string;
   try {
-    password = (await readFile(path, 'utf8')).replace(/\r?\n$/, '');
+    password = decodeText(await readFile(path), path).replace(/\r?\n?$/, '');
   } catch (error) {
     throw new ConfetdError('config', `--root-password-file: can't read ${path}: ${messageOf(error)}`);
   }

@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import type { Pair } from 'yaml';
 import { type FlagSet, flagNames, visibleNames } from '../lib/flags/index.js';
 import { ConfetdError, loadPackage, messageOf, systemCode } from '../lib/index.js';
-import { didYouMeanClause } from '../lib/text/index.js';
+import { decodeText, didYouMeanClause } from '../lib/text/index.js';
 import {
   Fields,
   Positions,
@@ -102,7 +102,7 @@ function readText(path: string): string | undefined {
     const stats = statSync(path);
     if (!stats.isFile()) throw new Error('not a regular file');
     if (stats.size > MAX_BYTES) throw new Error(`longer than ${MAX_BYTES} bytes`);
-    return readFileSync(path, 'utf8');
+    return decodeText(readFileSync(path), path);
   } catch (error) {
     if (systemCode(error) === 'ENOENT' || systemCode(error) === 'ENOTDIR') return undefined;
     throw new ConfetdError('config', `--config-file ${path} can't be read: ${messageOf(error)}`);

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { MemberIdentity } from '../cli/index.js';
 import { ConfetdError } from '../lib/index.js';
+import { decodeText } from '../lib/text/index.js';
 import { readConfig } from './config.js';
 
 /**
@@ -47,7 +48,7 @@ function packageVariables(path: string): Record<string, string> {
 
 function readVariables(path: string): Record<string, string> {
   const variables: Record<string, string> = {};
-  for (const [index, line] of readFileSync(path, 'utf8').split('\n').entries()) {
+  for (const [index, line] of decodeText(readFileSync(path), path).split('\n').entries()) {
     if (/^\s*(?:[#;]|$)/.test(line)) continue;
     const [, name, ...values] = VARIABLE.exec(line) ?? [];
     if (name === undefined) fail(`${path}:${index + 1}`, 'expected a variable, such as ETCD_NAME=a');

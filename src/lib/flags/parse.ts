@@ -64,6 +64,14 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
         help = true;
         continue;
       }
+      if (options.interspersed === true && !/^--?[a-z][\w.-]*$/i.test(shown)) {
+        // Only the first word is shown, because the value may be a private key.
+        const start = shown.replace(/\s.*/s, '…');
+        throw new ConfetdError(
+          'usage',
+          `unknown flag: ${start}: if it is a value, write -- before it, after all flags`,
+        );
+      }
       const match = closestMatch(shown.replace(/^-+/, ''), [
         ...visibleNames(flags),
         ...synonyms(flags).keys(),

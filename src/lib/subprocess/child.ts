@@ -6,6 +6,7 @@ import { type Clock, withTimeout } from '../io/clock.js';
 import { inheritedEnvironment } from './environment.js';
 import { killAfter, type ProcessSet, processGroup } from './process-group.js';
 import { processTree } from './process-tree.js';
+import { crlfScript } from './script.js';
 import { argvOf } from './shell.js';
 import { loadSpawn, type Spawn } from './spawn.js';
 import type { CommandSpec } from './types.js';
@@ -104,8 +105,8 @@ function start(spawn: Spawn, command: CommandSpec, options: Options): Started {
   const argv = argvOf(command);
   const notStarted = (cause: Promise<unknown>): Started => ({
     pid: undefined,
-    exited: cause.then((error) => ({
-      failure: `can't run ${argv[0]}: ${messageOf(error)}`,
+    exited: cause.then(async (error) => ({
+      failure: `can't run ${argv[0]}: ${(await crlfScript(argv))?.error ?? messageOf(error)}`,
       code: systemCode(error) ?? '',
     })),
     signal: () => {},

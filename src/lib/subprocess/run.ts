@@ -4,6 +4,7 @@ import { spawnSpecOf } from './context.js';
 import type { Exit } from './exit.js';
 import { InputPipe, OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
+import { crlfScript } from './script.js';
 import { loadSpawn } from './spawn.js';
 import type { CommandOptions, CommandSpec, RunCommand } from './types.js';
 import { signalAtExit } from './watchdog.js';
@@ -27,9 +28,12 @@ export function commandRunner(clock: Clock): RunCommand {
       output.push(chunk);
       options.onOutput?.(chunk);
     };
-    const exit = await run(spec, options, onOutput, clock).catch((error: unknown) =>
+    const ended = await run(spec, options, onOutput, clock).catch((error: unknown) =>
       spawnFailure(spawnSpecOf(spec, undefined, options.context).argv, error),
     );
+    const isMissing = ended.type === 'notFound' || (ended.type === 'exited' && ended.code === 127);
+    const script = isMissing ? await crlfScript(spec) : undefined;
+    const exit: Exit = script === undefined ? ended : { type: 'notStarted', ...script };
     const durationMs = clock.monotonicMs() - start;
     return { ok: exit.type === 'exited' && exit.code === 0, exit, output: output.text(), durationMs };
   };

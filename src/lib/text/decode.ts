@@ -25,5 +25,5 @@ export function decodeText(bytes: Buffer, name: string): string {
 
 /** Removes the byte order mark from a text that isn't decoded with {@link decodeText}, because it may hold any bytes. */
 export function withoutByteOrderMark(text: string): string {
-  return text.startsWith('\ufeff') ? text.slice(1) : text;
+  return text.startsWith('\ufeff') ? text.replace(/^\ufeff+/, '') : text;
 }

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { messageOf } from '../../lib/index.js';
 import type { Clock, SendHttp } from '../../lib/io/index.js';
+import { decodeText } from '../../lib/text/index.js';
 import { type Header, type Hook, parseHeader, type Webhook } from '../confdir/index.js';
 import { eventJson } from './event.js';
 import { type Environment, proxyFor } from './https-proxy.js';
@@ -90,8 +91,7 @@ export class WebhookClient {
     if (path === undefined) return [];
     const content = await this.#deps.readFile(path);
     if (content === undefined) throw new Error(`headers_file ${path} doesn't exist`);
-    return content
-      .toString()
+    return decodeText(content, path)
       .split('\n')
       .flatMap((line, index) => {
         if (line.trim() === '') return [];

@@ -1,6 +1,6 @@
 import { basename, dirname, extname, join } from 'node:path';
 import { messageOf, positionOf, systemCode } from '../../lib/index.js';
-import { byteText } from '../../lib/text/index.js';
+import { byteText, withoutByteOrderMark } from '../../lib/text/index.js';
 import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
 import { compileWith, Templates } from '../desired/index.js';
 import type { RenderFiles } from '../disk/index.js';
@@ -84,7 +84,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   for (const [file, includers] of resourcesByFile) {
     const content = (await files.read(file).catch(() => undefined))?.content;
     if (content !== undefined) {
-      const text = byteText(content);
+      const text = withoutByteOrderMark(byteText(content));
       const delimiters = includers.length > 0 ? includers[0]?.delimiters : likelyDelimiters(text, resources);
       problems.push(
         ...(await referenceProblems(file, text, { delimiters, functions: helpers?.functions }, includers)),

@@ -1,6 +1,7 @@
 import { ConfetdError } from '../../lib/index.js';
 import { printableLine, truncatedList } from '../../lib/text/index.js';
 import type { FunctionContext } from './function.js';
+import { withoutFinalBreak } from './line-breaks.js';
 import { type Phrase, phrase, plain } from './phrase.js';
 import { quotedKey } from './skipped-keys.js';
 import type { KeyView } from './types.js';
@@ -79,7 +80,7 @@ export function possibleCauses(keys: KeyView, { input, pair, tag }: FailureSite)
   let sources =
     input === undefined
       ? []
-      : keys.keysWhere((value) => value === input || value.replace(/\r?\n$/, '') === input);
+      : keys.keysWhere((value) => value === input || withoutFinalBreak(value) === input);
   if (sources.length === 0 && tag !== undefined && input) {
     const inJson = JSON.stringify(input).slice(1, -1);
     sources = keys.keysWhere(

@@ -1,12 +1,15 @@
+import { withoutByteOrderMark } from '../../lib/text/index.js';
 import { isList, isMap, KvPair, newMap, type Value } from './values.js';
 
 /**
- * Removes the line break that `echo` or an editor puts after a text of one line. Returns anything else as it is: the
- * last line break of a certificate belongs to it.
+ * Removes what `echo` or an editor adds to a text: a byte order mark, and after a single line, LF, CRLF or the CR that a
+ * shell leaves of that. The last line break of a certificate belongs to it. Returns other data as it is.
  */
 export function withoutFinalBreak<Data>(data: Data): Data | string {
-  if (typeof data !== 'string' || !data.endsWith('\n')) return data;
-  return /^([^\r\n]*)\r?\n$/.exec(data)?.[1] ?? data;
+  if (typeof data !== 'string') return data;
+  const text = withoutByteOrderMark(data);
+  if (!text.endsWith('\n') && !text.endsWith('\r')) return text;
+  return /^([^\r\n]*)\r?\n?$/.exec(text)?.[1] ?? text;
 }
 
 /** The lists and maps of JSON or YAML. A line break in one of their texts was written on purpose. */

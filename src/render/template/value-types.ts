@@ -36,7 +36,10 @@ const TYPES: ReadonlyMap<string, StringFormat> = new Map([
   ['number', { expected: 'a decimal number without leading zeros', accepts: isNumber }],
   ['size', { expected: 'a size, such as 512, 64k, 10m or 1g', accepts: isSize }],
   ['duration', { expected: 'a duration with its unit, such as 500ms, 30s or 5m', accepts: isDuration }],
-  ['bool', { expected: SWITCH_WORDS, accepts: (text) => parseSwitch(text) !== undefined }],
+  [
+    'bool',
+    { expected: SWITCH_WORDS, accepts: (text) => text === text.trim() && parseSwitch(text) !== undefined },
+  ],
   ['json', { expected: 'a JSON object', accepts: (text) => isMap(tryParseJson(text)) }],
   ['jsonArray', { expected: 'a JSON array', accepts: (text) => isList(tryParseJson(text)) }],
 ]);

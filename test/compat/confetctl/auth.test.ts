@@ -131,6 +131,17 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages 
     }
   });
 
+  test('unlike in etcdctl, a piped password is the whole line', async () => {
+    await run(1, ['user', 'add', 'phrase', '--interactive=false'], 'correct horse\n');
+    await run(1, ['user', 'grant-role', 'phrase', 'root']);
+    await run(1, ['auth', 'enable']);
+    const exitCodes: unknown[] = [];
+    for (const password of ['correct horse', 'correct'])
+      exitCodes.push((await run(1, ['--user', `phrase:${password}`, 'get', 'a'])).exitCode);
+    await run(1, ['--user', 'root:pw', 'auth', 'disable']);
+    expect(exitCodes).toEqual([0, 2]);
+  });
+
   test.skipIf(!hasTerminals)('passwords are not shown on a terminal', async () => {
     const line = `exec ${inShell(CONFETCTL)} --endpoints ${etcds[1]?.endpoint} user add typed`;
     const terminal = onTerminal(line, { open: true });

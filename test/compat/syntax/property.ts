@@ -101,6 +101,14 @@ async function renderer(language: string, syntax: Syntax, source: string, encode
   };
 }
 
+/** What Handlebars takes a value for: no byte order mark, and no line break after a single line. */
+function inHandlebars(pair: Pair): Pair {
+  const [v = '', w = ''] = pair.map((value) =>
+    value.replace(/^\ufeff+/, '').replace(/^([^\r\n]*)\r?\n?$/, '$1'),
+  );
+  return [v, w];
+}
+
 /** Compares JSON texts. A value's final line break may be dropped, or end the template's line. */
 function isIntact(read: string, probed: string, pair: Pair): boolean {
   const [vs = [], ws = []] = pair.map((value) =>
@@ -133,14 +141,18 @@ async function* rendered(
   const pairs = [...KNOWN, ...fc.sample(fc.tuple(anyValue, anyValue), { seed, numRuns: COUNT })].map(
     ([v, w]): Pair => [v, template.includes('@W') ? w : v],
   );
-  const has = (pair: Pair, pattern?: RegExp): boolean => pair.some((value) => pattern?.test(value));
+  const has = (pair: Pair, pattern?: RegExp): boolean =>
+    [...pair, ...inHandlebars(pair)].some((value) => pattern?.test(value));
   for (const encoder of ['', 'escape', ...encoders]) {
     const tried = pairs.filter(
       (pair) => !has(pair, never) && !has(pair, encoder === '' ? limit : UNENCODABLE[encoder]),
     );
     for (const language of ['go', 'handlebars']) {
       const render = await renderer(language, syntax, template, encoder);
-      const results = tried.map((pair) => ({ pair, file: render(pair) }));
+      const results = tried.map((pair) => ({
+        pair: language === 'go' ? pair : inHandlebars(pair),
+        file: render(pair),
+      }));
       yield {
         name: `${JSON.stringify(template)} in ${language} ${encoder}`,
         encoder,

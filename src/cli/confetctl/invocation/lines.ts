@@ -1,3 +1,4 @@
+import { decodeText } from '../../../lib/text/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 
 /** Maximum length of a line on standard input. */
@@ -10,7 +11,7 @@ export async function* readLines(chunks: AsyncIterable<Buffer | string>): AsyncG
   for await (const chunk of chunks) {
     let rest = typeof chunk === 'string' ? Buffer.from(chunk, 'utf8') : chunk;
     for (let newline = rest.indexOf(10); newline >= 0; newline = rest.indexOf(10)) {
-      yield Buffer.concat([...pending, rest.subarray(0, newline)]).toString('utf8');
+      yield decodeText(Buffer.concat([...pending, rest.subarray(0, newline)]), 'a line of standard input');
       pending = [];
       size = 0;
       rest = rest.subarray(newline + 1);
@@ -23,12 +24,12 @@ export async function* readLines(chunks: AsyncIterable<Buffer | string>): AsyncG
 }
 
 /**
- * Returns a function that reads the next line of a stream. The last line needs no newline; at the end of the stream, the
- * function returns empty strings.
+ * Returns a function that reads the next line of a stream, without LF or CRLF. The last line needs no newline; at the end
+ * of the stream, the function returns empty strings.
  */
 export function lineReader(chunks: AsyncIterable<Buffer | string>): () => Promise<string> {
   const lines = readLines(withNewline(chunks));
-  return async () => (await lines.next()).value ?? '';
+  return async () => (await lines.next()).value?.replace(/\r$/, '') ?? '';
 }
 
 async function* withNewline(chunks: AsyncIterable<Buffer | string>): AsyncGenerator<Buffer | string, void> {

@@ -1,11 +1,10 @@
-import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { maskCredentials } from '../../../lib/credentials/index.js';
 import { MAX_DOCUMENT_BYTES } from '../../../lib/documents/index.js';
 import { messageOf } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import { describeExit, type RunCommand, withheldVariables } from '../../../lib/subprocess/index.js';
-import { printableLine, truncated, withoutVolatile } from '../../../lib/text/index.js';
+import { decodeText, printableLine, truncated, withoutVolatile } from '../../../lib/text/index.js';
 import { parseKeysFile } from '../file/keys-file.js';
 import type { KeyStore, Listing, RelistOptions } from '../relisting.js';
 import type { Subtree } from '../source.js';
@@ -90,9 +89,7 @@ export class CommandStore implements KeyStore {
       throw new Error(this.#describeFailure(how, maskCredentials(output)));
     }
     this.#logged = undefined;
-    const stdout = Buffer.concat(chunks);
-    if (!isUtf8(stdout)) throw new Error('its output is not UTF-8 text');
-    return new TextDecoder().decode(stdout);
+    return decodeText(Buffer.concat(chunks), 'its output');
   }
 
   #describeFailure(how: string, stderr: string): string {

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { UserCredentials } from '../../../client/index.js';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Clock, withDeadline } from '../../../lib/io/index.js';
-import { byteText, withoutUserinfo } from '../../../lib/text/index.js';
+import { byteText, decodeText, withoutUserinfo } from '../../../lib/text/index.js';
 import {
   basicAuthorization,
   encodePath,
@@ -227,7 +227,7 @@ export class ConsulStore implements KeyStore {
 export async function readToken({ token, tokenFile }: ConsulSpec): Promise<string> {
   if (tokenFile === undefined) return token;
   try {
-    return (await readFile(tokenFile, 'utf8')).trim() || token;
+    return decodeText(await readFile(tokenFile), tokenFile).trim() || token;
   } catch (error) {
     throw new ConfetdError('usage', `CONSUL_HTTP_TOKEN_FILE ${tokenFile} can't be read: ${messageOf(error)}`);
   }

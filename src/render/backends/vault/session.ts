@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
 import { ConfetdError, formatDuration } from '../../../lib/index.js';
 import { type Log, withDeadline } from '../../../lib/io/index.js';
+import { decodeText } from '../../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
 import {
   encodePath,
@@ -190,7 +191,7 @@ async function credentials(login: Exclude<VaultAuth, { readonly type: 'token' }>
       return { password: login.password };
     case 'kubernetes':
       // Read for every login, because Kubernetes renews the token.
-      return { role: login.role, jwt: (await readFile(login.jwtFile, 'utf8')).trim() };
+      return { role: login.role, jwt: decodeText(await readFile(login.jwtFile), login.jwtFile).trim() };
     case 'cert':
       return {};
   }

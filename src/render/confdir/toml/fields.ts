@@ -1,8 +1,7 @@
-import { isUtf8 } from 'node:buffer';
 import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { closestMatch, invalidUtf8Position, type TextPosition } from '../../../lib/text/index.js';
+import { closestMatch, decodeText, NotUtf8Error, type TextPosition } from '../../../lib/text/index.js';
 import type { Position, Problem } from '../problem.js';
 import { withoutConfdSyntax } from './confd-syntax.js';
 import { parseToml, type TomlTable } from './parse.js';
@@ -25,10 +24,13 @@ export function openDocument(bytes: Buffer, file: string, problems: Problem[]): 
     problems.push({ severity: 'error', file, line, column, message });
     return undefined;
   };
-  const standard = withoutConfdSyntax(bytes);
-  if (!isUtf8(standard))
-    return fail(invalidUtf8Position(standard), 'not UTF-8 text: save the file in that encoding');
-  const text = standard.toString().replace(/^\ufeff/, '');
+  let text: string;
+  try {
+    text = decodeText(withoutConfdSyntax(bytes), file);
+  } catch (error) {
+    if (error instanceof NotUtf8Error) return fail(error.position, NotUtf8Error.reason);
+    throw error;
+  }
   // This is an error, because with a warning the files that it used to define would silently stop being updated.
   if (text.trim() === '') {
     return fail(

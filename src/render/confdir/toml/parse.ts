@@ -2,13 +2,23 @@
 // run.
 import parse from '@iarna/toml/parse-string.js';
 import { messageOf } from '../../../lib/index.js';
-import { positionAt, type TextPosition } from '../../../lib/text/index.js';
+import { positionAt, printableLine, type TextPosition } from '../../../lib/text/index.js';
 
 export type TomlTable = Readonly<Record<string, unknown>>;
 
 export type ParsedToml =
   | { readonly table: TomlTable; readonly error?: never }
   | { readonly table?: never; readonly error: TextPosition & { readonly message: string } };
+
+/** Characters that editors and web pages put in the place of TOML's, and that are hard to tell from those. */
+const LOOKALIKES = [
+  { pattern: /[\u201c-\u201e]/, advice: 'a curly quote: write " instead' },
+  { pattern: /[\u2018-\u201a]/, advice: "a curly quote: write ' instead" },
+  { pattern: /[\u00a0\u202f]/, advice: 'a no-break space: write a plain space instead' },
+  { pattern: /[\u2000-\u200a\u3000]/, advice: 'a typographic space: write a plain space instead' },
+  { pattern: /[\u200b-\u200f\u2060\ufeff]/, advice: 'an invisible character: remove it' },
+  { pattern: /\r/, advice: 'a lone CR: save the file with LF or CRLF' },
+];
 
 /** Parses TOML. Never throws: a syntax error is returned with its position and a message. */
 export function parseToml(source: string): ParsedToml {
@@ -58,16 +68,29 @@ function failsWithoutPosition(text: string): boolean {
 function explain(text: string, offset: number, message: string): string {
   const lineStart = text.lastIndexOf('\n', offset - 1) + 1;
   const line = /^[^\n]*/.exec(text.slice(lineStart, lineStart + 1000))?.[0] ?? '';
+  const lookalike = LOOKALIKES.find(({ pattern }) => pattern.test(text.charAt(offset)));
+  if (lookalike !== undefined) {
+    const code = text.charCodeAt(offset).toString(16).toUpperCase().padStart(4, '0');
+    return `not valid TOML: found ${printableLine(text.charAt(offset))} (U+${code}), ${lookalike.advice}`;
+  }
+  if (message.startsWith('Unknown escape character')) {
+    const written = printableLine(text.slice(offset - 1, offset + 1));
+    return `not valid TOML: in double quotes, ${written} is no escape: write \\${written}, or use single quotes`;
+  }
   const number = /^\s*([\w-]+)\s*=\s*[+-]?(0\d+)/.exec(line);
   if (number !== null) {
     const [, key, digits] = number;
     if (key === 'mode') return `mode: TOML numbers can't begin with 0: write mode = "${digits}"`;
     return `${key}: TOML numbers can't begin with 0: write the number without it, or text in quotes`;
   }
-  const bare = /^\s*([\w-]+)\s*=\s*([A-Za-z/.][^"'[\]{}#,=\\]*?)\s*$/.exec(line);
+  const bare = /^\s*([\w-]+)\s*=\s*((?:[A-Za-z/.]|\d[\d.]*[hmsKMG])[^"'[\]{}#,=\\]*?)\s*$/.exec(line);
+  if (bare !== null && /^(?:True|TRUE|False|FALSE)$/.test(bare[2] ?? ''))
+    return `${bare[1]}: true and false are in lower case: write ${bare[1]} = ${bare[2]?.toLowerCase()}`;
   if (bare !== null && !/^(?:true|false|inf|nan)$/.test(bare[2] ?? '')) {
     return `${bare[1]}: text needs quotes: write ${bare[1]} = "${bare[2]}"`;
   }
+  if (message.startsWith('Unknown character'))
+    return `not valid TOML: a line can't begin with ${printableLine(/\S/u.exec(line)?.[0] ?? '')}`;
   const reason = (message.split('\n')[0] ?? '').replace(/ at row \d+, col \d+, pos \d+:$/, '');
   return `not valid TOML: ${reason}`;
 }

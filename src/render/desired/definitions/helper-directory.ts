@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, systemCode } from '../../../lib/index.js';
+import { decodeText } from '../../../lib/text/index.js';
 import { isHelperFile } from '../../confdir/index.js';
 import type { Helpers, HelperTexts } from '../../template/index.js';
 import type { DesiredDeps } from '../deps.js';
@@ -54,10 +55,9 @@ export class HelperDirectory {
   async #read(paths: readonly string[]): Promise<HelperTexts> {
     const { files, completeFiles } = this.#deps;
     const read = (path: string) =>
-      (completeFiles?.read(path, () => files.read(path)) ?? files.read(path)).then(
-        (file) => file?.content.toString('utf8') ?? { error: 'there is no such file' },
-        (error: unknown) => ({ error: messageOf(error) }),
-      );
+      (completeFiles?.read(path, () => files.read(path)) ?? files.read(path))
+        .then((file) => (file ? decodeText(file.content, path) : { error: 'there is no such file' }))
+        .catch((error: unknown) => ({ error: messageOf(error) }));
     return new Map(await Promise.all(paths.map(async (path) => [path, await read(path)] as const)));
   }
 }

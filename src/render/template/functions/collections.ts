@@ -1,6 +1,7 @@
 import { byteLength, bytesOf, byteText, compareBytes } from '../../../lib/text/index.js';
 import { sortedEntries } from '../fmt/format.js';
 import { define, type FunctionContext, FunctionError, hint } from '../function.js';
+import { numbersFirst } from '../key-order.js';
 import { phrase, plain } from '../phrase.js';
 import {
   describeValue,
@@ -40,12 +41,14 @@ export const collectionFunctions = [
    * `keys MAP`: The keys; unlike in Sprig, sorted.
    * @example keys (dict "a" 1)
    */
-  define('keys', ['map'], 'strings', (_, map) => Object.keys(map).sort(compareBytes)),
+  define('keys', ['map'], 'strings', (_, map) => numbersFirst(Object.keys(map).sort(compareBytes))),
   /**
    * `values MAP`: The values; unlike in Sprig, sorted by key.
    * @example values (dict "a" 1)
    */
-  define('values', ['map'], 'list', (_, map) => sortedEntries(map).map(([, value]) => value)),
+  define('values', ['map'], 'list', (_, map) =>
+    numbersFirst(sortedEntries(map), ([name]) => name).map(([, value]) => value),
+  ),
   /**
    * `append LIST VALUE`: Adds an item. In Go, use `concat` for the results of `split` or `ls`.
    * @example append (list 1) 2

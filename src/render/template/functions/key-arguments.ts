@@ -1,7 +1,8 @@
 import { compileGlob, doubleStarMistake } from '../../../lib/index.js';
 import { inSubtrees } from '../../backends/index.js';
-import type { TemplateFunction } from '../function.js';
+import type { FunctionContext, TemplateFunction } from '../function.js';
 import type { KeyArgument, KeyView } from '../types.js';
+import { isList } from '../values.js';
 
 /** The template functions that read the store, and the kind of their first argument. */
 const ARGUMENT_KINDS: Readonly<Record<string, KeyArgument>> = {
@@ -91,6 +92,16 @@ function mistakeInForm(path: string, kind: KeyArgument): string | undefined {
   return undefined;
 }
 
+/** Returns the error for a literal pattern that is only the path of a directory; undefined for any other. */
+function missingWildcard({ keys, literals }: FunctionContext, pattern: string): string | undefined {
+  if (/[*?[\\]/.test(pattern) || !literals.includes(pattern)) return undefined;
+  const slash = pattern.lastIndexOf('/');
+  const { value, isDirectory } = keys.entry(pattern.slice(0, slash), pattern.slice(slash + 1));
+  // A variable such as DB_USER doesn't mean that the optional DB is a directory.
+  if (!isDirectory || value || keys.isVariableGroup(pattern)) return undefined;
+  return 'the pattern matches no key, because it names a directory: add /* to list the keys in that directory';
+}
+
 /** Makes a function that reads the store report a mistake in its path, so that a default or a short list doesn't hide it. */
 export function checkingPath(fn: TemplateFunction): TemplateFunction {
   if (keyArgument(fn.name) === undefined) return fn;
@@ -99,7 +110,11 @@ export function checkingPath(fn: TemplateFunction): TemplateFunction {
     const result = fn.run(context, args);
     const path = args[0] as string;
     const braces = path.includes('{{') && context.literals.includes(path) ? bracesInKey(path) : undefined;
-    const mistake = braces ?? mistakeInPath(fn.name, path, context.keys);
+    const isEmptyGlob = keyArgument(fn.name) === 'glob' && isList(result) && result.length === 0;
+    const mistake =
+      braces ??
+      mistakeInPath(fn.name, path, context.keys) ??
+      (isEmptyGlob ? missingWildcard(context, path) : undefined);
     if (mistake !== undefined) context.reportMistake(mistake);
     return result;
   };

@@ -1,6 +1,7 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { itemsOfList } from '../../backends/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
+import { numbersFirst } from '../key-order.js';
 import { phrase } from '../phrase.js';
 import type { KeyView } from '../types.js';
 import { describeValue, isMap, KvPair, newMap, type Value, type ValueMap } from '../values.js';
@@ -26,7 +27,10 @@ export const treeFunctions = [
    * @example safeLs "/services/api"
    */
   define('safeLs', ['string'], 'pairs', ({ keys }, path) =>
-    requireNonEmpty(listChildren(keys, toDirectory(path)), path),
+    requireNonEmpty(
+      numbersFirst(listChildren(keys, toDirectory(path)), ({ key }) => key),
+      path,
+    ),
   ),
   /**
    * `tree DIRECTORY`: The pairs at any depth below the directory, with keys relative to it.
@@ -71,7 +75,7 @@ function listChildren(keys: KeyView, directory: string): KvPair[] {
 }
 
 /** Returns all keys below a directory by their relative paths, sorted. */
-function listDescendants(context: FunctionContext, root: string): KvPair[] {
+function listDescendants(context: FunctionContext, root: string): readonly KvPair[] {
   const { keys } = context;
   const pairs: KvPair[] = [];
   const directories = [root];
@@ -82,7 +86,8 @@ function listDescendants(context: FunctionContext, root: string): KvPair[] {
     for (const name of keys.lsdir(directory === '' ? '/' : directory))
       directories.push(`${directory}/${name}`);
   }
-  return pairs.sort((a, b) => compareBytes(a.key, b.key));
+  pairs.sort((a, b) => compareBytes(a.key, b.key));
+  return numbersFirst(pairs, ({ key }) => key);
 }
 
 function requireNonEmpty(pairs: readonly KvPair[], path: string): readonly KvPair[] {

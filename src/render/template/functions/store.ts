@@ -3,6 +3,7 @@ import { sortAsBytes } from '../../../lib/text/index.js';
 import type { Pair } from '../../backends/index.js';
 import { variableAdvice, variableToSet } from '../error-keys.js';
 import { argument, define, type FunctionContext, FunctionError, hint } from '../function.js';
+import { numbersFirst } from '../key-order.js';
 import { phrase, plain } from '../phrase.js';
 import { KvPair } from '../values.js';
 import { outsideKeys } from './key-arguments.js';
@@ -30,12 +31,13 @@ export const storeFunctions = [
     return new KvPair(key, '');
   }),
   /**
-   * `gets PATTERN`: The pairs whose keys match the pattern. They are sorted by key as text, so `10` precedes `2`; for
-   * numerical order, use `explode` or `sortBy`.
+   * `gets PATTERN`: The pairs whose keys match the pattern. They are sorted by key, with
+   * whole numbers first and in their order. In Go, `gets`, `ls` and `lsdir` sort as confd does, so `10` precedes `2`.
    * @example gets "/services/api/*"
    */
   define('gets', ['string'], 'pairs', (context, pattern) => {
-    return globPairs(context, pattern).map((pair) => new KvPair(pair.key, pair.value));
+    const pairs = inLanguageOrder(context, globPairs(context, pattern), ({ key }) => key);
+    return pairs.map((pair) => new KvPair(pair.key, pair.value));
   }),
   /**
    * `getv KEY DEFAULT`: The key's value. Without a default, a missing key is an error.
@@ -62,7 +64,7 @@ export const storeFunctions = [
    */
   define('ls', ['string'], 'strings', (context, path) => {
     const { keys, language } = context;
-    if (language === 'handlebars' || !/^\/*$/.test(path)) return keys.ls(path);
+    if (language === 'handlebars' || !/^\/*$/.test(path)) return inLanguageOrder(context, keys.ls(path));
     return path === '' ? [] : keys.ls('/').filter((name) => keys.get(`/${name}`) !== undefined);
   }),
   /**
@@ -70,9 +72,19 @@ export const storeFunctions = [
    * @example lsdir "/services"
    */
   define('lsdir', ['string'], 'strings', (context, path) => {
-    return context.language === 'handlebars' || !/^\/?$|\/\//.test(path) ? context.keys.lsdir(path) : [];
+    if (context.language === 'go' && /^\/?$|\/\//.test(path)) return [];
+    return inLanguageOrder(context, context.keys.lsdir(path));
   }),
 ];
+
+/** In Go, confd's own functions keep confd's order. */
+function inLanguageOrder<Item>(
+  { language }: FunctionContext,
+  items: readonly Item[],
+  keyOf?: (item: Item) => string,
+): readonly Item[] {
+  return language === 'go' ? items : numbersFirst(items, keyOf);
+}
 
 /** Validates the pattern first, so that the error names the function. Go's error doesn't contain the pattern. */
 export function globPairs(context: FunctionContext, pattern: string): readonly Pair[] {

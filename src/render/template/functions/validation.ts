@@ -1,5 +1,6 @@
 import { describeKey } from '../error-keys.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
+import { numbersFirst } from '../key-order.js';
 import { plain } from '../phrase.js';
 import { NAME, parseDataType, parseValueType } from '../value-types.js';
 import { isList, KvPair, type Value } from '../values.js';
@@ -34,7 +35,7 @@ export const validationFunctions = [
       pattern,
       pairs.map(({ key }) => key),
     );
-    return pairs;
+    return numbersFirst(pairs, ({ key }) => key);
   }),
   /**
    * `validGetv KEY TYPE DEFAULT`: The key's value. Fails if the value doesn't have the type. For a missing key or an
@@ -116,7 +117,7 @@ function validNames(context: FunctionContext, path: string, names: readonly stri
     if (NAME.accepts(name) && (name === lower || !canonicalNames.has(lower))) canonicalNames.set(lower, name);
   }
   skipped.addList(directory, names.length, canonicalNames.size);
-  return names.filter((name) => {
+  return numbersFirst(names).filter((name) => {
     context.tick();
     const canonical = NAME.accepts(name) ? canonicalNames.get(name.toLowerCase()) : undefined;
     if (canonical === name) return true;

@@ -64,7 +64,7 @@ export function checkValues(
     const spot = { text: mark.text, before, after, indent: mark.indent };
     const isStatement =
       (isWholeFile || place.takesStatements === true) &&
-      /^\ufeff?[ \t]*\0*[ \t]*$/.test(before + after) &&
+      /^[ \t]*\0*[ \t]*$/.test(before + after) &&
       !/\\\r?\n$/.test(skeleton.slice(Math.max(0, lineStart - 3), lineStart));
     const isSnippet = isStatement && allowsSnippets && mark.kind !== 'escape';
     if (isSnippet && mark.kind !== 'mixed') continue;

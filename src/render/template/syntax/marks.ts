@@ -1,5 +1,6 @@
 // While a template runs, its output is marked text: a placeholder stands for each value that needs a check. A placeholder
 // is the value's number between two NULs. Any other NUL gets a placeholder too, so nothing can forge one.
+import { withoutByteOrderMark } from '../../../lib/text/index.js';
 import { type KvPair, Traced } from '../values.js';
 import type { Encoder } from './place.js';
 
@@ -64,14 +65,16 @@ export class Marks {
     return text.includes('\0') ? text.replaceAll('\0', this.value('\0', 'raw')) : text;
   }
 
-  /** Returns the marked text of an operand. `text` is its text, or that without its final line break. */
+  /** Returns the marked text of an operand. `text` is its text, or what `withoutFinalBreak` leaves of that. */
   of(text: string, operand: unknown): string {
     if (!(operand instanceof Traced))
       return this.isHarmless(text) ? text : this.placeholder(text, 'value', text, true);
     const { value, shadow, isOwn } = operand;
     if (isOwn) return this.own(text);
     if (typeof value !== 'string') return this.value(text);
-    return value.length === text.length ? (shadow as string) : this.slice(shadow as string, 0, text.length);
+    if (value.length === text.length) return shadow as string;
+    const start = value.length - withoutByteOrderMark(value).length;
+    return this.slice(shadow as string, start, start + text.length);
   }
 
   /** Returns the marked text for a value that a function has changed. Only white space leaves an encoding intact. */

@@ -92,6 +92,12 @@ describe('Go-style flags', () => {
     );
   });
 
+  test('a value that begins with a dash is not repeated, and its error mentions --', () => {
+    expect(() => parseFlags(FLAGS, ['/key', '-----BEGIN KEY-----\nsecret'], { interspersed: true })).toThrow(
+      /^unknown flag: -----BEGIN…: if it is a value, write -- before it/,
+    );
+  });
+
   test('bare numbers count in the unit of their flag', () => {
     expect(valuesOf('-interval', '10').interval).toBe(10_000);
     expect(valuesOf('-heartbeat-interval', '10')['heartbeat-interval']).toBe(10);

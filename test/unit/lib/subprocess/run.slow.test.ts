@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { runInForeground } from '../../../../src/lib/subprocess/child.js';
 import { describeExit } from '../../../../src/lib/subprocess/exit.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 
@@ -268,4 +269,13 @@ describe('a cancelled run', () => {
       output: '',
     });
   });
+});
+
+test('a script with CRLF is not called missing', async () => {
+  const script = join(directory, 'crlf.sh');
+  await writeFile(script, '#!/bin/sh\r\ntrue\r\n', { mode: 0o755 });
+  const expected = `can't run ${script}: its lines end with CRLF: save the script with LF`;
+  for (const command of [[script], `${script} a`])
+    expect(describeExit((await run(command, { timeoutMs: 60_000 })).exit)).toBe(expected);
+  expect((await runInForeground([script], {})).failure).toBe(expected);
 });

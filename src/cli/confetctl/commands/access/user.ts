@@ -13,7 +13,7 @@ import { printMessage, writeAndPrint } from '../../invocation/request.js';
 import { printRole } from './role.js';
 
 const INTERACTIVE_FLAG = {
-  interactive: flag.boolean('prompt twice for the password; if false, read it from standard input', {
+  interactive: flag.boolean('prompt twice for the password; if false, read it as a line of standard input', {
     default: true,
   }),
 };
@@ -77,9 +77,9 @@ function failIfPasswordless(name: string, error: unknown): void {
 
 async function readNewPassword(invocation: Invocation, user: string, interactive: boolean): Promise<string> {
   if (interactive) return await promptNewPassword(invocation, user);
-  // As in etcdctl, the password ends at the first space.
-  const [password = ''] = (await invocation.readLine()).trim().split(/\s/);
-  return password;
+  // etcdctl takes only the first word, which silently weakens a passphrase.
+  const line = await invocation.readLine();
+  return line.trim() === '' ? '' : line;
 }
 
 export const userDelete = command({

@@ -1,7 +1,6 @@
 // In Go, a text such as `0` or `off` is true. That is a mistake in `{{if getenv "TLS"}}ssl on;{{end}}`. But a block that
 // goes on to use the value, as in `{{if getenv "N"}}n={{getenv "N"}}{{end}}`, has only asked whether it is set.
 
-import { withoutFinalBreak } from '../../line-breaks.js';
 import { isFalseWord } from '../../switches.js';
 import type { Value } from '../../values.js';
 import { allNodes, type BranchNode, formatNode, type Node, type OperandNode } from './parse/nodes.js';
@@ -21,7 +20,7 @@ export function testedOperands({ pipe, list, elseList }: BranchNode): ReadonlyMa
     // Few values are such words, and searching each of many nested blocks would take quadratic time.
     let isUsed: boolean | undefined;
     tested.set(node, (value) => {
-      if (!isFalseWord(withoutFinalBreak(value))) return false;
+      if (!isFalseWord(value)) return false;
       isUsed ??= isAmong(node, allNodes([isNegated ? elseList : list]));
       return isUsed;
     });

@@ -3,7 +3,6 @@
 import { didYouMean, truncated } from '../../../../lib/text/index.js';
 import { isHelper, type TemplateFunction } from '../../function.js';
 import { type WrittenArgument, wrongOrder } from '../../functions/argument-order.js';
-import { withoutFinalBreak } from '../../line-breaks.js';
 import { isFalseWord } from '../../switches.js';
 import { isTruthy, realValue, type Value } from '../../values.js';
 import { untypedConstant } from './calls.js';
@@ -16,7 +15,7 @@ export const NO_DATA =
 
 /** Whether a condition holds. */
 export function isTrue(run: GoRun, value: Value, node?: Node): boolean {
-  if (isFalseWord(withoutFinalBreak(value))) run.reportFalseWord(node);
+  if (isFalseWord(value)) run.reportFalseWord(node);
   return isTruthy(value);
 }
 

@@ -1,7 +1,7 @@
 import { FunctionError } from '../../function.js';
 import { withoutFinalBreak } from '../../line-breaks.js';
 import { phrase, plain } from '../../phrase.js';
-import { isFalseWord } from '../../switches.js';
+import { isFalseWord, isZeroWord } from '../../switches.js';
 import {
   describeValue,
   isAbsent,
@@ -30,8 +30,8 @@ export function withBlock(body: Usage, id: string | undefined): Block {
     const isVariable = single !== argument && body.has('single', id) && !usesEntries(body, id);
     const data = isVariable ? single : argument;
     // As in Handlebars, false skips the block and 0 doesn't. To a block that uses it, `off` is a value like any other.
-    const word = withoutFinalBreak(single);
-    const isOff = isFalseWord(word) && word !== '0' && !body.has('single', id) && !body.has('whole', id);
+    const isOff =
+      isFalseWord(single) && !isZeroWord(single) && !body.has('single', id) && !body.has('whole', id);
     if (isOff || Handlebars.Utils.isEmpty(withoutFinalBreak(data))) return options.inverse(scope);
     return enter(new Scope(data === argument ? traced : data, scope), options);
   };
@@ -42,8 +42,7 @@ export function section(condition: Condition, body: Usage, id: string | undefine
   return (run, traced, options) => {
     const argument = realValue(traced);
     const single = singleValue(argument);
-    if (isFalseWord(withoutFinalBreak(single)) && !condition.holds(run, [single]))
-      return options.inverse(run.scope);
+    if (isFalseWord(single) && !condition.holds(run, [single])) return options.inverse(run.scope);
     const list = single ?? argument;
     if (list instanceof Directory ? list.list().isList : Array.isArray(list))
       return loop(run, list === argument ? traced : list, options);

@@ -2,7 +2,7 @@
 // the author has only asked whether the value is set, and taking 0 for false loses a setting. That gets a warning.
 
 import { withoutFinalBreak } from '../../line-breaks.js';
-import { isFalseWord, isTrueOperand } from '../../switches.js';
+import { isFalseWord, isTrueOperand, isZeroWord } from '../../switches.js';
 import { Float64 } from '../../values.js';
 import { type Data, singleValue, toValue } from './data.js';
 import { Handlebars } from './parse.js';
@@ -62,7 +62,7 @@ export class Condition {
     };
     const data = evaluate(this.#expression);
     const value = data instanceof Float64 ? data.value : data;
-    if (value === 0 || value === '0') return this.#includeZero;
+    if (value === 0 || isZeroWord(value)) return this.#includeZero;
     return !isFalseWord(value) && !Handlebars.Utils.isEmpty(value);
   }
 }
@@ -79,7 +79,7 @@ export function checkPrintedChoice(
   values: readonly Data[],
 ): void {
   const check = (index: number): void => {
-    if (isFalseWord(withoutFinalBreak(values[index]))) run.reportFalseWord(args[index]?.text ?? name);
+    if (isFalseWord(values[index])) run.reportFalseWord(args[index]?.text ?? name);
   };
   if (name === 'ternary') {
     const [whenTrue, whenFalse, condition] = args.map(({ sources }) => sources);

@@ -1,4 +1,5 @@
 import { FunctionError, type ParamType } from '../../function.js';
+import { numbersFirst } from '../../key-order.js';
 import { phrase } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import type { KeyEntry, KeyView } from '../../types.js';
@@ -97,10 +98,7 @@ export class Directory {
       count++;
     }
     if (count === all.length) return { entries: items, isList: true };
-    const numbered = all.filter(({ name }) => INDEX.test(name));
-    if (numbered.length === 0) return { entries: all, isList: false };
-    numbered.sort((a, b) => Number(a.name) - Number(b.name));
-    return { entries: numbered.concat(all.filter(({ name }) => !INDEX.test(name))), isList: false };
+    return { entries: numbersFirst(all, ({ name }) => name), isList: false };
   }
 
   /**

@@ -148,6 +148,8 @@ class Compilation {
     const program = addChecks(parseHandlebars(source, path), sites, this.#functions, { isPartial, usage });
     return Handlebars.compile(program, {
       noEscape: true,
+      // Parsing has already removed the lines of tags that stand alone.
+      ignoreStandalone: true,
       knownHelpersOnly: true,
       knownHelpers: { [SITE_HELPER]: true },
     });

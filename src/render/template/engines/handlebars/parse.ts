@@ -1,20 +1,22 @@
 import { type ConfetdError, loadPackage, messageOf } from '../../../../lib/index.js';
 import { positionAt } from '../../../../lib/text/index.js';
+import { ZERO_BYTE } from '../files.js';
 import { ESCAPE_ADVICE } from './foreign-tags.js';
 import { templateError } from './locations.js';
 
 /**
- * Parses a template. Whitespace control is left for compilation.
+ * Parses a template, and removes the white space around tags that have a `~` or stand alone on their line.
  *
  * @throws {ConfetdError} `template`, with the position of the syntax error.
  */
 export function parseHandlebars(source: string, file: string): hbs.AST.Program {
-  // Handlebars' lexer rejects it without a reason.
   const zeroAt = source.indexOf('\0');
-  if (zeroAt >= 0)
+  if (zeroAt >= 0) throw templateError({ file, ...positionAt(source, zeroAt), text: '' }, ZERO_BYTE);
+  // Handlebars would see one line, and keep the lines of tags that stand alone.
+  if (source.includes('\r') && !source.includes('\n'))
     throw templateError(
-      { file, ...positionAt(source, zeroAt), text: '' },
-      "a Handlebars template can't contain a zero byte: if it is UTF-16, save it as UTF-8",
+      { file, ...positionAt(source, source.indexOf('\r')), text: '' },
+      'the lines end with a lone CR: save the template with LF or CRLF',
     );
   const tooDeepAt = findExcessiveNesting(source);
   if (tooDeepAt !== undefined)
@@ -23,7 +25,7 @@ export function parseHandlebars(source: string, file: string): hbs.AST.Program {
       'the template is too deeply nested',
     );
   try {
-    return Handlebars.parseWithoutProcessing(source);
+    return Handlebars.parse(source);
   } catch (error) {
     throw toSyntaxError(error, source, file);
   }

@@ -72,7 +72,30 @@ class Statements {
 
   program(program: hbs.AST.Program, frame: Frame): hbs.AST.Program {
     if (frame.depth > MAX_DEPTH) this.#sites.fail(program, `blocks are nested more than ${MAX_DEPTH} deep`);
-    return { ...program, body: program.body.map((statement) => this.#statement(statement, frame)) };
+    const body = program.body.map((node, index) => {
+      const checked = this.#statement(node, frame);
+      const lineBreak = breakRemovedAfterPartial(node, program.body[index + 1]);
+      return lineBreak === undefined ? checked : this.#endingLine(node, checked, lineBreak);
+    });
+    return { ...program, body };
+  }
+
+  /** Wraps a partial in a block that ends its last line. Otherwise, a comment there would swallow the next line. */
+  #endingLine(node: hbs.AST.Statement, checked: hbs.AST.Statement, lineBreak: string): hbs.AST.Statement {
+    const evaluate: Evaluate = (run, _args, { fn }) => {
+      const marked = fn(run.scope);
+      const text = marked.endsWith('\0') ? run.marks.fill(marked) : marked;
+      return text === '' || text.endsWith('\n') ? marked : marked + lineBreak;
+    };
+    return replaced(
+      { ...node, type: 'BlockStatement' },
+      {
+        ...this.#sites.call({ node, text: '', params: [], evaluate }),
+        program: { type: 'Program', body: [checked] },
+        openStrip: {},
+        closeStrip: {},
+      },
+    );
   }
 
   #statement(node: hbs.AST.Statement, frame: Frame): hbs.AST.Statement {
@@ -296,6 +319,23 @@ class Statements {
       program: this.program(node.program, { ...inOtherContext(frame, IN_PARTIAL), params: new Map(), usage }),
     };
   }
+}
+
+/** The line break that Handlebars has removed because a partial stands alone on its line, unless a `~` asks for that. */
+function breakRemovedAfterPartial(
+  node: hbs.AST.Statement,
+  next: hbs.AST.Statement | undefined,
+): string | undefined {
+  if (node.type !== 'PartialStatement' && node.type !== 'PartialBlockStatement') return undefined;
+  const { strip, closeStrip = strip } = node as {
+    strip?: hbs.AST.StripFlags;
+    closeStrip?: hbs.AST.StripFlags;
+  };
+  const { rightStripped = false, original = '' } = (next ?? {}) as {
+    rightStripped?: boolean;
+    original?: string;
+  };
+  return rightStripped && !closeStrip?.close ? /^[ \t]*(\r?\n)/.exec(original)?.[1] : undefined;
 }
 
 /** Makes it an error if the list of a loop is absent. A name does that by itself, with better advice. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readLines } from '../../../../../src/cli/confetctl/invocation/lines.js';
+import { lineReader, readLines } from '../../../../../src/cli/confetctl/invocation/lines.js';
 
 test('lines are reassembled across any chunk boundaries, and text after the last newline is ignored', async () => {
   await fc.assert(
@@ -19,6 +19,12 @@ test('lines are reassembled across any chunk boundaries, and text after the last
       expect(found).toEqual(lines);
     }),
   );
+});
+
+test('a piped password loses its byte order mark and CRLF, and must be UTF-8', async () => {
+  const readLine = lineReader(from([Buffer.from('\ufeffpass word\r\n'), Buffer.from('café', 'latin1')]));
+  expect(await readLine()).toBe('pass word');
+  await expect(readLine()).rejects.toThrow('not UTF-8');
 });
 
 async function* from(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {

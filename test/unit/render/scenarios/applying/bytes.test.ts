@@ -116,10 +116,9 @@ describe("a key that isn't UTF-8", () => {
 describe("a template that isn't UTF-8", () => {
   const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 
-  test.each([
-    ['tmpl', BYTES],
-    ['hbs', BYTES.subarray(1)],
-  ] as const)('has its text copied byte for byte (.%s)', async (extension, text) => {
+  test.each(['tmpl', 'hbs'] as const)('has its text copied byte for byte (.%s)', async (extension) => {
+    // No template may have a zero byte.
+    const text = BYTES.subarray(1);
     expect(await fileOf(extension, text)).toEqual(text);
   });
 

@@ -26,6 +26,7 @@ describe("what can't have been meant is an error in Handlebars, and a warning in
     ['keyOrDefault "app//name" "d"', 'd', 'a part of it is empty'],
     ['len (getvs "/app/*/")', '0', 'a part of it is empty'],
     ['len (gets "/app/")', '0', 'to list the keys in that directory'],
+    ['len (validGets "/app" "name")', '0', 'to list the keys in that directory'],
     ['len (gets "/app/**")', '5', 'use tree'],
     ['len (getvs "/**/name")', '1', 'use tree'],
     ['len (validGets "/app/n**" "name")', '1', 'use tree'],

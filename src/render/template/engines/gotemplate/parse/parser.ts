@@ -1,7 +1,8 @@
 import { goQuote, unquote } from '../../../../../lib/text/index.js';
+import { ZERO_BYTE } from '../../files.js';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './nodes.js';
 import { PipelineParser } from './pipelines.js';
-import { MAX_NESTING, type TemplateSource, TokenStream } from './token-stream.js';
+import { lineAt, MAX_NESTING, ParseError, type TemplateSource, TokenStream } from './token-stream.js';
 
 /** The templates of a file by name; the file's own comes first. */
 export type Trees = ReadonlyMap<string, Statements>;
@@ -15,6 +16,8 @@ type EndKeyword = 'end' | 'else';
  * @throws {ParseError} With Go's message.
  */
 export function parseGoTemplate(source: TemplateSource): Trees {
+  const zeroAt = source.text.indexOf('\0');
+  if (zeroAt >= 0) throw new ParseError(source.name, lineAt(source.text, zeroAt), ZERO_BYTE);
   const trees = new Map<string, Statements>();
   new TreeParser(new TokenStream(source), trees).parseFile();
   return trees;

@@ -37,6 +37,24 @@ describe('partials', () => {
     expect(await render('a\n  {{> lines}}\nb', { files })).toBe('a\n  one\n  two\nb');
   });
 
+  test.each([
+    ['  {{> open}}\n  deny;\n', '  allow; # office\n  deny;\n'],
+    ['{{> open}}\r\ndeny;', 'allow; # office\r\ndeny;'],
+    ['{{#each s as |n|}}\n{{> named name=n value=../s.b}}\n{{/each}}', '1=2\n2=2\n'],
+    ['{{#> open}}\n{{/open}}\ndeny;', 'allow; # office\ndeny;'],
+    ['{{#> layout}}a{{/layout}}', 'a\nb'],
+    ['  {{> empty}}\ndeny;', 'deny;'],
+    ['{{> open~}}\n!', 'allow; # office!'],
+    ['{{> open}}', 'allow; # office'],
+  ])('that stand alone end their line, if they print anything: %j', async (source, expected) => {
+    const others = {
+      'open.hbs': 'allow; # office',
+      'empty.hbs': '',
+      'layout.hbs': '{{> @partial-block}}\nb',
+    };
+    expect(await render(source, { files: { ...files, ...others }, keys })).toBe(expected);
+  });
+
   test('are dependencies of the template', async () => {
     const template = await compile('{{> dir/inner (get "/s/a")}}{{include "list" (ls "/")}}', { files });
     expect(template.files).toEqual([

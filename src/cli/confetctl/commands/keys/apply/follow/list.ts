@@ -1,5 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import { MAX_DOCUMENT_BYTES } from '../../../../../../lib/documents/index.js';
+import { decodeText } from '../../../../../../lib/text/index.js';
 import { failure } from '../../../../../exit-error.js';
 import { parseKeys } from '../input.js';
 
@@ -19,8 +19,7 @@ export async function parseList(
   name: 'line' | 'output',
   onSkipped: (entry: string) => void,
 ): Promise<List> {
-  if (!isUtf8(bytes)) throw failure(`its ${name} isn't UTF-8 text`);
-  const text = bytes.toString();
+  const text = decodeText(bytes, `its ${name}`);
   // An indented {} is a part of a larger document, and must not count as an empty list.
   if (name === 'line' && !(text.startsWith('{') && text.trimEnd().endsWith('}')))
     throw failure("a line isn't a JSON object: print each list on one line, as jq -c does");
