@@ -27,8 +27,10 @@ function rejectTooManyTokens(text: string): void {
   // No character makes four tokens.
   if (text.length * 4 < MAX_TOKENS) return;
   let count = 0;
-  for (const _token of new (loadPackage('yaml').Lexer)().lex(text)) {
-    if (++count > MAX_TOKENS)
+  for (const token of new (loadPackage('yaml').Lexer)().lex(text)) {
+    // A list or map in brackets needs as much memory as three other tokens.
+    count += token === '[' || token === '{' ? 3 : 1;
+    if (count > MAX_TOKENS)
       throw new DocumentError(
         `more YAML than ${MAX_TOKENS / 8} lines of "name: value": write it as JSON, or split it into several files`,
       );

@@ -17,7 +17,7 @@ const TEMPLATES = {
   split: '{{len (split (repeat 60000000 "x") "")}}',
   json: '{{len (jsonArray (printf "[%s{}]" (repeat 1000000 "{},")))}}',
   // The parser's own data exceeds the limit, which no check of the render can prevent.
-  yaml: '{{len (parseYAML (repeat 700000 "- []\\n"))}}',
+  yaml: '{{len (parseYAML (repeat 500000 "- []\\n"))}}',
 };
 
 describe('a template that needs more memory than the renderer has', () => {

@@ -36,5 +36,5 @@ test('readJson accepts the same texts as JSON.parse, when a character is removed
 });
 
 test('readYaml refuses too many tokens before it parses them', () => {
-  expect(() => readYaml(`[${','.repeat(4_000_000)}`)).toThrow('more YAML than 500000 lines');
+  expect(() => readYaml(`[${'[[]],'.repeat(450_000)}]`)).toThrow('more YAML than 500000 lines');
 }, 30_000);
