@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { diagnoseTlsFailure, type UserCredentials } from '../../client/index.js';
 import { ConfetdError, messageOf, systemCode, withoutBrackets } from '../../lib/index.js';
-import type { Clock, HttpResponse } from '../../lib/io/index.js';
+import { type Clock, DeadlineError, type HttpResponse } from '../../lib/io/index.js';
 import { HttpTransport } from '../../lib/net/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import type { FindNodes } from './srv.js';
@@ -15,7 +15,7 @@ export interface NodeRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON. */
   readonly body?: unknown;
-  /** Returns a reason if a response means that the next node should be tried. */
+  /** Returns a reason if a response means that the next node should be tried. Any status 5xx means that too. */
   readonly failoverReason?: (response: NodeResponse) => string | undefined;
 }
 
@@ -92,20 +92,23 @@ export class HttpNodes {
     for (const node of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
       try {
         const response = await this.#sendTo(node, request, signal);
-        const reason = request.failoverReason?.(response);
+        const reason =
+          request.failoverReason?.(response) ??
+          (response.status >= 500 ? describeStatus(response) : undefined);
         this.#isUnanswered = reason !== undefined;
         if (reason === undefined) return response;
         failures.push(`${node.host}: ${reason}`);
         if (response.status >= 500) serverError = new ConfetdError('unavailable', reason);
       } catch (error) {
         this.#isUnanswered = true;
+        // The time for other nodes is used up, but the next request must not wait for the same one.
+        if (signal.reason instanceof DeadlineError) this.#leave(node);
         if (signal.aborted) throw signal.reason instanceof Error ? signal.reason : error;
         const tlsProblem = await this.#diagnoseTls(node, error);
         if (tlsProblem === undefined) networkError = error;
         failures.push(`${node.host}: ${tlsProblem ?? describeNetworkError(error)}`);
       }
-      this.#failovers++;
-      this.#current = (this.#nodes.indexOf(node) + 1) % this.#nodes.length;
+      this.#leave(node);
     }
     const hint = networkError === undefined ? '' : ': start it, or name another with --node or in --backend';
     throw new Error(failures.join('; ') + hint, { cause: networkError ?? serverError });
@@ -113,6 +116,11 @@ export class HttpNodes {
 
   close(): void {
     this.#transport.close();
+  }
+
+  #leave(node: URL): void {
+    this.#failovers++;
+    this.#current = (this.#nodes.indexOf(node) + 1) % this.#nodes.length;
   }
 
   #setNodes(nodes: readonly string[] | undefined): void {
@@ -147,6 +155,12 @@ export class HttpNodes {
     const tls = (await this.#options.tls?.()) ?? { names: { cert: '--client-cert', ca: '--client-ca-keys' } };
     return await diagnoseTlsFailure(address, tls, this.#options.clock, 'http/1.1');
   }
+}
+
+/** The status and the beginning of the body, on one line. */
+export function describeStatus({ status, text }: HttpResponse): string {
+  const excerpt = text.trim().slice(0, 200).replace(/\s+/g, ' ');
+  return excerpt === '' ? `status ${status}` : `status ${status}: ${excerpt}`;
 }
 
 function describeNetworkError(error: unknown): string {

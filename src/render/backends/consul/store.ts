@@ -2,10 +2,11 @@ import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
 import type { UserCredentials } from '../../../client/index.js';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
-import { type Clock, withDeadline } from '../../../lib/io/index.js';
+import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import { byteText, decodeText, withoutUserinfo } from '../../../lib/text/index.js';
 import {
   basicAuthorization,
+  describeStatus,
   encodePath,
   HttpNodes,
   lenient,
@@ -41,6 +42,8 @@ const MAX_BLOCKING_QUERIES = 32;
 /** The `wait` parameter of a blocking query. Consul may add up to a sixteenth, which the timeout allows for. */
 const BLOCKING_WAIT = '55s';
 const BLOCKING_TIMEOUT_MS = 70_000;
+/** The minimum time between two blocking queries for the same keys, in case a server or a cache answers at once. */
+const BLOCKING_GAP_MS = 1_000;
 
 /** Maximum number of keys for which one read checks that they were deleted and not hidden by an ACL. */
 const MAX_PROBES = 16;
@@ -62,6 +65,19 @@ interface ConsulListing {
   readonly isFiltered: boolean;
 }
 
+/** What tells two listings of a subtree apart. */
+interface ListingState {
+  readonly node: string;
+  /** Goes back after a restore. May stay the same after a change of an ACL, or a recursive delete of a parent. */
+  readonly index: number;
+  readonly size: number;
+}
+
+interface BlockingQuery {
+  readonly from: ListingState;
+  readonly result: Promise<ListingState>;
+}
+
 /**
  * Consul's KV store over its HTTP API: recursive reads, and blocking queries for changes
  * (developer.hashicorp.com/consul/api-docs/features/blocking). Keys have a leading slash here, but not in Consul.
@@ -72,8 +88,10 @@ export class ConsulStore implements KeyStore {
   readonly #http: HttpNodes;
   readonly #spec: ConsulSpec;
   readonly #clock: Clock;
-  /** The keys of the last listing of each subtree that wasn't empty. */
-  readonly #knownKeys = new Map<Subtree, readonly string[]>();
+  /** The last listing of each subtree that wasn't empty. */
+  readonly #known = new Map<Subtree, { readonly names: readonly string[]; readonly isFiltered: boolean }>();
+  readonly #blockingQueries = new Map<Subtree, BlockingQuery>();
+  readonly #closed = new AbortController();
 
   constructor(spec: ConsulSpec, clock: Clock, tls?: TlsProvider) {
     const { nodes, scheme, timing } = spec;
@@ -121,32 +139,53 @@ export class ConsulStore implements KeyStore {
       },
       description: listings[0]?.node ?? this.nodes,
       changed: watch
-        ? (cancel) => Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)))
+        ? (cancel) =>
+            Promise.race(
+              listings.map((listing) => this.#waitForChange(listing.subtree, stateOf(listing), cancel)),
+            )
         : undefined,
     };
   }
 
   close(): Promise<void> {
+    this.#closed.abort();
     this.#http.close();
     return Promise.resolve();
   }
 
-  /** Resolves when the listing has changed. */
-  async #waitForChange({ subtree, index, pairs }: ConsulListing, signal: AbortSignal): Promise<void> {
+  /** Resolves when the subtree has left this state, or when the signal aborts. */
+  async #waitForChange(subtree: Subtree, state: ListingState, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const current = await withDeadline(this.#clock, BLOCKING_TIMEOUT_MS, signal, (deadline) =>
-        this.#listSubtree(subtree, deadline, index),
-      );
-      // The index goes back after a restore. It may stay the same after a change of an ACL, or a recursive delete of a
-      // parent.
-      if (current.index !== index || current.pairs.size !== pairs.size) return;
+      const startMs = this.#clock.monotonicMs();
+      const current = await unlessAborted(this.#blockingQuery(subtree, state), signal);
+      if (current?.index !== state.index || current.size !== state.size) return;
+      await sleep(this.#clock, Math.max(0, startMs + BLOCKING_GAP_MS - this.#clock.monotonicMs()), signal);
     }
+  }
+
+  /**
+   * Joins the subtree's pending query, or starts one. A query outlives its callers, because Consul counts an aborted one
+   * against the host's limit of connections until its `wait` ends (github.com/hashicorp/consul/issues/8524).
+   */
+  #blockingQuery(subtree: Subtree, from: ListingState): Promise<ListingState> {
+    const pending = this.#blockingQueries.get(subtree);
+    // A query for a higher index would miss changes, and a node that has been left may never answer.
+    if (pending?.from.node === from.node && pending.from.index <= from.index) return pending.result;
+    const result = withDeadline(this.#clock, BLOCKING_TIMEOUT_MS, this.#closed.signal, (deadline) =>
+      this.#listSubtree(subtree, deadline, from.index),
+    )
+      .then(stateOf)
+      .finally(() => {
+        if (this.#blockingQueries.get(subtree)?.result === result) this.#blockingQueries.delete(subtree);
+      });
+    this.#blockingQueries.set(subtree, { from, result });
+    return result;
   }
 
   async #listSubtree(subtree: Subtree, signal: AbortSignal, waitIndex?: number): Promise<ConsulListing> {
     const prefix = consulPrefix(subtree);
     const blocking = waitIndex === undefined ? {} : { index: String(waitIndex), wait: BLOCKING_WAIT };
-    const response = await this.#get(prefix, { recurse: 'true', ...blocking }, signal);
+    const response = await this.#get(prefix, { recurse: 'true', ...blocking }, [401, 403], signal);
     const { status, text, node } = response;
     if (status === 403 || status === 401) {
       throw new Error(
@@ -170,7 +209,8 @@ export class ConsulStore implements KeyStore {
     signal: AbortSignal,
   ): Promise<number> {
     const present = new Set(names);
-    const missing = (this.#knownKeys.get(subtree) ?? []).filter((name) => !present.has(name));
+    const known = this.#known.get(subtree);
+    const missing = (known?.names ?? []).filter((name) => !present.has(name));
     const step = Math.ceil(missing.length / MAX_PROBES);
     let probes = missing.filter((_name, index) => index % step === 0);
     const prefix = consulPrefix(subtree);
@@ -178,15 +218,19 @@ export class ConsulStore implements KeyStore {
     // the prefix `web/` doesn't cover `web`, and a rule for the key `web` covers nothing else.
     if (names.length === 0 && missing.length === 0)
       probes = prefix === '' ? ['confetd'] : [`${prefix}/`, prefix];
-    const responses = await Promise.all(probes.map((name) => this.#get(name, {}, signal)));
-    const failed = responses.find(({ status }) => [401, 429, 500, 502, 503, 504].includes(status));
+    // Consul redirects or rejects a request for a single key with an odd name, such as `a//b`.
+    const responses = await Promise.all(
+      probes.map((name) => this.#get(name, {}, [301, 307, 400, 401, 403], signal)),
+    );
+    const failed = responses.find(({ status }) => status === 401);
     if (failed !== undefined) throw unexpectedStatus(failed);
     const isDenied = responses.map((response) =>
       [200, 404].includes(response.status)
         ? isFiltered(response)
         : response.status === 403 || listing.isFiltered,
     );
-    const denied = probes.filter((_name, index) => isDenied[index]);
+    const isNewlyFiltered = listing.isFiltered && known?.isFiltered === false;
+    const denied = isNewlyFiltered ? probes : probes.filter((_name, index) => isDenied[index]);
     const hint = 'set a token whose policy allows it, with --auth-token or CONSUL_HTTP_TOKEN_FILE';
     if (missing.length > 0 && denied.length > 0) {
       throw new Error(
@@ -195,13 +239,15 @@ export class ConsulStore implements KeyStore {
     }
     if (denied.length > 0 && denied.length === probes.length)
       throw new Error(`the token may not read the keys under ${JSON.stringify(`/${prefix}`)}: ${hint}`);
-    if (names.length > 0) this.#knownKeys.set(subtree, names);
+    if (names.length > 0) this.#known.set(subtree, { names, isFiltered: listing.isFiltered });
     return Math.max(0, ...responses.filter(({ status }) => status === 404).map(consulIndex));
   }
 
+  /** Only a response with Consul's index or a status in `refusals` counts. Another may come from a proxy. */
   async #get(
     name: string,
     query: Readonly<Record<string, string>>,
+    refusals: readonly number[],
     signal: AbortSignal,
   ): Promise<NodeResponse> {
     const { namespace, partition, basicAuth } = this.#spec;
@@ -216,7 +262,11 @@ export class ConsulStore implements KeyStore {
       ...(token === '' ? {} : { 'x-consul-token': token }),
       ...basicAuthorization(basicAuth),
     };
-    return await this.#http.send({ path, headers }, signal);
+    const failoverReason = (response: NodeResponse): string | undefined =>
+      response.status >= 500 || refusals.includes(response.status) || !Number.isNaN(consulIndex(response))
+        ? undefined
+        : `no X-Consul-Index in the response (${describeStatus(response)}): is it consul? Give its address without /v1`;
+    return await this.#http.send({ path, headers, failoverReason }, signal);
   }
 }
 
@@ -237,19 +287,21 @@ function consulPrefix(subtree: Subtree): string {
   return (textPrefix(subtree) ?? subtree).replace(/^\//, '');
 }
 
-/** Consul's documentation says to treat an index below 1 as 1; a query with index 0 wouldn't block. */
+function stateOf({ node, index, pairs }: ConsulListing): ListingState {
+  return { node, index, size: pairs.size };
+}
+
+/** NaN without the header. Consul's documentation says to treat 0 as 1, because a query with index 0 wouldn't block. */
 function consulIndex({ headers }: NodeResponse): number {
-  return Math.max(1, Number(headers['x-consul-index'] ?? 1) || 1);
+  return Math.max(1, Number(headers['x-consul-index']));
 }
 
 function isFiltered({ headers }: NodeResponse): boolean {
   return headers['x-consul-results-filtered-by-acls'] === 'true';
 }
 
-function unexpectedStatus({ node, status, text }: NodeResponse): Error {
-  const message = `${node} responded with status ${status}: ${text.trim().slice(0, 200)}`;
-  // Consul responds with 500 until it has a leader.
-  return status >= 500 ? new ConfetdError('unavailable', message) : new Error(message);
+function unexpectedStatus(response: NodeResponse): Error {
+  return new Error(`${response.node} responded with ${describeStatus(response)}`);
 }
 
 type Entry = NonNullable<v.InferOutput<typeof KV_ENTRIES>[number]>;

@@ -1,8 +1,14 @@
 import * as v from 'valibot';
 import type { UserCredentials } from '../../../client/index.js';
-import { ConfetdError, messageOf, SHARED_KEYS_HEADER } from '../../../lib/index.js';
+import { messageOf, SHARED_KEYS_HEADER } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
-import { basicAuthorization, HttpNodes, type HttpNodesOptions, parseBody } from '../http-nodes.js';
+import {
+  basicAuthorization,
+  HttpNodes,
+  type HttpNodesOptions,
+  type NodeResponse,
+  parseBody,
+} from '../http-nodes.js';
 import { describeResponse, isV2, lacksV2 } from './v2-store.js';
 
 /** Which of etcd's APIs may have keys on a server. */
@@ -70,13 +76,16 @@ async function probe(
   signal: AbortSignal,
 ): Promise<Keyspaces> {
   const headers = basicAuthorization(credentials);
-  const version = await http.send({ path: '/version', headers }, signal);
+  const unclear = (response: NodeResponse): string =>
+    `doesn't say whether it has v2 keys (${describeResponse(response)}): if the keys are in the v3 API, use --backend etcdv3`;
+  const failoverReason = (response: NodeResponse): string | undefined =>
+    response.status >= 500 ? `it ${unclear(response)}` : undefined;
+  const version = await http.send({ path: '/version', headers, failoverReason }, signal);
   if (version.headers[SHARED_KEYS_HEADER] !== undefined) return 'shared';
   const [major = 0, minor = 0] =
     parseBody(VERSION_RESPONSE, version)?.etcdserver.split('.').map(Number) ?? [];
-  const keys = await http.send({ path: '/v2/keys/', headers }, signal);
+  const keys = await http.send({ path: '/v2/keys/', headers, failoverReason }, signal);
   if (isV2(keys)) return major >= 3 ? 'both' : 'v2';
   if (lacksV2(keys)) return major > 3 || minor >= 6 ? 'v3' : 'v2 disabled';
-  const message = `${keys.node} doesn't say whether it has v2 keys (${describeResponse(keys)}): if the keys are in the v3 API, use --backend etcdv3`;
-  throw keys.status >= 500 ? new ConfetdError('unavailable', message) : new Error(message);
+  throw new Error(`${keys.node} ${unclear(keys)}`);
 }

@@ -2,8 +2,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import { withDeadline } from '../../../../src/lib/io/clock.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { HttpNodes } from '../../../../src/render/backends/http-nodes.js';
+import { replayServer } from './replay-server.js';
 
 /** Nodes with one idle connection, and the server's end of it. */
 async function idle(
@@ -41,4 +43,16 @@ test('an idle connection that times out is not a disconnect', async () => {
   const { nodes, socket } = await idle(false);
   await once(socket, 'close');
   expect(nodes.disconnects).toBe(0);
+});
+
+test('after a node has used up the time of a request, the next request goes to another', async () => {
+  const hanging = await replayServer([{ request: 'GET /', after: new Promise(() => undefined) }]);
+  const server = await replayServer([{ request: 'GET /' }]);
+  const clock = new NodeClock();
+  const nodes = new HttpNodes([hanging.node, server.node], { scheme: 'http', clock, tls: undefined });
+  onTestFinished(() => nodes.close());
+  const send = (ms: number) =>
+    withDeadline(clock, ms, undefined, (signal) => nodes.send({ path: '/' }, signal));
+  await expect(send(20)).rejects.toThrow('no response');
+  expect(await send(4_000)).toMatchObject({ node: server.node });
 });

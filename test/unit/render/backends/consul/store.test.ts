@@ -1,5 +1,6 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openSource } from '../../../../../src/render/backends/registry.js';
+import { ManualClock } from '../../../../support/clocks.js';
 import { KEYS_FORBIDDEN } from '../../../../support/messages.js';
 import { deps } from '../deps.js';
 import { Recorder } from '../recorder.js';
@@ -47,6 +48,12 @@ const blocking = (exchange: Exchange, index: number, after: Promise<void>): Exch
   after,
 });
 
+const missing = (request: string, status: number, index: number): Exchange => ({
+  request: `GET /v1/kv/${request}`,
+  status,
+  headers: { 'x-consul-index': String(index) },
+});
+
 test('keys get a leading slash, values are decoded, and keys that only share a text prefix are left out', async () => {
   const server = await replayServer([
     list(
@@ -74,7 +81,11 @@ test('keys get a leading slash, values are decoded, and keys that only share a t
 });
 
 test("a prefix without keys is a 404, which isn't an error", async () => {
-  const server = await replayServer([{ ...list('none', 7), status: 404 }]);
+  const server = await replayServer([
+    { ...list('none', 7), status: 404 },
+    missing('none', 404, 7),
+    missing('none/', 404, 7),
+  ]);
   const source = await open([server.node]);
   expect((await source.load(['/none'], signal)).pairs).toEqual([]);
   await source.close();
@@ -93,7 +104,12 @@ test('changes are detected by a blocking query at the last index', async () => {
   const recorder = new Recorder();
   const subscription = source.subscribe(['/app'], recorder);
   await recorder.until(() => recorder.state.get('/app/a') === '1');
-  server.play([second, blocking(second, 12, changed), blocking(second, 15, never)]);
+  server.play([
+    second,
+    blocking(second, 12, changed),
+    blocking(second, 15, never),
+    missing('app/a', 404, 15),
+  ]);
   change();
   await recorder.until(() => recorder.state.get('/app/b') === '2');
   expect([...recorder.state.keys()]).toEqual(['/app/b']);
@@ -153,12 +169,6 @@ test("a response that isn't from Consul is reported as such", async () => {
   await source.close();
 });
 
-const missing = (request: string, status: number, index: number): Exchange => ({
-  request: `GET /v1/kv/${request}`,
-  status,
-  headers: { 'x-consul-index': String(index) },
-});
-
 /** Subscribes to `/app` and `/web`, which have one key each at index 12, until the server has responded with `then`. */
 async function subscribeUntilMissing(
   then: readonly Exchange[],
@@ -172,7 +182,7 @@ async function subscribeUntilMissing(
   const recorder = new Recorder();
   source.subscribe(['/app', '/web'], recorder);
   await recorder.until(() => recorder.state.size === 2);
-  server.play([...then, web]);
+  server.play([...then, web, missing('app/a', 404, 1)]);
   between(server);
   await recorder.until(() => !recorder.state.has('/app/a'));
   return recorder;
@@ -204,9 +214,70 @@ test('after a restart between two requests, missing keys are not deletions, what
 });
 
 test('a 404 that is filtered by ACLs is not an empty prefix', async () => {
-  const headers = { 'x-consul-results-filtered-by-acls': 'true' };
-  const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', status: 404, headers }]);
+  const headers = { 'x-consul-index': '1', 'x-consul-results-filtered-by-acls': 'true' };
+  const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', status: 404, headers }], 403);
   const source = await open([server.node]);
   await expect(source.load(['/app'], signal)).rejects.toThrow(`${KEYS_FORBIDDEN} "/app"`);
   await source.close();
+});
+
+test.each([404, 200, 429, 500, 507])(
+  'a %i without the index is an outage, and the next node is asked',
+  async (status) => {
+    const proxy = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', status, body: [] }], status);
+    const server = await replayServer([list('app', 1, pair('app/a', '1'))]);
+    const [alone, both] = [await open([proxy.node]), await open([proxy.node, server.node])];
+    onTestFinished(() => alone.close().then(() => both.close()));
+    await expect(alone.load(['/app'], signal)).rejects.toThrow(`status ${status}`);
+    expect((await both.load(['/app'], signal)).pairs).toHaveLength(1);
+  },
+);
+
+test('a blocking query outlives the listings that other subtrees cause', async () => {
+  const never = new Promise<void>(() => undefined);
+  const app = (index: number) => list('app', index, pair('app/a', String(index)));
+  // The index of a prefix can advance without ending its blocking query.
+  const web = (index: number) => list('web', index, pair('web/a', '1'));
+  const releases: (() => void)[] = [];
+  const waits = [1, 2, 3, 4].flatMap((index) => [
+    blocking(web(index), index, never),
+    blocking(app(index + 1), index, new Promise((resolve) => releases.push(resolve))),
+  ]);
+  const server = await replayServer([app(1), web(1), ...waits]);
+  const source = await open([server.node]);
+  onTestFinished(() => source.close());
+  const recorder = new Recorder();
+  source.subscribe(['/app', '/web'], recorder);
+  for (const index of [1, 2, 3]) {
+    await recorder.until(() => recorder.state.get('/app/a') === String(index));
+    server.play([app(index + 1), web(index + 1), ...waits]);
+    releases[index - 1]?.();
+  }
+  await recorder.until(() => recorder.state.get('/app/a') === '4');
+  expect(server.requests.filter((request) => /web.*wait/.test(request))).toHaveLength(1);
+});
+
+test('blocking queries that return at once are a second apart', async () => {
+  const app = list('app', 12, pair('app/a', '1'));
+  const server = await replayServer([app, blocking(app, 12, Promise.resolve())]);
+  const clock = new ManualClock();
+  const schedule = vi.spyOn(clock, 'schedule');
+  const spec = { type: 'consul', nodes: [server.node], scheme: 'http', token: '', watch: true } as const;
+  const source = await openSource({ ...spec, intervalMs: 600_000 }, { ...deps, clock });
+  onTestFinished(() => source.close());
+  source.subscribe(['/app'], new Recorder());
+  await vi.waitFor(() => expect(schedule).toHaveBeenCalledWith(1_000, expect.anything()), 4_000);
+  expect(server.requests).toHaveLength(2);
+  clock.advance(1_000);
+  await vi.waitFor(() => expect(server.requests).toHaveLength(3), 4_000);
+});
+
+test('keys that vanish when the results begin to be filtered are not deleted', async () => {
+  const server = await replayServer([list('app', 12, pair('app/a', '1'), pair('app/b', '1'))]);
+  const source = await open([server.node]);
+  onTestFinished(() => source.close());
+  await source.load(['/app'], signal);
+  const headers = { 'x-consul-index': '13', 'x-consul-results-filtered-by-acls': 'true' };
+  server.play([{ ...list('app', 13, pair('app/a', '1')), headers }, missing('app/b', 404, 13)]);
+  await expect(source.load(['/app'], signal)).rejects.toThrow('may no longer read "app/b"');
 });
