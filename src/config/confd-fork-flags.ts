@@ -50,7 +50,7 @@ export const CONFD_FORK_FLAGS = {
   ...under('Backend', {
     'dial-timeout': flag.seconds('time limit for connecting to a backend node; 0: 2 s (etcd) or 5 s'),
     'read-timeout': flag.seconds(
-      'time limit for a request to etcd, or for reading all keys of another backend; 0: 15 s',
+      'time limit for a request to etcd or Vault, or for reading all keys of another backend; 0: 15 s',
       0,
       { synonyms: ['command-timeout'] },
     ),

@@ -14,7 +14,7 @@
  * 3. Turn its flags into those settings in main/: see "Add a backend" in docs/CONTRIBUTING.md.
  */
 
-export { denialOf, isWithin, subtreesToRequest } from './denials.js';
+export { denialOf, isWithin, listDenialOf, subtreesToRequest } from './denials.js';
 export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';

@@ -78,7 +78,8 @@ export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<So
   const tlsFiles = 'tls' in spec && !isV3Only ? spec.tls : undefined;
   const tls = tlsFiles && (await (await import('./tls.js')).openTls(tlsFiles, deps));
   const source = await openBackend(spec, deps, tls);
-  if (timing?.loadAttempts === undefined) return source;
+  // Vault's store repeats single requests instead.
+  if (timing?.loadAttempts === undefined || spec.type === 'vault') return source;
   const { withRetries } = await import('./retry.js');
   return withRetries(source, timing, deps);
 }

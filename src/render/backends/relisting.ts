@@ -67,6 +67,8 @@ export interface KeyStore extends Pick<Source, 'mayDeny'> {
   readonly nodes: string;
   /** Distinguishes the store from others of its kind, if `nodes` doesn't. */
   readonly id?: string;
+  /** Whether the store applies the read timeout to each of its requests, so that a listing has none. */
+  readonly limitsEachRequest?: boolean;
   /** Increases whenever a connection is lost, even if no request fails because of it. */
   readonly disconnects: number;
   /**
@@ -146,7 +148,7 @@ export class RelistingSource implements Source {
       read: async () => {
         const { disconnects } = this.#store;
         const listing = await this.#list(subtrees, watch, signal);
-        const denial = listing.denials?.[0];
+        const denial = listing.denials?.find(({ isListOnly }) => !isListOnly);
         if (denial !== undefined && listener.acceptsDenials !== true)
           throw new ConfetdError('source', denial.message);
         return { listing, disconnects };
@@ -190,10 +192,11 @@ export class RelistingSource implements Source {
 
   async #list(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Listing> {
     const { clock, timing } = this.#options;
+    const list = (deadline: AbortSignal): Promise<Listing> =>
+      this.#store.list(subtreesToRequest(this, [{ subtrees }]), watch, deadline);
     try {
-      return await withDeadline(clock, timing?.readTimeoutMs ?? READ_TIMEOUT_MS, signal, (deadline) =>
-        this.#store.list(subtreesToRequest(this, [{ subtrees }]), watch, deadline),
-      );
+      if (this.#store.limitsEachRequest) return await list(signal);
+      return await withDeadline(clock, timing?.readTimeoutMs ?? READ_TIMEOUT_MS, signal, list);
     } catch (error) {
       throw this.#sourceError(error);
     }
@@ -225,7 +228,8 @@ async function untilChanged(
   intervalMs: number,
   signal: AbortSignal,
 ): Promise<void> {
-  if (denials !== undefined) return sleep(clock, Math.min(intervalMs, DENIAL_RETRY_MS), signal);
+  if (denials?.some(({ isListOnly }) => !isListOnly))
+    return sleep(clock, Math.min(intervalMs, DENIAL_RETRY_MS), signal);
   if (changed === undefined) return sleep(clock, intervalMs, signal);
   // A store may wait with one request per subtree.
   setMaxListeners(0, signal);

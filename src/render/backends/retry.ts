@@ -7,29 +7,36 @@ const LOAD_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 /** If only time limits the attempts, a longer delay would miss a store that starts shortly before the time is up. */
 const MAX_WAITING_DELAY_MS = 500;
 
-/** Wraps a source so that loads are retried if the store can't be reached. Subscriptions always retry by themselves. */
-export function withRetries(source: Source, timing: SourceTiming, { clock, random }: RetryDeps): Source {
+/** Repeats a task while the store can't be reached, up to `timing.loadAttempts` times in all. */
+export async function whileUnreachable<Result>(
+  task: () => Promise<Result>,
+  timing: SourceTiming,
+  { clock, random }: RetryDeps,
+  signal: AbortSignal,
+): Promise<Result> {
   const { loadAttempts = 1 } = timing;
   const { initialMs, maxMs } = configuredBackoff(timing, LOAD_BACKOFF);
   const limitMs = Number.isFinite(loadAttempts) ? maxMs : Math.max(initialMs, MAX_WAITING_DELAY_MS);
   const backoff = { initialMs, maxMs: Math.min(maxMs, limitMs) };
-
-  async function retried<Result>(load: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
-    let previousError: unknown;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await load();
-      } catch (error) {
-        // An attempt that was aborted halfway has a less useful error than the one before it.
-        if (signal.aborted) throw previousError ?? error;
-        if (attempt >= loadAttempts || !isUnreachable(error)) throw error;
-        previousError = error;
-        await sleep(clock, backoffMs(attempt - 1, backoff, random), signal);
-        if (signal.aborted) throw error;
-      }
+  let previousError: unknown;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await task();
+    } catch (error) {
+      // An attempt that was aborted halfway has a less useful error than the one before it.
+      if (signal.aborted) throw previousError ?? error;
+      if (attempt >= loadAttempts || !isUnreachable(error)) throw error;
+      previousError = error;
+      await sleep(clock, backoffMs(attempt - 1, backoff, random), signal);
+      if (signal.aborted) throw error;
     }
   }
+}
 
+/** Wraps a source so that loads are retried if the store can't be reached. Subscriptions always retry by themselves. */
+export function withRetries(source: Source, timing: SourceTiming, deps: RetryDeps): Source {
+  const retried = <Result>(load: () => Promise<Result>, signal: AbortSignal): Promise<Result> =>
+    whileUnreachable(load, timing, deps, signal);
   const { history } = source;
   return {
     name: source.name,

@@ -65,6 +65,8 @@ export interface Denial {
   readonly subtree: Subtree;
   /** The subtrees inside it that were read. */
   readonly except: readonly Subtree[];
+  /** Some of its keys were read, but there may be others. Only a reader that lists the subtree is affected. */
+  readonly isListOnly?: true;
   readonly message: string;
 }
 
@@ -231,12 +233,15 @@ export interface Source {
 export interface SourceTiming {
   /** Timeout for connecting to one node. */
   readonly dialTimeoutMs?: number;
-  /** Timeout for one request to etcd, or for reading another store completely. */
+  /** Timeout for one request to etcd or Vault, or for reading another store completely. */
   readonly readTimeoutMs?: number;
   /** Delay before the first retry, and the maximum to which it is doubled. */
   readonly initialRetryMs?: number;
   readonly maxRetryMs?: number;
-  /** Number of attempts for a `load` if the store can't be reached; 1 by default. Infinity: until its signal aborts. */
+  /**
+   * Number of attempts for a `load` if the store can't be reached; 1 by default. Infinity: until its signal aborts. With
+   * Vault, the attempts are those of each request.
+   */
   readonly loadAttempts?: number;
 }
 

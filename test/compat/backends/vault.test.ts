@@ -8,6 +8,9 @@ import { hashicorp } from '../../support/peers.js';
 
 const program = hashicorp('vault');
 
+/** A template that needs no `list`, because it reads a field by its name. */
+const BY_NAME = { 'templates/app.tmpl': '{{if exists "/app/a"}}a={{getv "/app/a"}} {{end}}\n' };
+
 describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () => {
   let vault: DevServer;
   let policies = 0;
@@ -20,9 +23,11 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
   }, 60_000);
   afterAll(() => vault?.stop());
 
-  async function policy(path: string): Promise<string> {
+  async function policy(path: string, capabilities = ['read']): Promise<string> {
     const name = `policy-${++policies}`;
-    await vault.call('PUT', `sys/policy/${name}`, { policy: `path "${path}" { capabilities = ["read"] }` });
+    await vault.call('PUT', `sys/policy/${name}`, {
+      policy: `path "${path}" { capabilities = ${JSON.stringify(capabilities)} }`,
+    });
     return name;
   }
   async function createReadToken(path: string, settings: object = {}) {
@@ -40,7 +45,7 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     ['one/*', '/one', 'a=1 \n'],
     ['secret/data/app', '/secret', 'a=2 \n'],
   ])('"read" on %s is enough', async (path, prefix, text) => {
-    const directory = confdir();
+    const directory = confdir('', BY_NAME);
     const env = await createReadToken(path, { no_default_policy: true });
     expect((await confetd(directory, ['vault', '-onetime', '-prefix', prefix], env)).code).toBe(0);
     expect(rendered(directory)).toBe(text);
@@ -58,6 +63,44 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
       stderr: expect.stringContaining('allow "list" on one/tree/app/'),
     });
     expect(rendered(directory)).toBe('before');
+  });
+
+  test.each([
+    { 'templates/app.tmpl': '{{range gets "/app/*"}}{{.Value}}{{end}}' },
+    { 'templates/app.tmpl': '{{range ls "/app"}}{{.}}{{end}}' },
+    {
+      'conf.d/app.toml': '[template]\nsrc = "app.tmpl"\ndest = "{{name}}.out"\nfor_each = "/app/*"\n',
+      ...BY_NAME,
+    },
+  ])("a secret doesn't hide that its directory may not be listed: %j", async (files) => {
+    const directory = confdir('', { ...files, 'app.out': 'before' });
+    const args = ['vault', '-onetime', '-prefix=/one'];
+    expect(await confetd(directory, args, await createReadToken('one/*'))).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('allow "list" on one/app/'),
+    });
+    expect(rendered(directory)).toBe('before');
+    const env = await createReadToken('one/*', { policies: [await policy('one/*', ['read', 'list'])] });
+    expect(await confetd(directory, args, env)).toMatchObject({ code: 0 });
+  });
+
+  test('a deleted version is absent, and a quota delays a listing without failing it', async () => {
+    await vault.call('POST', 'sys/mounts/limited', { type: 'kv' });
+    const names = Array.from({ length: 40 }, (_, index) => `s${index + 10}`);
+    for (const name of names) await vault.call('POST', `limited/app/${name}`, { value: '1' });
+    await vault.call('POST', 'sys/quotas/rate-limit/limited', { path: 'limited/', rate: 20 });
+    for (const name of 'ab')
+      await vault.call('POST', `secret/data/versions/app/${name}`, { data: { value: '1' } });
+    await vault.call('DELETE', 'secret/data/versions/app/b');
+    const directory = confdir();
+    const env = { VAULT_ADDR: vault.url, VAULT_TOKEN: 'root' };
+    expect(await confetd(directory, ['vault', '-onetime', '-prefix=/limited'], env)).toMatchObject({
+      code: 0,
+    });
+    expect(rendered(directory)).toBe(`${names.map((name) => `${name}=1 `).join('')}\n`);
+    const other = confdir();
+    await confetd(other, ['vault', '-onetime', '-prefix=/secret/versions'], env);
+    expect(rendered(other)).toBe('a=1 \n');
   });
 
   test('as a layer, it leaves the paths outside of its mounts to the others, unless the token is invalid', async () => {
@@ -86,6 +129,7 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     'a forbidden path fails only the files and hooks that read it, with %j',
     async (backends) => {
       const directory = confdir('', {
+        ...BY_NAME,
         // The forbidden path is above the one that app.out reads.
         'conf.d/all.toml': '[template]\nsrc = "all.tmpl"\ndest = "all.out"\nkeys = ["/"]\n',
         'templates/all.tmpl': '{{getv "/tree/app/a" "default"}}',
@@ -151,7 +195,7 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     await vault.call('POST', 'auth/userpass/users/ann', { password: 'p', policies: await policy('one/*') });
     await vault.call('POST', 'one/login/app', { a: '1' });
     const login = ['-auth-type=userpass', '-username=ann', '-password=p', '-n', vault.url];
-    const daemon = daemonIn(confdir(), ['vault', '-prefix=/one/login', '-interval=1', ...login]);
+    const daemon = daemonIn(confdir('', BY_NAME), ['vault', '-prefix=/one/login', '-interval=1', ...login]);
     await daemon.renders('a=1 \n');
     await vault.call('PUT', 'sys/leases/revoke-prefix/auth/userpass', { sync: true });
     await vault.call('POST', 'one/login/app', { a: '2' });

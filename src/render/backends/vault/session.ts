@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
-import { ConfetdError, formatDuration } from '../../../lib/index.js';
-import { type Log, withDeadline } from '../../../lib/io/index.js';
+import { type Backoff, backoffMs, formatDuration } from '../../../lib/index.js';
+import { type Log, sleep, withDeadline } from '../../../lib/io/index.js';
 import { decodeText } from '../../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
 import {
@@ -14,6 +14,7 @@ import {
 } from '../http-nodes.js';
 import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from '../read-loops.js';
 import type { RelistOptions } from '../relisting.js';
+import { whileUnreachable } from '../retry.js';
 import type { SourceTiming } from '../source.js';
 import type { SrvSpec } from '../srv.js';
 import type { TlsFiles } from '../tls.js';
@@ -55,6 +56,10 @@ const ERROR_RESPONSE = v.object({ errors: v.array(lenient(v.string())) });
 /** Limits for the delay between two renewals. The upper one keeps it far below the maximum delay of a timer. */
 const MIN_RENEWAL_MS = 250;
 const MAX_RENEWAL_MS = 3_600_000;
+/** The default of Vault's own client. */
+const REQUEST_ATTEMPTS = 3;
+/** For a request that exceeds a quota. Those usually count requests per second. */
+const QUOTA_BACKOFF: Backoff = { initialMs: 100, maxMs: 1_000 };
 
 /**
  * The token for Vault: logs in, sends requests with it, and renews it
@@ -80,9 +85,13 @@ export class VaultSession {
   }
 
   /** Sends a request with the token. Logs in first if there is none. */
-  async get(path: string, signal: AbortSignal): Promise<NodeResponse> {
+  async get(
+    path: string,
+    signal: AbortSignal,
+    failoverReason?: NodeRequest['failoverReason'],
+  ): Promise<NodeResponse> {
     if (this.#token === undefined) await this.logIn(signal);
-    return await this.#send({ path }, this.#token, signal);
+    return await this.#send({ path, ...(failoverReason && { failoverReason }) }, this.#token, signal);
   }
 
   /** Looks up the token. The status is 200 if it is valid, 403 if it isn't or lacks the default policy. */
@@ -108,12 +117,7 @@ export class VaultSession {
       let delayMs: number;
       try {
         const previousMs = renewed.tokenCount === tokenCount ? renewed.ttlMs : 0;
-        const ttlMs = await withDeadline(
-          clock,
-          timing?.readTimeoutMs ?? READ_TIMEOUT_MS,
-          signal,
-          (deadline) => this.#renew(previousMs, deadline),
-        );
+        const ttlMs = await this.#renew(previousMs, signal);
         renewed = { tokenCount, ttlMs };
         failures = 0;
         delayMs =
@@ -169,13 +173,32 @@ export class VaultSession {
     return token;
   }
 
+  /** Each request has its own attempts and timeouts, so that one failure doesn't start a long listing over. */
   #send(request: NodeRequest, token: string | undefined, signal: AbortSignal): Promise<NodeResponse> {
     const headers = {
       ...this.#spec.headers,
       'x-vault-request': 'true',
       ...(token && { 'x-vault-token': token }),
     };
-    return this.#http.send({ ...request, headers }, signal);
+    const failoverReason = (response: NodeResponse): string | undefined =>
+      response.status >= 500 ? describeError(response) : request.failoverReason?.(response);
+    const timing = { loadAttempts: REQUEST_ATTEMPTS, ...this.#spec.timing };
+    const attempt = (): Promise<NodeResponse> =>
+      withDeadline(this.#deps.clock, timing.readTimeoutMs ?? READ_TIMEOUT_MS, signal, (deadline) =>
+        this.#sendWithinQuota({ ...request, headers, failoverReason }, deadline),
+      );
+    return whileUnreachable(attempt, timing, this.#deps, signal);
+  }
+
+  /** Repeats a request while a quota refuses it. Returns the refusal if the signal aborts meanwhile. */
+  async #sendWithinQuota(request: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
+    const { clock, random } = this.#deps;
+    for (let refusals = 0; ; refusals++) {
+      const response = await this.#http.send(request, signal);
+      if (response.status !== 429) return response;
+      await sleep(clock, backoffMs(refusals, QUOTA_BACKOFF, random), signal);
+      if (signal.aborted) return response;
+    }
   }
 }
 
@@ -197,12 +220,9 @@ async function credentials(login: Exclude<VaultAuth, { readonly type: 'token' }>
   }
 }
 
-/** The error for a failed request. Its code is `unavailable` while Vault is sealed, or a proxy can't reach it. */
+/** The error for a request that Vault has refused. */
 export function responseError(context: string, response: NodeResponse): Error {
-  const message = `${context}: ${describeError(response)}`;
-  return [502, 503, 504].includes(response.status)
-    ? new ConfetdError('unavailable', message)
-    : new Error(message);
+  return new Error(`${context}: ${describeError(response)}`);
 }
 
 /** Formats the status and Vault's error messages, which never contain a secret. */

@@ -10,6 +10,7 @@ import { isWithin } from '../denials.js';
 import { flatten } from '../flatten.js';
 import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
 import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
+import { isUnreachable } from '../retry.js';
 import type { Denial, Subtree } from '../source.js';
 import { nodeFinder } from '../srv.js';
 import { cleanKey, inSubtree } from '../subtree.js';
@@ -21,6 +22,8 @@ const MAX_DEPTH = 64;
 const MAX_SECRETS = 100_000;
 /** The number of subtrees whose errors are shown if none can be read. */
 const MAX_ERRORS = 3;
+/** The number of a directory's secrets that are requested at once. */
+const CONCURRENT_READS = 8;
 
 const MOUNT_RESPONSE = v.object({
   data: v.object({
@@ -42,6 +45,11 @@ const LIST_RESPONSE = v.object({ data: v.object({ keys: v.array(lenient(v.string
 const SECRET = v.custom<Readonly<Record<string, unknown>>>(isRecord);
 const READ_RESPONSE = v.object({ data: SECRET });
 const KV2_READ_RESPONSE = v.object({ data: READ_RESPONSE });
+/** Vault's 404 for something that doesn't exist, or for a deleted version. That for a missing engine has an error. */
+const ABSENT_RESPONSE = v.union([
+  v.object({ errors: v.strictTuple([]) }),
+  v.object({ data: v.object({ metadata: SECRET }) }),
+]);
 
 interface Mount {
   /** Mount path with a trailing but no leading slash, such as `secret/`. */
@@ -61,6 +69,8 @@ interface SubtreeResult {
   /** Empty if there is nothing under that name. */
   readonly kinds: readonly NameKind[];
   readonly keys: ReadonlyMap<string, string>;
+  /** Set if the name is a secret, and a directory of the same name may not be listed. */
+  readonly listDenial?: ForbiddenError | undefined;
 }
 
 type SubtreeResults = ReadonlyMap<Subtree, SubtreeResult | SubtreeError>;
@@ -79,6 +89,7 @@ class ForbiddenError extends SubtreeError {}
 export class VaultStore implements KeyStore {
   readonly name = 'vault';
   readonly mayDeny = true;
+  readonly limitsEachRequest = true;
   readonly nodes: string;
   readonly #isLayer: boolean;
   readonly #http: HttpNodes;
@@ -149,7 +160,7 @@ export class VaultStore implements KeyStore {
         const { mount, kinds } = found;
         if (kinds.length > 0) this.#known.set(subtree, { mount, kinds });
         results.set(subtree, found);
-        read.push(subtree);
+        if (found.listDenial === undefined) read.push(subtree);
       } catch (error) {
         if (!(error instanceof SubtreeError)) throw error;
         results.set(subtree, error);
@@ -185,6 +196,10 @@ export class VaultStore implements KeyStore {
         denials.push({ subtree, except, message: `${this.name}: ${result.message}` });
         continue;
       }
+      if (result.listDenial !== undefined) {
+        const message = `${this.name}: ${result.listDenial.message}`;
+        denials.push({ subtree, except: [], message, isListOnly: true });
+      }
       versions.set(subtree, { id: result.mount.id });
       for (const [key, value] of result.keys) keys.set(key, value);
     }
@@ -212,7 +227,10 @@ export class VaultStore implements KeyStore {
     if (known !== undefined && known.id === undefined)
       return await this.#readFromMount(known, subtree, signal);
     for (const mount of possibleMounts(subtree)) {
-      const found = await this.#readFromMount(mount, subtree, signal).catch(() => undefined);
+      const found = await this.#readFromMount(mount, subtree, signal).catch((error: unknown) => {
+        if (isUnreachable(error)) throw error;
+        return undefined;
+      });
       if (found !== undefined && found.kinds.length > 0) return found;
     }
     signal.throwIfAborted();
@@ -261,13 +279,19 @@ export class VaultStore implements KeyStore {
       this.#known.get(subtree)?.kinds ?? (kinds.length > 0 ? [] : (['secret', 'directory'] as const));
     for (const [kind, denial] of denials)
       if (required.some((requiredKind) => requiredKind === kind)) throw denial;
-    return { mount, kinds, keys };
+    // The denial outlasts the secret. If both ended together, the deletion would look like a loss.
+    const isSecret = [...kinds, ...required].includes('secret');
+    return { mount, kinds, keys, listDenial: isSecret ? denials.get('directory') : undefined };
   }
 
   /** Returns the names in a directory. The name of a subdirectory ends with a slash. */
   async #listDirectory(mount: Mount, directory: string, signal: AbortSignal): Promise<readonly string[]> {
     const path = `${mount.path}${mount.version === 2 ? 'metadata/' : ''}${directory}`;
-    const response = await this.#session.get(`/v1/${encodePath(path)}?list=true`, signal);
+    const response = await this.#session.get(
+      `/v1/${encodePath(path)}?list=true`,
+      signal,
+      unlessAnswer(path, LIST_RESPONSE),
+    );
     if (response.status === 404) return [];
     if (response.status !== 200) {
       const advice = `allow "list" on ${path}, or name each secret in keys`;
@@ -286,11 +310,19 @@ export class VaultStore implements KeyStore {
   ): Promise<void> {
     if (depth > MAX_DEPTH)
       throw new Error(`${mount.path}${directory}: nested deeper than ${MAX_DEPTH} directories`);
-    for (const path of names.map((name) => directory + name)) {
-      if (path.endsWith('/')) {
-        const children = await this.#listDirectory(mount, path, signal);
-        await this.#readEntries(mount, path, children, keys, depth + 1, signal);
-      } else await this.#readSecret(mount, path, keys, signal);
+    const paths = names.map((name) => directory + name);
+    const secrets = paths.filter((path) => !path.endsWith('/'));
+    for (let start = 0; start < secrets.length; start += CONCURRENT_READS) {
+      const batch = secrets.slice(start, start + CONCURRENT_READS);
+      const results = await Promise.allSettled(
+        batch.map((path) => this.#readSecret(mount, path, keys, signal)),
+      );
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
+    }
+    // A secret in a subdirectory replaces a field with the same path, so subdirectories come last.
+    for (const path of paths.filter((entry) => entry.endsWith('/'))) {
+      const children = await this.#listDirectory(mount, path, signal);
+      await this.#readEntries(mount, path, children, keys, depth + 1, signal);
     }
   }
 
@@ -302,7 +334,11 @@ export class VaultStore implements KeyStore {
     signal: AbortSignal,
   ): Promise<void> {
     const path = `${mount.path}${mount.version === 2 ? 'data/' : ''}${name}`;
-    const response = await this.#session.get(`/v1/${encodePath(path)}`, signal);
+    const response = await this.#session.get(
+      `/v1/${encodePath(path)}`,
+      signal,
+      unlessAnswer(path, READ_RESPONSE),
+    );
     if (response.status === 404) return;
     if (response.status !== 200)
       throw requestError(`can't read ${mount.path}${name}`, response, `allow "read" on ${path}`);
@@ -317,6 +353,19 @@ export class VaultStore implements KeyStore {
     for (const [path, value] of fields) keys.set(key + path, value);
     if (keys.size > MAX_SECRETS) throw new Error(`more than ${MAX_SECRETS} keys: set narrower keys`);
   }
+}
+
+/** Returns a `failoverReason` for a 200 without the expected body, and for a 404 that doesn't say that the path is absent. */
+function unlessAnswer(
+  path: string,
+  expected: v.GenericSchema,
+): (response: NodeResponse) => string | undefined {
+  return (response) => {
+    if (response.status !== 200 && response.status !== 404) return undefined;
+    if (parseBody(response.status === 200 ? expected : ABSENT_RESPONSE, response) !== undefined)
+      return undefined;
+    return `the response for ${path} isn't from a KV engine (${describeError(response)}): check the mount, and any proxy`;
+  };
 }
 
 function errorsOf(results: SubtreeResults): readonly SubtreeError[] {

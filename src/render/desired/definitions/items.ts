@@ -1,6 +1,6 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
-import { denialOf, inSubtrees, type Mirror } from '../../backends/index.js';
+import { denialOf, inSubtrees, listDenialOf, type Mirror } from '../../backends/index.js';
 import { instantiate, itemNameError, type Resource } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 
@@ -91,7 +91,9 @@ export function matchesOf(
   mirror: Mirror,
 ): string[] {
   if (forEach === undefined) return [];
-  const denial = denialOf(mirror, [forEach.root]);
+  const denial =
+    denialOf(mirror, [forEach.root]) ??
+    listDenialOf(mirror, [forEach.root], [{ kind: 'glob', path: prefix + forEach.glob }]);
   if (denial !== undefined) throw new Error(denial);
   // `*` never matches a slash, so this descends level by level, and the keys below an item cost nothing.
   let matches = [''];

@@ -17,6 +17,8 @@ export interface Exchange {
   readonly text?: string;
   /** Delays the response until this resolves, as in a blocking query. */
   readonly after?: Promise<void>;
+  /** Whether it is replayed only once. */
+  readonly isOnce?: boolean;
 }
 
 export interface ReplayServer {
@@ -24,7 +26,7 @@ export interface ReplayServer {
   readonly node: string;
   /** Requests so far, as `METHOD /path`. */
   readonly requests: readonly string[];
-  /** Replaces the recording. Each exchange may be replayed any number of times. */
+  /** Replaces the recording. An exchange may be replayed any number of times, unless it says otherwise. */
   play(exchanges: readonly Exchange[]): void;
   /** Closes its connections, as a restart does. */
   disconnect(): void;
@@ -49,6 +51,7 @@ export async function replayServer(exchanges: readonly Exchange[], otherwise = 5
       response.writeHead(otherwise).end(`not recorded: ${line} ${text}`);
       return;
     }
+    if (found.isOnce) playing = playing.filter((exchange) => exchange !== found);
     await found.after;
     response.writeHead(found.status ?? 200, { ...found.headers });
     response.end(found.text ?? (found.body === undefined ? '' : JSON.stringify(found.body)));

@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openSource } from '../../../../../src/render/backends/registry.js';
 import type { VaultAuth } from '../../../../../src/render/backends/vault/session.js';
+import { ManualClock } from '../../../../support/clocks.js';
 import { deps } from '../deps.js';
 import { Recorder } from '../recorder.js';
 import { type Exchange, replayServer } from '../replay-server.js';
@@ -37,7 +38,14 @@ const notFound = (request: string): Exchange => ({
 const version = (data: unknown) =>
   secret({ data, metadata: { version: 3, destroyed: false, deletion_time: '', custom_metadata: null } });
 
+const LOOKUP: Exchange = {
+  request: 'GET /v1/auth/token/lookup-self',
+  requestHeaders,
+  body: secret({ ttl: 0 }),
+};
+
 const KV2: readonly Exchange[] = [
+  LOOKUP,
   mount('secret/app', 'secret', '2'),
   notFound('GET /v1/secret/data/app'),
   {
@@ -157,18 +165,22 @@ test('an expired token is replaced by a new login', async () => {
 });
 
 test("errors quote Vault's message, but never a secret", async () => {
-  const server = await replayServer([
-    {
-      request: 'POST /v1/auth/userpass/login/ann',
-      status: 400,
-      body: { errors: ['invalid username or password'] },
-    },
-    { request: 'GET /v1/sys/internal/ui/mounts/none', status: 403, body: { errors: ['preflight denied'] } },
-    {
-      request: 'GET /v1/sys/internal/ui/mounts/pki',
-      body: secret({ type: 'pki', path: 'pki/', options: null }),
-    },
-  ]);
+  const server = await replayServer(
+    [
+      LOOKUP,
+      {
+        request: 'POST /v1/auth/userpass/login/ann',
+        status: 400,
+        body: { errors: ['invalid username or password'] },
+      },
+      { request: 'GET /v1/sys/internal/ui/mounts/none', status: 403, body: { errors: ['preflight denied'] } },
+      {
+        request: 'GET /v1/sys/internal/ui/mounts/pki',
+        body: secret({ type: 'pki', path: 'pki/', options: null }),
+      },
+    ],
+    403,
+  );
   const userpass = { type: 'userpass', path: 'userpass', username: 'ann', password: 'hush' } as const;
   await expect(keys(server.node, ['/secret'], userpass)).rejects.toThrow(
     /^vault \(http:.*\): the login with --auth-type userpass was rejected: 400: invalid username or password$/,
@@ -228,4 +240,55 @@ test('a long whole number keeps its digits', async () => {
     '/secret/app': json,
     '/secret/app/ids/0': '1519540354020417537',
   });
+});
+
+const NO_ROUTE = { status: 404, body: { errors: ['no handler for route "secret/data/app/db"'] } };
+
+test.each([
+  ['GET /v1/secret/data/app/db', NO_ROUTE],
+  ['GET /v1/secret/metadata/app/deep/?list=true', NO_ROUTE],
+  ['GET /v1/secret/data/app/db', { status: 404, text: '<h1>Not Found</h1>' }],
+  ['GET /v1/secret/data/app/db', { status: 200, text: '<h1>Sign in</h1>' }],
+  ['GET /v1/secret/metadata/app/deep/?list=true', { status: 200, body: {} }],
+  ['GET /v1/sys/internal/ui/mounts/secret/app', { status: 503, body: { errors: ['Vault is sealed'] } }],
+])('%s with %j is an outage, and the next node is asked', async (request, response) => {
+  const [broken, server] = [await replayServer([{ request, ...response }, ...KV2]), await replayServer(KV2)];
+  await expect(keys(broken.node, ['/secret/app'])).rejects.toThrow(new RegExp(`[ (]${response.status}\\b`));
+  const nodes = [broken, server].map(({ node }) => `http://${node}`);
+  const source = await openSource({ type: 'vault', nodes, login: TOKEN, watch: false, intervalMs: 0 }, deps);
+  onTestFinished(() => source.close());
+  expect((await source.load(['/secret/app'], signal)).pairs).toHaveLength(8);
+});
+
+test.each([429, 502])('after a %i, only that request is repeated', async (status) => {
+  const request = 'GET /v1/secret/data/app/deep/x';
+  const server = await replayServer([{ request, status, isOnce: true }, ...KV2]);
+  expect(await keys(server.node, ['/secret/app'])).toHaveProperty('/secret/app/deep/x/a', 'b');
+  expect(server.requests.filter((line, index) => server.requests.indexOf(line) < index)).toEqual([request]);
+});
+
+test('the timeout applies to each request, not to the listing', async () => {
+  const releases = new Map<string, () => void>();
+  const slow = ['GET /v1/secret/data/app', 'GET /v1/secret/data/app/deep/x'];
+  const server = await replayServer(
+    KV2.map((exchange) =>
+      slow.includes(exchange.request)
+        ? { ...exchange, after: new Promise<void>((resolve) => releases.set(exchange.request, resolve)) }
+        : exchange,
+    ),
+  );
+  const clock = new ManualClock();
+  const nodes = [`http://${server.node}`];
+  const source = await openSource(
+    { type: 'vault', nodes, login: TOKEN, watch: false, intervalMs: 0 },
+    { ...deps, clock },
+  );
+  onTestFinished(() => source.close());
+  const loading = source.load(['/secret/app'], signal);
+  for (const request of slow) {
+    await vi.waitFor(() => expect(server.requests).toContain(request), 4_000);
+    clock.advance(10_000);
+    releases.get(request)?.();
+  }
+  expect((await loading).pairs).toHaveLength(8);
 });
