@@ -48,14 +48,16 @@ export class ReadLoops {
   ): Promise<void> {
     const loop = { served: 0 };
     this.#loops.add(loop);
-    let isConnected = false;
+    /** Undefined while the store isn't connected. */
+    let description: string | undefined;
     for (let failures = 0; !signal.aborted; ) {
       const requests = this.#requests.count;
       try {
         const result = await reader.read();
         if (signal.aborted) break;
-        if (!isConnected) listener.connected(reader.describe(result));
-        isConnected = true;
+        const previous = description;
+        description = reader.describe(result);
+        if (description !== previous) listener.connected(description);
         reader.deliver(result, failures > 0);
         failures = 0;
         loop.served = requests;
@@ -64,8 +66,8 @@ export class ReadLoops {
         if (reader.debounceMs !== undefined) await sleep(this.#clock, reader.debounceMs, signal);
       } catch (error) {
         if (signal.aborted) break;
-        if (isConnected || failures === 0) listener.disconnected(messageOf(error));
-        isConnected = false;
+        if (description !== undefined || failures === 0) listener.disconnected(messageOf(error));
+        description = undefined;
         const delayMs = reader.retryDelayMs(failures++);
         await this.#idle(requests, signal, (idle) => sleep(this.#clock, delayMs, idle));
       }

@@ -153,7 +153,7 @@ async function openBackend(
     }
     case 'redis': {
       const { RedisStore } = await import('./redis/store.js');
-      return relistingSource(new RedisStore(spec, tls, nodeFinder(spec.srv, clock)), spec, deps);
+      return relistingSource(new RedisStore(spec, clock, tls, nodeFinder(spec.srv, clock)), spec, deps);
     }
     case 'vault': {
       const { VaultStore } = await import('./vault/store.js');

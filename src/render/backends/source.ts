@@ -155,8 +155,8 @@ export interface SourceListener {
    */
   newest?(revision: number): void;
   /**
-   * Called when the source has connected, and again after each outage; `description` names the node, for messages. This
-   * says nothing about changes that were missed.
+   * Called when the source has connected, and again after each outage or with a new `description`, which names the
+   * node, for messages. This says nothing about changes that were missed.
    */
   connected(description: string): void;
   /**

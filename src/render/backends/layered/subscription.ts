@@ -175,9 +175,11 @@ export class LayeredSubscription implements SourceSubscription {
     if (lost !== undefined && lost !== this.#reported) {
       this.#reported = lost;
       this.#listener.disconnected(...lost.outage);
-    } else if (descriptions.length === this.#sources.length && this.#reported.is !== 'connected') {
-      this.#reported = { is: 'connected', description: descriptions.join(' + ') };
-      this.#listener.connected(this.#reported.description);
+    } else if (descriptions.length === this.#sources.length) {
+      const description = descriptions.join(' + ');
+      if (this.#reported.is === 'connected' && this.#reported.description === description) return;
+      this.#reported = { is: 'connected', description };
+      this.#listener.connected(description);
     }
   }
 }

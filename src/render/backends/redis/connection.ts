@@ -13,6 +13,7 @@ import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
 import type { SrvSpec } from '../srv.js';
 import { nodeTlsOptions, type TlsFiles } from '../tls.js';
+import { ignoreRefusal, queryServerState, type ServerState } from './server-state.js';
 
 export interface RedisSpec extends RelistOptions {
   readonly type: 'redis';
@@ -50,8 +51,6 @@ export class RedisConnection {
   readonly #database: number;
   #subscriber: Promise<RedisClient> | undefined;
   readonly #patterns = new Set<string>();
-  /** Whether the server sends notifications, which is queried only once. */
-  #hasNotifications: Promise<boolean> | undefined;
 
   private constructor(node: string, client: RedisClient, database: number) {
     this.node = node;
@@ -61,6 +60,7 @@ export class RedisConnection {
     this.#forwardErrors(client);
   }
 
+  /** Rejects unless the server has all current keys. */
   static async open(
     node: string,
     spec: RedisSpec,
@@ -71,17 +71,28 @@ export class RedisConnection {
     const client = createRedisClient(target, database, spec, tls);
     // An error event without a listener would crash the process.
     client.on('error', () => undefined);
-    await orAborted(client.connect(), signal).catch((error: unknown) => {
+    try {
+      await orAborted(client.connect(), signal);
+      const connection = new RedisConnection(withoutUserinfo(node), client, database);
+      await orAborted(connection.state(), signal);
+      return connection;
+    } catch (error) {
       destroyClient(client);
       throw error;
-    });
-    return new RedisConnection(withoutUserinfo(node), client, database);
+    }
   }
 
-  /** Subscribes to the keyspace notifications for the patterns. Returns false if the server sends none. */
+  /** Rejects if the server may lack keys or changes. */
+  state(): Promise<ServerState> {
+    return queryServerState((...words) => this.#client.sendCommand([...words]));
+  }
+
+  /** Subscribes to the keyspace notifications for the patterns. Returns false if the server refuses that. */
   async subscribe(patterns: readonly string[]): Promise<boolean> {
-    this.#hasNotifications ??= this.#queryNotifications();
-    if (!(await this.#hasNotifications)) return false;
+    return (await this.#subscribe(patterns).then(() => true, ignoreRefusal)) ?? false;
+  }
+
+  async #subscribe(patterns: readonly string[]): Promise<void> {
     this.#subscriber ??= this.#openSubscriber();
     const subscriber = await this.#subscriber;
     for (const pattern of patterns) {
@@ -91,7 +102,6 @@ export class RedisConnection {
       );
       this.#patterns.add(pattern);
     }
-    return true;
   }
 
   /** Resolves when the notifications that the server has sent so far have arrived. */
@@ -117,15 +127,20 @@ export class RedisConnection {
   }
 
   /** Reads strings, and hashes by field. Keys of other types, and deleted ones, are omitted. */
-  async values(names: readonly string[]): Promise<Map<string, string | ReadonlyMap<string, string>>> {
+  async values(
+    names: readonly string[],
+    { isCluster }: ServerState,
+  ): Promise<Map<string, string | ReadonlyMap<string, string>>> {
     const client = this.#client;
     const bytes = this.#bytes;
     // The client pipelines commands that are issued in the same iteration of the event loop.
     const types = await Promise.all(names.map((name) => client.type(bytesOf(name))));
     const strings = names.filter((_name, index) => types[index] === 'string');
     const hashes = names.filter((_name, index) => types[index] === 'hash');
+    // In a cluster, one command can't read keys of different slots.
+    const groups = isCluster || strings.length === 0 ? strings.map((name) => [name]) : [strings];
     const [texts, directories] = await Promise.all([
-      strings.length === 0 ? [] : bytes.mGet(strings.map(bytesOf)),
+      Promise.all(groups.map((group) => bytes.mGet(group.map(bytesOf)))).then((replies) => replies.flat()),
       Promise.all(hashes.map((name) => bytes.hGetAll(bytesOf(name)).catch(ignoreWrongType))),
     ]);
     const values = new Map<string, string | ReadonlyMap<string, string>>();
@@ -155,17 +170,6 @@ export class RedisConnection {
     for (const oldest of this.#events.keys()) {
       if (this.#events.size <= MAX_EVENTS) break;
       this.#events.delete(oldest);
-    }
-  }
-
-  async #queryNotifications(): Promise<boolean> {
-    try {
-      const { 'notify-keyspace-events': events = '' } =
-        await this.#client.configGet('notify-keyspace-events');
-      return events.includes('K') && (events.includes('A') || /(?=.*g)(?=.*\$)/.test(events));
-    } catch {
-      // Hosted Redis services often disable CONFIG, but may send notifications anyway.
-      return true;
     }
   }
 
