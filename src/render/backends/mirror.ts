@@ -37,6 +37,7 @@ export class Mirror {
   #epoch = 0;
   #layers: readonly LayerKeys[] | undefined;
   #denials: Snapshot['denials'];
+  #unfiltered: Snapshot['unfiltered'];
   #isIntact: boolean | undefined;
   #hasBlankFile: boolean | undefined;
   #ignored: string | undefined;
@@ -85,6 +86,10 @@ export class Mirror {
     return this.#denials;
   }
 
+  get unfiltered(): Snapshot['unfiltered'] {
+    return this.#unfiltered;
+  }
+
   get isIntact(): boolean | undefined {
     return this.#isIntact;
   }
@@ -107,6 +112,7 @@ export class Mirror {
     this.#since = snapshot.revision;
     this.#layers = snapshot.layers;
     this.#denials = snapshot.denials;
+    this.#unfiltered = snapshot.unfiltered;
     this.#isIntact = snapshot.isIntact;
     this.#hasBlankFile = snapshot.hasBlankFile;
     this.#ignored = snapshot.ignored;
@@ -242,6 +248,7 @@ export class Mirror {
     copy.#since = this.#since;
     copy.#layers = this.#layers;
     copy.#denials = this.#denials;
+    copy.#unfiltered = this.#unfiltered;
     copy.#hasBlankFile = this.#hasBlankFile;
     copy.#ignored = this.#ignored;
     copy.#isIntact = this.#isIntact;

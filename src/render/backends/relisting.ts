@@ -32,7 +32,7 @@ export interface RelistOptions {
 }
 
 /** All keys of some subtrees, and a way to learn that they may have changed. */
-export interface Listing {
+export interface Listing extends Pick<Snapshot, 'unfiltered'> {
   /** The values, by clean key name. */
   readonly keys: ReadonlyMap<string, string>;
   /** The keys to mark with `Pair.isConverted`. */
@@ -115,9 +115,9 @@ export class RelistingSource implements Source {
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     const revisions = new LocalRevisions(localOrigin(this.#store));
-    const { keys, converted, denials } = await this.#list(subtrees, false, signal);
+    const { keys, converted, denials, unfiltered } = await this.#list(subtrees, false, signal);
     revisions.update(keys, converted);
-    return { ...revisions.snapshot(), denials };
+    return { ...revisions.snapshot(), denials, unfiltered };
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
@@ -167,7 +167,7 @@ export class RelistingSource implements Source {
     };
   }
 
-  /** Delivers the differences as changes, or a snapshot if the denials have changed, or the store may have lost keys. */
+  /** Delivers the differences as changes, or a snapshot if what may be read has changed, or the store may have lost keys. */
   #deliver(
     listing: Listing,
     previous: ListResult | undefined,
@@ -175,8 +175,10 @@ export class RelistingSource implements Source {
     revisions: LocalRevisions,
     listener: SourceListener,
   ): void {
-    const { denials } = listing;
-    const startsOver = previous === undefined || !isDeepStrictEqual(previous.listing.denials, denials);
+    const { denials, unfiltered } = listing;
+    const startsOver =
+      previous === undefined ||
+      !isDeepStrictEqual([previous.listing.denials, previous.listing.unfiltered], [denials, unfiltered]);
     const last = followsOutage ? undefined : previous;
     const changes = revisions.update(listing.keys, listing.converted);
     const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
@@ -185,7 +187,7 @@ export class RelistingSource implements Source {
       hasAdvanced(last.listing.versions, listing.versions, deleted);
     const deletions = deletionsOf(changes, (key) => last?.listing.causeOfDeletion?.(key, listing));
     if (startsOver || (deleted.length > 0 && !isContinuous))
-      listener.snapshot({ ...revisions.snapshot(), denials });
+      listener.snapshot({ ...revisions.snapshot(), denials, unfiltered });
     else if (changes.length > 0)
       listener.changes({ revision: revisions.revision, changes, deletions, committedAtMs: undefined });
   }

@@ -75,6 +75,8 @@ export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
   /** Outer subtrees first. With several backends, each layer has its own. */
   readonly denials?: readonly Denial[] | undefined;
+  /** For a store that says when it hides keys from the token: the subtrees in which it has hidden none. */
+  readonly unfiltered?: readonly Subtree[] | undefined;
   /** For local files: whether none of them is blank or has vanished, so that keys which are gone were deleted on purpose. */
   readonly isIntact?: boolean | undefined;
   /** One of the local files is blank, so the keys of the others don't show that nothing is lost. */
@@ -93,7 +95,7 @@ export interface Snapshot extends SourcePosition {
 
 /** The keys of one of several backends, including those that a higher layer overrides. They never change. */
 export interface LayerKeys
-  extends Pick<Snapshot, 'origin' | 'denials' | 'isIntact' | 'hasBlankFile' | 'ignored'> {
+  extends Pick<Snapshot, 'origin' | 'denials' | 'unfiltered' | 'isIntact' | 'hasBlankFile' | 'ignored'> {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;

@@ -21,6 +21,7 @@ export {
   countKeys,
   entryIn,
   entryName,
+  filteringOf,
   hasHistory,
   hasKeys,
   isVault,

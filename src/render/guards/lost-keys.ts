@@ -1,5 +1,6 @@
 import {
   ENVIRONMENT,
+  isWithin,
   type LayerKeys,
   type Mirror,
   outermostSubtrees,
@@ -42,6 +43,18 @@ export function countKeys(
 
 export function hasKeys(keys: LayerKeys, subtree: string): boolean {
   return countKeys(keys, [subtree], 1) > 0;
+}
+
+/** For a layer that says when it hides keys: the number of its keys in the subtrees, and whether it hides others there. */
+export function filteringOf(
+  keys: Mirror,
+  subtrees: readonly string[],
+): { readonly origin: string; readonly count: number; readonly isFiltered: boolean } | undefined {
+  const layer = keys.layers.findLast(({ unfiltered }) => unfiltered !== undefined);
+  if (layer === undefined) return undefined;
+  const { origin, unfiltered = [] } = layer;
+  const isFiltered = !subtrees.every((subtree) => isWithin(unfiltered, subtree));
+  return { origin, count: countKeys(layer, subtrees, Number.POSITIVE_INFINITY), isFiltered };
 }
 
 /** How a record names an entry of `keys` in one layer. The store's entries keep their names if layers are added. */

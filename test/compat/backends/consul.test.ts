@@ -6,6 +6,7 @@ import { type DevServer, startConsul } from '../../support/hashicorp.js';
 import { KEYS_FORBIDDEN } from '../../support/messages.js';
 import { hashicorp } from '../../support/peers.js';
 import { reasonPattern } from '../../support/reasons.js';
+import { replayServer } from '../../unit/render/backends/replay-server.js';
 
 const program = hashicorp('consul');
 
@@ -89,3 +90,30 @@ describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () 
     await daemon.renders('b=2 \n');
   });
 });
+
+test('a one-shot keeps a file that loses keys when Consul begins to filter its results', async () => {
+  const server = await replayServer([]);
+  const directory = confdir();
+  const run = async (names: readonly string[], isFiltered: boolean, ...flags: readonly string[]) => {
+    const headers = {
+      'x-consul-index': '1',
+      ...(isFiltered && { 'x-consul-results-filtered-by-acls': 'true' }),
+    };
+    const body = names.map((name) => ({ Key: `app/${name}`, Value: btoa('1') }));
+    server.play([{ request: 'GET /v1/kv/app?recurse=true', headers, body }]);
+    const { code } = await confetd(directory, [
+      'consul',
+      '-n',
+      server.node,
+      '-onetime',
+      '-state-dir=state',
+      ...flags,
+    ]);
+    return [code, rendered(directory)];
+  };
+  expect(await run(['a', 'b', 'c', 'd'], false)).toEqual([0, 'a=1 b=1 c=1 d=1 \n']);
+  expect(await run(['a', 'b', 'c'], false)).toEqual([0, 'a=1 b=1 c=1 \n']);
+  expect(await run(['a', 'b'], true)).toEqual([1, 'a=1 b=1 c=1 \n']);
+  expect(await run(['a', 'b'], true, '-accept-source')).toEqual([0, 'a=1 b=1 \n']);
+  expect(await run(['a'], true)).toEqual([0, 'a=1 \n']);
+}, 60_000);

@@ -132,6 +132,7 @@ export class ConsulStore implements KeyStore {
     return {
       keys,
       versions,
+      unfiltered: listings.filter(({ isFiltered }) => !isFiltered).map(({ subtree }) => subtree),
       // Consul doesn't say why a key is gone. Between two polls, a session may have acquired any key.
       causeOfDeletion: (key) => {
         if (listings.some(({ locked }) => locked.has(key))) return 'either';
