@@ -15,6 +15,8 @@ export interface NodeRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON. */
   readonly body?: unknown;
+  /** Whether a working node may stay silent until the deadline. */
+  readonly isLongPoll?: boolean;
   /** Returns a reason if a response means that the next node should be tried. Any status 5xx means that too. */
   readonly failoverReason?: (response: NodeResponse) => string | undefined;
 }
@@ -102,7 +104,7 @@ export class HttpNodes {
       } catch (error) {
         this.#isUnanswered = true;
         // The time for other nodes is used up, but the next request must not wait for the same one.
-        if (signal.reason instanceof DeadlineError) this.#leave(node);
+        if (signal.reason instanceof DeadlineError && !request.isLongPoll) this.#leave(node);
         if (signal.aborted) throw signal.reason instanceof Error ? signal.reason : error;
         const tlsProblem = await this.#diagnoseTls(node, error);
         if (tlsProblem === undefined) networkError = error;

@@ -128,7 +128,7 @@ export class EtcdV2Store implements KeyStore {
     return withDeadline(this.#options.clock, WATCH_TIMEOUT_MS, signal, async (deadline) => {
       const query = `recursive=true&wait=true&waitIndex=${version.index + 1}`;
       try {
-        const response = await this.#get(subtree, query, deadline);
+        const response = await this.#get(subtree, query, deadline, true);
         // The headers are sent at once, so the response of a server that shuts down has status 200 and no event.
         if (response.status === 200 && response.text.trim() === '')
           throw new Error(`${response.node} ended the watch`);
@@ -142,7 +142,7 @@ export class EtcdV2Store implements KeyStore {
     });
   }
 
-  #get(subtree: Subtree, query: string, signal: AbortSignal): Promise<NodeResponse> {
+  #get(subtree: Subtree, query: string, signal: AbortSignal, isLongPoll = false): Promise<NodeResponse> {
     const { http, credentials } = this.#options;
     const path = `/v2/keys${encodePath(subtree) || '/'}?${query}`;
     // Each member has its own --enable-v2, and one without a quorum responds with 500.
@@ -150,7 +150,7 @@ export class EtcdV2Store implements KeyStore {
       if (lacksV2(response)) return 'it has no v2 API: start etcd with --enable-v2';
       return response.status >= 500 ? describeResponse(response) : undefined;
     };
-    return http.send({ path, headers: basicAuthorization(credentials), failoverReason }, signal);
+    return http.send({ path, headers: basicAuthorization(credentials), failoverReason, isLongPoll }, signal);
   }
 
   #failure(subtree: Subtree, response: NodeResponse): Error {

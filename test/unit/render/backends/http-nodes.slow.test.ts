@@ -51,8 +51,10 @@ test('after a node has used up the time of a request, the next request goes to a
   const clock = new NodeClock();
   const nodes = new HttpNodes([hanging.node, server.node], { scheme: 'http', clock, tls: undefined });
   onTestFinished(() => nodes.close());
-  const send = (ms: number) =>
-    withDeadline(clock, ms, undefined, (signal) => nodes.send({ path: '/' }, signal));
+  const send = (ms: number, isLongPoll = false) =>
+    withDeadline(clock, ms, undefined, (signal) => nodes.send({ path: '/', isLongPoll }, signal));
+  await expect(send(20, true)).rejects.toThrow('no response');
+  expect(nodes.disconnects).toBe(0);
   await expect(send(20)).rejects.toThrow('no response');
   expect(await send(4_000)).toMatchObject({ node: server.node });
 });
