@@ -6,7 +6,7 @@ const CLUSTER_SLOTS = 16_384;
  * The classes of notifications that can concern a string or a hash. Those for lists and sets are among them, because a
  * command such as SUNIONSTORE overwrites a key of any type.
  */
-const EVENT_CLASSES = [...'g$hxelsz'];
+const EVENT_CLASSES = ['g', '$', 'h', 'x', 'e', 'l', 's', 'z'];
 /** The lines of INFO that change when keys are replaced without a notification, or notifications may have been off. */
 const SILENT_CHANGES = /^(?:master_replid:\w+|cmdstat_(?:swapdb|flushdb|flushall|config\|set):calls=\d+)/gm;
 
@@ -32,7 +32,7 @@ export async function queryServerState(send: SendCommand): Promise<ServerState> 
     send('INFO', 'all').catch(ignoreRefusal),
     send('CONFIG', 'GET', 'notify-keyspace-events').catch(ignoreRefusal),
   ]);
-  const info = String(reply ?? '');
+  const info = typeof reply === 'string' ? reply : '';
   if (/^loading:1/m.test(info)) throw new ConfetdError('unavailable', 'it is loading its data');
   if (/^master_link_status:down/m.test(info)) {
     throw new ConfetdError(
