@@ -33,11 +33,11 @@ async function etcdctl(uid: number, ...args: readonly string[]): Promise<string>
   return stdout + stderr;
 }
 
-/** A configuration directory that renders /secret, and has a file whose error quotes it. */
+/** A configuration directory that renders /secret, and has a file whose error quotes it despite its name. */
 function confdir(): string {
   const directory = scratch();
   const resource = (name: string) =>
-    `[template]\nsrc = "${name}"\ndest = "${directory}/${name}.out"\nkeys = ["/secret"]\n`;
+    `[template]\nsrc = "${name}"\ndest = "${directory}/${name}.out"\nkeys = ["/secret"]\nsensitive = false\n`;
   writeFiles(directory, {
     'conf.d/good.toml': resource('good'),
     'conf.d/bad.toml': resource('bad'),
