@@ -44,11 +44,11 @@ function configure({ directory }: Balancer): void {
     `[[template]]\nsrc = "${src}"\ndest = "${directory}/${name}"\nkeys = ["${keys}"]\n`;
   writeFiles(directory, {
     'conf.d/web.toml': `${readFileSync(join(directory, 'conf.d/web.toml'), 'utf8')}rollout = { healthy_for = "100ms" }\n`,
-    'conf.d/db.toml': `${resource('db', 'db.tmpl', '/db')}check_cmd = "! grep secret {{.src}}"\n`,
+    'conf.d/db.toml': `${resource('db', 'db.tmpl', '/db')}sensitive = false\ncheck_cmd = "! grep secret {{.src}}"\n`,
     'conf.d/batch.toml': ['paused', 'jobs'].map((name) => resource(name, 'batch.tmpl', '/batch')).join(''),
     'conf.d/checked.toml': `${resource('checked', 'batch.tmpl', '/batch')}check_cmd = "! grep -m1 -B1 ^job {{.src}}"\n`,
     'templates/db.tmpl': 'password {{getv "/db/password" ""}}\n',
-    'templates/batch.tmpl': `auth ${TEMPLATE_SECRET}\n{{range gets "/batch/*"}}job {{base .Key}}\n{{end}}`,
+    'templates/batch.tmpl': `auth ${TEMPLATE_SECRET}\n{{range gets "/batch/*"}}job {{base .Key | raw}}\n{{end}}`,
   });
 }
 
