@@ -46,10 +46,9 @@ export const RENDER_FLAGS = {
     default: 'handlebars',
     oneOf: ['handlebars', 'go'],
   }),
-  syntax: flag.string(
-    `with --template: the syntax that no value may become a part of, instead of the one that the name of OUT or IN shows: ${SYNTAXES.join(', ')}`,
-    { oneOf: SYNTAXES },
-  ),
+  syntax: flag.string('with --template: the syntax of the result, such as nginx or json', {
+    oneOf: SYNTAXES,
+  }),
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
   between: flag.string('compare each file at two revisions, as in --between 5 9'),

@@ -53,7 +53,7 @@ Usage:
   confetd render --at-revision N      render the keys of revision N
   confetd render --between N M        print how each file changed between revisions N and M
   confetd render --mock FILE          render the keys in FILE; no store is used
-  confetd render --template IN[:OUT]  render a template or a directory without conf.d; print it, or write OUT
+  confetd render --template IN[:OUT]  render a template or a directory without conf.d
   confetd render env --template -     render standard input with environment variables
   confetd render --template … -- CMD  render, and then run CMD in place of confetd
 
