@@ -9,7 +9,7 @@ import type { FileWriter, Restorable } from './file-writer.js';
 import { item, VERSION } from './record.js';
 import { nameOf, type StateDirectory } from './state-directory.js';
 
-const FORMAT = 2;
+const FORMAT = 3;
 const EXTENSION = '.journal';
 
 /**
@@ -35,7 +35,8 @@ export interface JournalEntry extends Restorable {
 
 /** A journal is a line with the SHA-256 of all that follows, a line of JSON, and the previous contents of its entries. */
 const HeaderSchema = v.object({
-  version: v.literal(FORMAT),
+  // Version 2 only lacks the optional fields that version 3 of a record lacks.
+  version: v.picklist([2, FORMAT]),
   group: v.string(),
   entries: v.array(
     v.object({

@@ -6,7 +6,9 @@ import { type FileRecord, OUTDATED } from '../model/index.js';
 import { EMPTY_RECORD, parseRecord, SAVED_FIELDS, unreadableFields } from './record.js';
 import { isNameOfId, nameOf, type StateDirectory } from './state-directory.js';
 
-const FORMAT = 3;
+const FORMAT = 4;
+/** Version 3 only lacks optional fields: `secrecy`, `isCreated` and `unfilteredCount`. */
+const READABLE: readonly unknown[] = [3, FORMAT];
 const EXTENSION = '.json';
 /** Number of records that are read in one turn of the event loop. */
 const SLICE = 256;
@@ -80,7 +82,7 @@ export class StoredRecord {
     if (this.#saved !== undefined) return;
     const path = this.#deps.directory.pathOf(this.#name);
     refuseNewerFormat(path, versionOf(json), FORMAT);
-    if (isRecord(json) && json.version === FORMAT) {
+    if (isRecord(json) && READABLE.includes(json.version)) {
       this.#value = parseRecord(json);
       this.#saved = this.#value;
       const fields = unreadableFields(json, this.#value);
@@ -179,9 +181,10 @@ export class Records {
       if (text === undefined) return undefined;
       const json = fieldsOf(parseJson(text));
       refuseNewerFormat('it', versionOf(json), FORMAT);
-      if (json.version === FORMAT && json.item === undefined) return undefined;
+      const isReadable = READABLE.includes(json.version);
+      if (isReadable && json.item === undefined) return undefined;
       // No file is removed on the basis of a damaged record.
-      if (json.version !== FORMAT || !isRecord(json.item) || typeof json.dest !== 'string')
+      if (!isReadable || !isRecord(json.item) || typeof json.dest !== 'string')
         throw new Error('it is damaged');
       const record = this.of(json.dest);
       record.restore(json);
