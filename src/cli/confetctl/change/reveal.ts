@@ -2,9 +2,7 @@ import { flag } from '../../../lib/flags/index.js';
 
 /** For the commands that have a host examine a change before they store it. */
 export const REVEAL_FLAG = {
-  reveal: flag.boolean(
-    'show what the checks hide because it is sensitive; for root on the host of the endpoint',
-  ),
+  reveal: flag.boolean('show sensitive text of the checks; for root on the host of the endpoint'),
 };
 
 /** For an answer without `mayReveal` to a request with `reveal`. A daemon that knows the field would have refused it. */

@@ -131,7 +131,7 @@ describe('huge templates are rejected or rendered quickly', () => {
   test('a value deeper than the stack', async () => {
     const deep = '{{$x := list 1}}{{range seq 1 20000}}{{$x = list $x}}{{end}}';
     expect(await renderError(`${deep}{{toJson $x}}`)).toMatch(/^template: t\.tmpl:1:\d+: /);
-    expect(await renderError('{{json (repeat 200000 "[")}}')).toContain('unexpected end of JSON input');
+    expect(await renderError('{{json (repeat 200000 "[")}}')).toContain('exceeded max depth');
     expect(await renderError('{{jsonArray (print (repeat 200000 "[") (repeat 200000 "]"))}}')).toContain(
       'exceeded max depth',
     );
