@@ -105,8 +105,8 @@ function start(spawn: Spawn, command: CommandSpec, options: Options): Started {
   const argv = argvOf(command);
   const notStarted = (cause: Promise<unknown>): Started => ({
     pid: undefined,
-    exited: cause.then(async (error) => ({
-      failure: `can't run ${argv[0]}: ${(await crlfScript(argv))?.error ?? messageOf(error)}`,
+    exited: cause.then((error) => ({
+      failure: `can't run ${argv[0]}: ${crlfScript(argv)?.error ?? messageOf(error)}`,
       code: systemCode(error) ?? '',
     })),
     signal: () => {},

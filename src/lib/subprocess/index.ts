@@ -21,6 +21,7 @@ export { fitsEnvironmentVariable, searchPath, withheldVariables } from './enviro
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';
 export { commandRunner } from './run.js';
+export { crlfScript } from './script.js';
 export { dropPrivileges } from './setpriv.js';
 export { loadSpawn } from './spawn.js';
 export {

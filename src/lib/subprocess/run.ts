@@ -32,7 +32,7 @@ export function commandRunner(clock: Clock): RunCommand {
       spawnFailure(spawnSpecOf(spec, undefined, options.context).argv, error),
     );
     const isMissing = ended.type === 'notFound' || (ended.type === 'exited' && ended.code === 127);
-    const script = isMissing ? await crlfScript(spec) : undefined;
+    const script = isMissing ? crlfScript(spec) : undefined;
     const exit: Exit = script === undefined ? ended : { type: 'notStarted', ...script };
     const durationMs = clock.monotonicMs() - start;
     return { ok: exit.type === 'exited' && exit.code === 0, exit, output: output.text(), durationMs };

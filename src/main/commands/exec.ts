@@ -3,6 +3,7 @@ import { withheldNames } from '../../lib/credentials/index.js';
 import { messageOf, restoreVariables, systemCode } from '../../lib/index.js';
 import { exec } from '../../lib/linux/index.js';
 import { writeStderr } from '../../lib/log/index.js';
+import { crlfScript } from '../../lib/subprocess/index.js';
 
 /**
  * Makes this process become the command instead of exiting: by then, all output is written and all files are closed.
@@ -22,7 +23,8 @@ export function execAtExit(command: readonly string[], renderExitCode: number): 
     const error = exec(command);
     const isMissing = systemCode(error) === 'ENOENT';
     const reason = isMissing
-      ? 'not found: check its name, PATH, and the interpreter in its first line'
+      ? (crlfScript(command)?.error ??
+        'not found: check its name, PATH, and the interpreter in its first line')
       : systemCode(error) === 'EACCES'
         ? 'not executable: check its permissions'
         : messageOf(error);

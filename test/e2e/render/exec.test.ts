@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, constants, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, constants, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { issue } from '../../support/certificates.js';
@@ -282,4 +282,15 @@ test('a change fails if the command overwrites it as it exits, also with on_drif
   const { code, stdout, stderr } = await daemon.confetctl('put', '--wait', '/app/value', '2');
   expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('edited')]);
   await daemon.stop();
+});
+
+test('a one-shot names the cause if its program is a script with CRLF', async () => {
+  const cwd = scratch();
+  writeFiles(cwd, { 'in.tmpl': 'text\n', 'start.sh': '#!/bin/sh\r\ntrue\r\n' });
+  chmodSync(join(cwd, 'start.sh'), 0o755);
+  const args = ['render', 'env', '--template', 'in.tmpl:out', '--', './start.sh'];
+  expect(await runConfetd(args, { cwd })).toMatchObject({
+    code: 127,
+    stderr: expect.stringContaining('./start.sh: its lines end with CRLF'),
+  });
 });

@@ -279,3 +279,12 @@ test('a script with CRLF is not called missing', async () => {
     expect(describeExit((await run(command, { timeoutMs: 60_000 })).exit)).toBe(expected);
   expect((await runInForeground([script], {})).failure).toBe(expected);
 });
+
+test('a script with CRLF is not called missing if it is found through PATH', async () => {
+  await writeFile(join(directory, 'crlf-hook'), '#!/bin/sh\r\ntrue\r\n', { mode: 0o755 });
+  vi.stubEnv('PATH', `${process.env.PATH}:${directory}`);
+  const expected = "can't run crlf-hook: its lines end with CRLF: save the script with LF";
+  for (const command of [['crlf-hook'], 'crlf-hook a'])
+    expect(describeExit((await run(command, { timeoutMs: 60_000 })).exit)).toBe(expected);
+  expect((await runInForeground(['crlf-hook'], {})).failure).toBe(expected);
+});
