@@ -139,9 +139,9 @@ class YamlReader {
     if (typeof name === 'string') return name;
     if (!(name instanceof Unquoted))
       this.#fail(node, 'a key that is a list or a map is not supported: put it in quotes');
-    // A comment such as `// old` or `//old` would become a part of the name in the next line.
-    if (/^\/\/.*\s/.test(name.text))
-      this.#fail(node, 'a comment begins with # in YAML, and JSON has none: remove the // and its text');
+    // A comment such as `// old`, `//old` or `/* old */` would become a part of the name in the next line.
+    if (/^\/[/*].*\s/.test(name.text))
+      this.#fail(node, 'a comment begins with # in YAML, and JSON has none: remove the comment');
     return name.text;
   }
 

@@ -103,6 +103,7 @@ describe.each(Object.entries({ backend, mock, apply, template }))('one file, rea
     ['yaml', 'a: &a [*a]', 'an alias without an earlier anchor'],
     ['yaml', 'a: !!binary hunter2!', 'not base64'],
     ['yaml', '{\n  // note\n  "a": 1\n}', 'JSON has none'],
+    ['yaml', '{\n  /* note */\n  "a": 1\n}', 'JSON has none'],
     ['yaml', 'a: 1\n//old note: 2', 'JSON has none'],
     ['yaml', '[app]\nport = 80\n', 'YAML or JSON'],
     ['yaml', bomb.join('\n'), 'more than 1000000 keys'],
