@@ -12,6 +12,7 @@ import { NodeClock } from '../../lib/node/index.js';
 import { printableLine } from '../../lib/text/index.js';
 import {
   combinedSubtrees,
+  listDirectoryBackups,
   listKeyFiles,
   type Snapshot,
   type Source,
@@ -133,11 +134,8 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   const backend = commandFlags['check-backend']
     ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env)
     : undefined;
-  for (const path of [...commandFlags.mock, ...unfilteredKeyFiles(backend)]) {
-    // Loading the keys reports a path that can't be read.
-    const { backups } = await listKeyFiles(path).catch(() => ({ backups: [] }));
-    for (const backup of backups) note(skippedBackup(backup));
-  }
+  for (const spec of [{ type: 'file', paths: commandFlags.mock } as const, backend])
+    for (const backup of await backupsOf(spec)) note(skippedBackup(backup));
   const result = await validateConfdir({
     deps,
     confdir,
@@ -160,10 +158,13 @@ function note(line: string): void {
   writeStderr(`${printableLine(line)}\n`);
 }
 
-/** The paths of the file backends that have no --filter. */
-function unfilteredKeyFiles(spec: SourceSpec | undefined): readonly string[] {
-  if (spec?.type === 'layered') return spec.layers.flatMap(unfilteredKeyFiles);
-  return spec?.type === 'file' && (spec.filter ?? '*') === '*' ? spec.paths : [];
+/** The backups that a backend skips. A path that can't be read has none here, because loading the keys reports it. */
+async function backupsOf(spec: SourceSpec | undefined): Promise<readonly string[]> {
+  if (spec?.type === 'layered') return (await Promise.all(spec.layers.map(backupsOf))).flat();
+  if (spec?.type === 'directory') return listDirectoryBackups(spec.path).catch(() => []);
+  if (spec?.type !== 'file' || (spec.filter ?? '*') !== '*') return [];
+  const listings = await Promise.all(spec.paths.map((path) => listKeyFiles(path).catch(() => undefined)));
+  return listings.flatMap((listing) => listing?.backups ?? []);
 }
 
 async function loadMockKeys(paths: readonly string[], signal: AbortSignal): Promise<Snapshot> {

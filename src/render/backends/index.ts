@@ -15,6 +15,7 @@
  */
 
 export { denialOf, isWithin, listDenialOf, subtreesToRequest } from './denials.js';
+export { listDirectoryBackups } from './directory/read.js';
 export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';

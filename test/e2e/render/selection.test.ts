@@ -38,6 +38,22 @@ test.each([
 });
 
 test.each([
+  [['--backend', 'file=keys'], 'b'],
+  [['--backend', 'file', '--file', 'keys', '--filter', 'a.*'], 'a'],
+  [['--backend', 'directory=keys'], 'd~/b.yaml'],
+])('with %j, a final ~ skips neither a directory nor a selected file', async (flags, keys) => {
+  const { cwd, run, read } = directoryWith({
+    ...LIST,
+    'templates/list.tmpl': '{{range tree "/"}}{{.Key}}{{end}}',
+    'keys/a.yaml~': 'a: x',
+    'keys/d~/b.yaml': 'b: x',
+  });
+  symlinkSync('gone', join(cwd, 'keys/link~'));
+  expect(await run('--onetime', '--strict', ...flags)).toMatchObject({ code: 0 });
+  expect(read('out')).toBe(keys);
+});
+
+test.each([
   ['file', 'a b '],
   ['directory', 'a.yaml a.yaml.old '],
 ])('the backend %s skips nothing in a volume of Kubernetes', async (backend, keys) => {
@@ -62,6 +78,7 @@ test('apply and validate name what they skip, which is no problem', async () => 
   for (const flags of [
     ['--mock', 'keys'],
     ['--check-backend', '--backend', 'file=keys'],
+    ['--check-backend', '--backend', 'directory=keys'],
   ]) {
     const { code, stderr } = await run('validate', '--strict', ...flags);
     expect([code, skipped(stderr)]).toEqual([0, [...Object.keys(others), 'keys/pool.yaml.bak']]);

@@ -1,4 +1,4 @@
-import { closeSync, constants, opendirSync, readlinkSync, type Stats } from 'node:fs';
+import { closeSync, constants, opendirSync, readlinkSync, type Stats, statSync } from 'node:fs';
 import {
   completeFiles,
   isUnfinishedFileError,
@@ -22,6 +22,8 @@ export interface ReadOptions {
   readonly isWanted: (key: string) => boolean;
   /** Called before a directory is listed, with a path that refers to it during the call, and a test for the names that are read. */
   readonly onDirectory: (handle: string, isRead: (name: string) => boolean) => void;
+  /** If set, gets the path of each skipped backup, and no file is opened. */
+  readonly onBackup?: (path: string) => void;
   readonly signal: AbortSignal;
 }
 
@@ -38,6 +40,18 @@ export async function readDirectory(
   return new Map(await new DirectoryReader(options).read(root, '', 0, false));
 }
 
+/** The paths of the backups that {@link readDirectory} skips. */
+export async function listDirectoryBackups(root: string): Promise<readonly string[]> {
+  const backups: string[] = [];
+  await readDirectory(root, {
+    isWanted: () => true,
+    onDirectory() {},
+    onBackup: (path) => backups.push(path),
+    signal: new AbortController().signal,
+  });
+  return backups.sort();
+}
+
 class DirectoryReader {
   readonly #options: ReadOptions;
   #entries = 0;
@@ -51,8 +65,7 @@ class DirectoryReader {
   async read(path: string, key: string, depth: number, isInVolume: boolean): Promise<Pairs> {
     if (depth > MAX_DEPTH) throw pathError(path, `nested deeper than ${MAX_DEPTH} directories`);
     const isRead = (name: string): boolean =>
-      (isInVolume || !(name.startsWith('.') || name.endsWith('~'))) &&
-      this.#options.isWanted(`${key}/${name}`);
+      (isInVolume || !name.startsWith('.')) && this.#options.isWanted(`${key}/${name}`);
     const names = new Set(this.#list(path, isRead));
     if (names.has(VOLUME_LINK)) return await this.#readVolume(path, key, depth);
     const pairs: Pairs[] = [];
@@ -60,10 +73,19 @@ class DirectoryReader {
       if (!isRead(name)) continue;
       const [entry, entryKey] = [`${path}/${name}`, `${key}/${name}`];
       this.#options.signal.throwIfAborted();
+      // A backup isn't inspected, because that of a link may lead nowhere.
+      if (
+        !isInVolume &&
+        isBackup(name, names) &&
+        !statSync(entry, { throwIfNoEntry: false })?.isDirectory()
+      ) {
+        this.#options.onBackup?.(entry);
+        continue;
+      }
       const stats = inspect(entry);
       if (stats?.isDirectory()) pairs.push(await this.read(entry, entryKey, depth + 1, isInVolume));
       // Sockets, pipes and devices have no content.
-      else if (stats?.isFile() && (isInVolume || !isBackup(name, names)))
+      else if (stats?.isFile() && this.#options.onBackup === undefined)
         pairs.push([[entryKey, await this.#readFile(entry)]]);
     }
     return pairs.flat();

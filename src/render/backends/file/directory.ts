@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { type Glob, isBackupOfKeys, VOLUME_LINK } from '../../../lib/index.js';
+import { type Glob, isBackupOfKeys, systemCode, VOLUME_LINK } from '../../../lib/index.js';
 
 const MAX_DEPTH = 32;
 const MAX_FILES = 10_000;
@@ -20,7 +20,7 @@ export async function listKeyFiles(path: string): Promise<KeyFiles> {
 
 /**
  * Returns the file itself, or the files below a directory. A filter selects those by name, even if they look like
- * backups. Hidden files need a filter that begins with a dot. Hidden directories and names that end with `~` never count.
+ * backups. Hidden files need a filter that begins with a dot. Hidden directories never count.
  */
 export async function listFiles(path: string, filter?: Glob): Promise<KeyFiles> {
   if (!(await stat(path)).isDirectory()) return { files: [path], backups: [] };
@@ -34,11 +34,15 @@ export async function listFiles(path: string, filter?: Glob): Promise<KeyFiles> 
       const isHidden = name.startsWith('.');
       if (isHidden && !filter?.literal.startsWith('.')) continue;
       const entry = join(directory, name);
-      if (name.endsWith('~')) backups.push(entry);
-      else if ((await stat(entry)).isDirectory()) {
+      const isSelected = filter?.matches(name) ?? (isInVolume || !isBackupOfKeys(name, names));
+      const stats = await stat(entry).catch((error: unknown) => {
+        // An editor's backup can vanish at any moment, and the backup of a link may lead nowhere.
+        if (isSelected || !isBackupOfKeys(name, names) || systemCode(error) !== 'ENOENT') throw error;
+      });
+      if (stats?.isDirectory()) {
         if (!isHidden) await walk(entry, depth + 1, isInVolume);
-      } else if (filter === undefined && !isInVolume && isBackupOfKeys(name, names)) backups.push(entry);
-      else if (filter?.matches(name) ?? true) files.push(entry);
+      } else if (isSelected) files.push(entry);
+      else if (filter === undefined) backups.push(entry);
       if (files.length > MAX_FILES) throw new Error(`more than ${MAX_FILES} files`);
     }
   };
