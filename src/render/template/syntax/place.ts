@@ -51,10 +51,8 @@ export function findSyntax(tests: readonly Test[], spot: Spot): string | undefin
   return undefined;
 }
 
-/** Names, numbers, paths and IPv4 addresses. */
-export const WORD = /^(?:[\w/]+(?:[.:-][\w/]+)*)?$/;
-/** The same, and IPv6 addresses. */
-export const WORD_OR_ADDRESS = /^(?:[\w/]+(?:[.:-][\w/]+)*|\[[\da-f:]+\]:\d+|[\da-f:]*)$/;
+/** Names, numbers, paths and IP addresses. The first alternative is the common one, and the fastest. */
+export const WORD_OR_ADDRESS = /^(?:[\w./:]*|\[[\da-f:]+\]:\d+|[\w/]+(?:[.:-][\w/]+)*)$/;
 
 export const BREAK = /[\r\n]/;
 /** Control characters besides a tab and a line break, noncharacters, and what some readers take for a line break. */

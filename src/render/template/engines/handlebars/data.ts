@@ -38,6 +38,7 @@ export class Scope {
   /** Adds its trace to the data that these fields lead to. */
   traced(fields: readonly string[], data: Data): TracedData {
     let { trace } = this;
+    if (trace === undefined && !(this.data instanceof WithArguments)) return data;
     let rest = fields;
     if (this.data instanceof WithArguments) {
       const [first = '', ...others] = fields;
@@ -45,8 +46,7 @@ export class Scope {
         ? [this.data.traces.get(first), others]
         : [this.data.traces.get(''), fields];
     }
-    for (const field of trace === undefined ? [] : rest)
-      trace = trace && traceOf(itemOf(trace, field, fieldOf(trace.value, field)));
+    for (const field of rest) trace = trace && traceOf(itemOf(trace, field, fieldOf(trace.value, field)));
     return trace?.value === data ? (trace ?? data) : data;
   }
 }
