@@ -30,6 +30,7 @@ const VAULT: readonly Exchange[] = [
   { request: 'GET /v1/auth/token/lookup-self', body: { data: { ttl: 0, renewable: false } } },
   { request: 'GET /v1/sys/internal/ui/mounts', body: { data: { secret: { 'kv/': { type: 'kv' } } } } },
   { request: 'GET /v1/kv/db', body: { data: { dsn: `${MARKER}-vault` } } },
+  { request: 'GET /v1/kv/db/?list=true', status: 404, body: { errors: [] } },
 ];
 
 /** Lists the files that the account can read, and that have a private key or the value from Vault. */

@@ -86,6 +86,7 @@ test('of the files beside a layer of Vault, those that read it are private', asy
       body: { data: { type: 'kv', path: 'kv/', options: { version: '1' } } },
     },
     { request: 'GET /v1/auth/token/lookup-self', body: { data: { ttl: 0, renewable: false } } },
+    { request: 'GET /v1/sys/internal/ui/mounts', body: { data: { secret: { 'kv/': { type: 'kv' } } } } },
     { request: 'GET /v1/kv/db', body: { data: { dsn: MARKER } } },
     { request: 'GET /v1/kv/db/?list=true', status: 404, body: { errors: [] } },
   ]);

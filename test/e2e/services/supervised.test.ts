@@ -12,7 +12,7 @@ import { NGINX, resourceFiles } from './proxies.js';
 async function host(exec = '') {
   const directory = scratch();
   const port = await claimPort();
-  const listen = `listen 127.0.0.1:${port} {{getv "/main/listen" ""}};`;
+  const listen = `listen 127.0.0.1:${port} {{getv "/main/listen" "" | raw}};`;
   const main = NGINX.config(`server { ${listen} include page.conf; }`);
   const service = NGINX.service(directory).replace(' }', ', allow_restart = true }');
   mkdirSync(join(directory, 'run'));

@@ -183,7 +183,7 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
   beforeAll(async () => {
     writeFiles(directory, {
       'templates/all.tmpl': '{{range gets "/*"}}{{.Key}}={{.Value}}\n{{end}}{{lsdir "/a"}}',
-      'conf.d/all.toml': `[template]\nsrc = "all.tmpl"\ndest = "${directory}/all"\n`,
+      'conf.d/all.toml': `[template]\nsrc = "all.tmpl"\ndest = "${directory}/all"\nsyntax = "none"\n`,
     });
     daemon = await Daemon.start({
       args: ['--name', 'a', '--confdir', directory, '--report', '--bcrypt-cost', '4'],
