@@ -40,7 +40,7 @@ import type { ServerKind } from './servers.js';
 
 type Scenario = (bench: Bench) => Promise<void>;
 
-/** The last three compare confetd only with itself, for contributors, and have no section in docs/benchmarks.md. */
+/** The last three compare confetd only with itself, for contributors, and have no section in bench/results.md. */
 type PartName = SectionName | 'long-list' | 'monitoring' | 'waits';
 
 const PARTS: Readonly<Record<PartName, Scenario>> = {
@@ -97,7 +97,8 @@ const MAIN_EFFORT = { rounds: 3, warmUpCalls: 7_000 };
 const USAGE = `usage: npm run bench -- [${Object.keys(PARTS).join('] [')}] [--quick]
        npm run bench -- quick [PART…] [--record]
 
-Measures these parts, by default all, and writes docs/benchmarks.md. With --quick, only checks that they work.
+Measures these parts, by default all, and writes bench/results.md, from which \`npm run docs\` takes the main figures.
+With --quick, only checks that they work.
 quick prints the main figures in a minute, beside those in bench/recorded.json, which --record writes.
 
 BENCH_ROUNDS=5        pairs of short measurements
@@ -192,7 +193,7 @@ async function main(args: readonly string[]): Promise<void> {
     // Figures from a smoke test, of only some measurements, of the npm package, or without etcd's aren't published.
     if (!isQuick && only === undefined && options.kinds.length === 2 && selected.name === 'executable')
       process.stdout.write(`${await writePage(part, results)}\n`);
-    else process.stdout.write('docs/benchmarks.md keeps its figures, which are more exact or complete\n');
+    else process.stdout.write('bench/results.md keeps its figures, which are more exact or complete\n');
   }
 }
 
@@ -200,5 +201,6 @@ async function main(args: readonly string[]): Promise<void> {
 delete process.env.NODE_EXTRA_CA_CERTS;
 // A daemon that is killed leaves its socket behind.
 process.env.CONFETD_RUNTIME_DIR = await makeDirectory('sockets');
+process.env.CONFETD_STATE_HOME = await makeDirectory('state');
 await main(process.argv.slice(2));
 process.exit();

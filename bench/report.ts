@@ -14,7 +14,7 @@ export interface Figure {
   readonly name: string;
   readonly unit: string;
   readonly better: 'higher' | 'lower';
-  /** Whether `npm run bench -- quick` measures the figure, and the chart of docs/benchmarks.md shows it. */
+  /** Whether `npm run bench -- quick` measures the figure, and bench/results.md shows it in bold. */
   readonly isMain?: true;
 }
 

@@ -13,6 +13,8 @@ layers:
     - cli/ server/
     - fleet/
     - store/ render/
+    - services/ templates/
+    - backends/
     - client/ success/
     - proto/
     - lib/
@@ -90,21 +92,20 @@ layers:
     - desired/
     - disk/
     - model/
-    - confdir/ template/ guards/
-    - service/ backends/
+    - confdir/ guards/
 
   render/desired/:
     - index.ts
     - evaluator.ts lookup-poller.ts
     - file/
-    - key-guard.ts lookup-guard.ts pauses.ts snapshot.ts source-outage.ts validate.ts
+    - edit-window.ts key-guard.ts lookup-guard.ts pauses.ts snapshot.ts validate.ts
     - near-miss.ts
     - lists.ts
     - definitions/ certificates/
     - keys/ sensitive/
     - deps.ts drift.ts guards.ts inputs.ts visible-keys.ts
 
-  render/service/:
+  services/:
     - index.ts
     - services.ts command.ts lazy.ts
     - activation/ supervisor/ without-proc.ts
@@ -118,13 +119,13 @@ layers:
     - os/
     - types.ts
 
-  render/service/drivers/:
+  services/drivers/:
     - select.ts
     - haproxy/ nginx/ recipe/
-    - references.ts
+    - empty-backend.ts links.ts references.ts served-names.ts
     - driver.ts
 
-  render/service/drivers/haproxy/:
+  services/drivers/haproxy/:
     - driver.ts
     - backend-checks.ts planner.ts readiness.ts shadowing.ts startup-settings.ts stopping.ts strategy.ts warnings.ts
     - runtime/
@@ -133,15 +134,15 @@ layers:
 # Directories that may import less than the layers allow: besides lib/, only the modules that are named here, with their
 # parts. A directory without a line follows the line of the nearest directory around it.
 only:
-  ui/: fleet/ render/ success/ proto/
-  config/: cli/ server/ store/ render/ client/ success/ proto/
-  cli/: fleet/ render/ client/ success/ proto/
-  fleet/: render/ client/ success/ proto/
+  ui/: fleet/ render/ backends/ success/ proto/
+  config/: cli/ server/ store/ render/ services/ backends/ client/ success/ proto/
+  cli/: fleet/ render/ services/ backends/ client/ success/ proto/
+  fleet/: render/ services/ backends/ client/ success/ proto/
 
   server/: store/ success/ proto/
   # The protocols call the method table, never the member behind it.
   server/grpc/: store/auth/ store/mvcc/ proto/
-  server/http/: store/auth/ proto/
+  server/http/: store/auth/ success/ proto/
   server/json-gateway/: store/auth/ proto/
 
   store/: store/ proto/
@@ -152,20 +153,22 @@ only:
   store/v2/: store/auth/ store/lease/ store/mvcc/ proto/
 
   render/: render/daemon/ render/status/ render/reconcile/ render/hooks/ render/desired/ render/disk/ render/model/
-    render/confdir/ render/template/ render/guards/ render/service/ render/backends/ success/ proto/
+    render/confdir/ templates/ render/guards/ services/ backends/ success/ proto/
   render/preview/: render/status/ render/reconcile/ render/desired/ render/disk/ render/model/ render/confdir/
-    render/template/ render/service/ render/backends/ success/ proto/
-  render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/backends/ proto/
-  render/reconcile/: render/ proto/
-  render/hooks/: render/model/ render/confdir/ render/guards/ render/backends/
-  render/desired/: render/ proto/
-  render/disk/: render/model/ render/confdir/ render/service/
-  render/model/: render/confdir/ render/service/ success/ proto/
-  render/confdir/: render/service/
-  render/template/: render/backends/
-  render/guards/: render/backends/
-  render/service/: lib/
-  render/backends/: client/ proto/
+    templates/ services/ backends/ success/ proto/
+  render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/confdir/ render/guards/
+    services/ backends/ proto/
+  render/reconcile/: render/ services/ templates/ backends/ proto/
+  render/hooks/: render/model/ render/confdir/ render/guards/ backends/
+  render/desired/: render/ services/ templates/ backends/ proto/
+  render/disk/: render/model/ render/confdir/ services/
+  render/model/: render/confdir/ services/ success/ proto/
+  render/confdir/: services/
+  render/guards/: backends/
+
+  services/: lib/
+  templates/: backends/
+  backends/: client/ proto/
 
 # These import none of Node.js's built-in modules, because time, randomness and I/O are passed in.
 pure:

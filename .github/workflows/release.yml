@@ -1,4 +1,4 @@
-# Attaches the files of `npm run release` to a draft release. A maintainer publishes it: see docs/releasing.md.
+# Attaches the files of `npm run release` to a draft release. A maintainer publishes it: see docs/CONTRIBUTING.md.
 name: Release
 
 on:

@@ -1,3 +1,4 @@
+import { EtcdV3Source } from '../../src/backends/etcdv3/source.js';
 import { clientApi, type FleetApi } from '../../src/fleet/api.js';
 import { FleetHooks } from '../../src/fleet/daemon/hooks.js';
 import { FleetReports } from '../../src/fleet/daemon/reports.js';
@@ -13,7 +14,6 @@ import { NodeClock, NodeRandom } from '../../src/lib/node/index.js';
 import type { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../src/proto/generated/render.js';
 import { stateName } from '../../src/proto/index.js';
-import { EtcdV3Source } from '../../src/render/backends/etcdv3/source.js';
 import { Renderer } from '../../src/render/daemon.js';
 import { HookSet } from '../../src/render/hooks/hook-set.js';
 import { Prng } from '../../src/store/raft/prng.js';

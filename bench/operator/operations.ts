@@ -255,6 +255,9 @@ export const NGINX_OPERATIONS: readonly Trial[] = [
   },
 ];
 
+/** Without this setting, confetd refuses to remove the last server of a backend that is in use. */
+const ALLOW_NO_SERVERS = edit('haproxy', 'resource', [/$/, 'min_entries = 0\n'], [/^/, '# The shop.\n']);
+
 export const HAPROXY_OPERATIONS: readonly Trial[] = [
   {
     name: 'a rolling deployment drains each server and adds it again',
@@ -277,12 +280,14 @@ export const HAPROXY_OPERATIONS: readonly Trial[] = [
   {
     name: 'the API is scaled to zero, and back',
     setup: BALANCER,
+    prepare: [ALLOW_NO_SERVERS, LOAD],
     steps: [ctl('del /api/a'), ctl('put /api/b 127.0.2.2:$PORT'), stopServer('127.0.2.1')],
   },
   {
     name: 'the API is scaled to zero, and its loop is `#each api` without `else`',
     setup: BALANCER,
     prepare: [
+      ALLOW_NO_SERVERS,
       edit(
         'haproxy',
         'template',

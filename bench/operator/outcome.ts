@@ -53,14 +53,14 @@ export function withMove(steps: Outcome, move: Outcome): Outcome {
     : { ...move, harm: `${move.harm} after the move`, feedback, problems };
 }
 
-/** Runs a command with only these variables and PATH. */
+/** Runs a command with only these variables, PATH, and the place for confetd's state. */
 export async function runCommand(
   [program, ...args]: Command,
   variables: Readonly<Record<string, string | undefined>> = {},
   input = '',
 ): Promise<Feedback & { readonly stdout: string }> {
   const { exitCode, all, stdout, shortMessage } = await execa(program, args, {
-    env: { PATH: process.env.PATH, ...variables },
+    env: { PATH: process.env.PATH, CONFETD_STATE_HOME: process.env.CONFETD_STATE_HOME, ...variables },
     extendEnv: false,
     input,
     all: true,

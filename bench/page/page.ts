@@ -3,23 +3,15 @@ import { join } from 'node:path';
 import { root } from '../distributions.js';
 import { format, formatRatio, type Row, type TextTable } from '../report.js';
 import type { Results } from '../results.js';
-import { ratioChart } from './chart.js';
 import { SECTIONS, type SectionName } from './sections.js';
 
-const PAGE = join(root, 'docs/benchmarks.md');
-const CHART = join(root, 'docs/images/benchmarks.svg');
-const CHART_TITLE = "confetd's cost ÷ the other program's: less is better";
-const CHART_LINK = `![${CHART_TITLE}](images/benchmarks.svg)`;
+const PAGE = join(root, 'bench/results.md');
 
-const INTRODUCTION = `# Benchmarks
-This page compares confetd's store with etcd, and its rendering with confd 0.16.0 from 2018, the original's last release. Some sections also measure [confd's maintained fork](#the-maintained-fork-of-confd) or consul-template.
-
-**Every ratio is confetd's cost divided by the other program's, so less is better.** At 0.50, confetd needs half the time or memory. For a rate, the cost is the time per request, so half the rate gives a ratio of 2.0. The chart shows the main ratios on a logarithmic scale, and the sections below have their figures.
+const INTRODUCTION = `# Results of the benchmark
+\`npm run bench\` writes this page. It has all figures of the parts that were run, and says what each part measures. [The benchmarks](../docs/benchmarks.md) have the main figures, and explain the ratios.
 `;
 
 const METHOD = `## How we measure
-All programs and their clients share one machine. In each *round*, we measure the programs one after the other, and the tables show the median of all rounds. A ratio is the median of the rounds' ratios, so it can differ from the quotient of the figures beside it. On a quiet machine, ratios vary by about a tenth between runs.
-
 The last line of each section gives its number of rounds, the load average before it began, and the time that the disk then took for one synced write. **A load above the number of cores means that other work competed for the processor,** which makes the times longer and the ratios less exact.
 
 The tables use these terms:
@@ -34,25 +26,17 @@ The tables use these terms:
 
 Rows about watches, and rows that name a number of connections, are measured with etcd's Go client, which can need more processor time than the server. The other rows use small clients written for Node.js.
 
-You can [repeat the measurements](CONTRIBUTING.md#benchmarks) on your own machine.
+You can [repeat the measurements](../docs/CONTRIBUTING.md#benchmarks) on your own machine.
 `;
 
 /** The last line of a section names the programs and the machine, unless they are those of most sections. */
 const SETUP = /^(Measured on .*? ms\))(?:, with (.*))?\.$/m;
 const USUAL_SETUP = /^Unless a section says otherwise, we measured (.*)\.$/m;
 
-/** A row of the part `reloads`: the change, both times, and their ratio. */
-const UNTIL_CLIENTS = /^\| ([^|]+) \| [\d,.]+ ms \| [\d,.]+ ms \| ([\d.]+) \|/;
-
-/** A row whose name is bold: the name, the unit, both figures, and their ratio. */
-const MAIN_ROW = /^\| \*\*(.+)\*\* (?:\|[^|]*){3}\| ([\d.]+) \|/;
-
-/** Rewrites the section of this part, and the chart of the main ratios. Returns the page's path. */
+/** Rewrites the section of this part. Returns the page's path. */
 export async function writePage(part: SectionName, results: Results): Promise<string> {
   const page = await readFile(PAGE, 'utf8').catch(() => '');
-  const written = withSection(page, part, results);
-  await writeFile(PAGE, written);
-  await writeFile(CHART, ratioChart(CHART_TITLE, mainRatios(written)));
+  await writeFile(PAGE, withSection(page, part, results));
   return PAGE;
 }
 
@@ -71,20 +55,12 @@ export function withSection(page: string, part: SectionName, results: Results): 
   const usual = mostCommon(complete.flatMap((section) => SETUP.exec(section)?.[2] ?? []));
   const inOrder = complete.map((section) => section.replace(`, with ${usual}.`, '.'));
   const method = `${METHOD}\nUnless a section says otherwise, we measured ${usual}.`;
-  return `${[INTRODUCTION, CHART_LINK, method, ...inOrder].map((text) => text.trimEnd()).join('\n\n')}\n`;
+  return `${[INTRODUCTION, method, ...inOrder].map((text) => text.trimEnd()).join('\n\n')}\n`;
 }
 
 function mostCommon(items: readonly string[]): string | undefined {
   const count = (item: string): number => items.filter((other) => other === item).length;
   return [...items].sort((a, b) => count(b) - count(a))[0];
-}
-
-/** The ratios for the chart: those of the times until a change reaches the clients, and those of bold rows. */
-export function mainRatios(page: string): readonly (readonly [string, number])[] {
-  return page.split('\n').flatMap((line) => {
-    const [, name = '', ratio] = UNTIL_CLIENTS.exec(line) ?? MAIN_ROW.exec(line) ?? [];
-    return Number(ratio) > 0 ? [[name, Number(ratio)] as const] : [];
-  });
 }
 
 function renderSection(part: SectionName, results: Results): string {

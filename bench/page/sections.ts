@@ -4,7 +4,7 @@ interface Section {
   readonly about: string;
 }
 
-/** The sections of docs/benchmarks.md, by the part of the benchmark that writes them. */
+/** The sections of bench/results.md, by the part of the benchmark that writes them. */
 export const SECTIONS = {
   'bad-changes': {
     title: 'Bad changes',
@@ -14,9 +14,9 @@ confetd uses its built-in support for both services. confd checks the new file w
   },
   slips: {
     title: 'Ordinary slips',
-    about: `A *slip* is a small mistake, such as a misspelled name or a forgotten unit. **[The list of slips](../bench/operator/slips.ts) is our own, and we have changed confetd since we first ran it, so the totals favor confetd.** In that first run, 10 slips did silent harm with confetd and 19 with confd, a ratio of 0.53.
+    about: `A *slip* is a small mistake, such as a misspelled name or a forgotten unit. **[The list of slips](operator/slips.ts) is our own, and confetd was developed with it, so the totals favor confetd.**
 
-Each slip is made in a fresh [setup](../bench/operator/slip-setups.ts). confetd has a \`service\` and the [validating functions](reference/templates.md#untrusted-keys), but no \`probe\`, \`min_entries\`, \`--check\` or \`--strict\`. confd has \`nginx -t\` or \`haproxy -c\` as its \`check_cmd\`.
+Each slip is made in a fresh [setup](operator/slip-setups.ts). confetd has a \`service\` and the [validating functions](../docs/reference/templates.md#untrusted-keys), but no \`probe\`, \`min_entries\`, \`--check\` or \`--strict\`. confd has \`nginx -t\` or \`haproxy -c\` as its \`check_cmd\`.
 
 The first half of a cell says whether clients were harmed: real requests must get the right answers, and a starting program must run with the intended settings. **Each row with a load balancer ends with a move of all servers,** while the slip is still uncorrected. A file that has stopped following its keys therefore does harm “after the move”.
 
@@ -24,15 +24,15 @@ The second half says whether the operator was told. For confetd, only the exit c
   },
   operations: {
     title: 'Correct operations',
-    about: `confetd's [guards](explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file even where correct work only looks like an accident. Here an operator makes no mistake. **[This list](../bench/operator/operations.ts) is our own too, and isn't a random sample:** it includes the operations that we knew confetd obstructed. We have removed guards since the first run, in which 7 operations stayed wrong.
+    about: `confetd's [guards](../docs/explanation/life-of-a-file.md#guards-against-lost-keys) keep the old file even where correct work only looks like an accident. Here an operator makes no mistake. **[This list](operator/operations.ts) is our own too, and isn't a random sample:** it includes operations that are chosen to be hard for the guards.
 
-The method is that of the slips, with [other setups](../bench/operator/operation-setups.ts). confetd has its default settings, except for \`keep_expired\` where servers have leases, and its one-shots have a state directory. confd can't drain or pause, and has no hooks, so we delete the key, remove the resource, or use a \`reload_cmd\` instead.
+The method is that of the slips, with [other setups](operator/operation-setups.ts). confetd has its default settings, except for \`keep_expired\` where servers have leases and \`min_entries = 0\` where a backend is scaled to zero, and its one-shots have a state directory. confd can't drain or pause, and has no hooks, so we delete the key, remove the resource, or use a \`reload_cmd\` instead.
 
 If something is wrong, we wait for 70 s, which includes the scan that confetd makes each minute. If it is right by then, it was wrong “for a while”. Otherwise it is *wrong until somebody intervenes*, and the cell is bold. The second half of a cell has the most severe message of all steps.`,
   },
   reloads: {
     title: 'From a put to the clients',
-    about: `We measure from writing a key until a client of HAProxy or nginx sees the change. Both programs have the same templates. confetd [changes HAProxy without a reload](reference/services.md#haproxy-without-a-reload) where it can, whereas confd checks the file once and then reloads. The columns “reloads” and “failed requests” show the totals of all rounds, first for confetd and then for confd.
+    about: `We measure from writing a key until a client of HAProxy or nginx sees the change. Both programs have the same templates. confetd [changes HAProxy without a reload](../docs/reference/services.md#haproxy-without-a-reload) where it can, whereas confd checks the file once and then reloads. The columns “reloads” and “failed requests” show the totals of all rounds, first for confetd and then for confd.
 
 The large HAProxy has 500 backends of ten servers with \`maxconn\`, 300 certificates and a map of 10,000 lines. The small one has 100 backends of two servers, and its changes arrive at a fixed rate. No server has a health check. The sites of nginx are in one file, and each has an upstream and a certificate. Where confetd renews ten certificates, confd renews only one, because it would reload for each.
 
@@ -46,9 +46,9 @@ Finally, confetd gets a bad change. “Not affected” means that it logged the 
   },
   deployment: {
     title: 'A rolling deployment',
-    about: `We replace 20 servers one by one, behind an nginx and a HAProxy that don't retry requests. The servers exit immediately on SIGTERM. In the first two rows, confetd [drains each server](how-to/deploy.md). In the others, the server is stopped 2 s after its key is deleted. The delay is the time from the last request that could reach a server until that server has exited.
+    about: `We replace 20 servers one by one, behind an nginx and a HAProxy that don't retry requests. The servers exit immediately on SIGTERM. In the first two rows, confetd [drains each server](../docs/how-to/deploy.md). In the others, the server is stopped 2 s after its key is deleted. The delay is the time from the last request that could reach a server until that server has exited.
 
-Clients send 500 requests a second over new connections, as well as requests that take 10 s, uploads that take 8 s, and requests that begin after 3 s of silence. Others reuse their connections, with HTTP/1.1 and HTTP/2. No client retries, and **every request without a good response counts as failed.** That includes a request that is sent just as [a reload closes its idle connection](how-to/deploy.md#what-a-reload-does-to-idle-clients), which no drain prevents. A longer deployment has more requests, so compare the counts with their totals.
+Clients send 500 requests a second over new connections, as well as requests that take 10 s, uploads that take 8 s, and requests that begin after 3 s of silence. Others reuse their connections, with HTTP/1.1 and HTTP/2. No client retries, and **every request without a good response counts as failed.** That includes a request that is sent just as [a reload closes its idle connection](../docs/how-to/deploy.md#what-a-reload-does-to-idle-clients), which no drain prevents. A longer deployment has more requests, so compare the counts with their totals.
 
 In the second table, one load balancer switches four times between two pairs of servers, with a reload each time, while a long request keeps its old workers running. Two rows of a table are measured at a time.`,
   },
@@ -128,7 +128,7 @@ The last column is calculated in proportion to the number of hosts, not measured
     title: 'Footprint',
     about: `Part of confetd's cost is Node.js itself, so the last column shows a Node.js that runs no code. The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a Go template with two keys, from environment variables unless the row says otherwise. The last row measures a daemon's first start, until all files exist.
 
-The idle programs have rendered one file, and are measured for 60 s after 130 s of rest. A *member that renders* also runs the store, so we compare it with etcd and confd together. A *render-only host* gets its keys from another process, as confd does. [A design decision](decisions/0035-optimizations-that-we-rejected.md) lists what we have tried to lower these costs.`,
+The idle programs have rendered one file, and are measured for 60 s after 130 s of rest. A *member that renders* also runs the store, so we compare it with etcd and confd together. A *render-only host* gets its keys from another process, as confd does. [A design decision](../docs/decisions/0035-performance.md) explains these costs.`,
   },
   memory: {
     title: 'A busy member and a large environment',

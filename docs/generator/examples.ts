@@ -1,18 +1,13 @@
 // Renders the examples of templates, with the keys of example-keys.yaml, on the fictional host of example-host.yaml.
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
+import { flatten } from '../../src/backends/flatten.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
-import { flatten } from '../../src/render/backends/flatten.js';
-import { GoTemplateEngine } from '../../src/render/template/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../src/render/template/engines/handlebars/engine.js';
-import {
-  type Lookup,
-  type LookupResults,
-  type Resolver,
-  serviceName,
-} from '../../src/render/template/lookups.js';
-import { renderWithLookups } from '../../src/render/template/render-with-lookups.js';
-import { type RenderSetup, readOnlyDisk, renderContext } from '../../test/unit/render/template/support.js';
+import { GoTemplateEngine } from '../../src/templates/engines/gotemplate/engine.js';
+import { HandlebarsEngine } from '../../src/templates/engines/handlebars/engine.js';
+import { type Lookup, type LookupResults, type Resolver, serviceName } from '../../src/templates/lookups.js';
+import { renderWithLookups } from '../../src/templates/render-with-lookups.js';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../test/unit/templates/support.js';
 
 export type Language = 'hbs' | 'go';
 

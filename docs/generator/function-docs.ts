@@ -1,9 +1,9 @@
 // Reads the doc comments of the template functions from their source files, so that the programs needn't load them.
-// `define` in src/render/template/function.ts describes the format.
+// `define` in src/templates/function.ts describes the format.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-const DIRECTORIES = ['src/render/template/functions', 'src/render/template/engines/gotemplate/builtins'];
+const DIRECTORIES = ['src/templates/functions', 'src/templates/engines/gotemplate/builtins'];
 
 /** A doc comment, and the name of the function or else the array that it precedes. */
 const COMMENT = /\/\*\*((?:(?!\*\/).)*)\*\/\s*(?:(?:define|goFunction)\(\s*'(\w+)'|export const \w+ = \[)/gs;

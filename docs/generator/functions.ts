@@ -2,9 +2,9 @@
 // parameters come from the definitions, and the results from running the examples.
 import { readFileSync } from 'node:fs';
 import { codeOf } from '../../src/lib/errors.js';
-import { goFunctions } from '../../src/render/template/engines/gotemplate/functions.js';
-import type { ParamType, ResultType } from '../../src/render/template/function.js';
-import { functions } from '../../src/render/template/functions/registry.js';
+import { goFunctions } from '../../src/templates/engines/gotemplate/functions.js';
+import type { ParamType, ResultType } from '../../src/templates/function.js';
+import { functions } from '../../src/templates/functions/registry.js';
 import { host, KEYS_YAML, keys, type Language, renderExample } from './examples.js';
 import { type FunctionDoc, readFunctionDocs } from './function-docs.js';
 

@@ -2,13 +2,15 @@
 // With --check, it changes nothing, and fails if a file isn't up to date.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { benchmarksChart, benchmarksPage } from './benchmarks/page.js';
+import { withFigures } from './benchmarks/readme.js';
 import { referencePage } from './conf.d/page.js';
 import { functionsPage } from './functions.js';
 import { confetctlManual } from './manuals/confetctl.js';
 import { confetdManual } from './manuals/confetd.js';
 import { toMarkdown } from './manuals/markdown.js';
 import { metricsPage } from './metrics.js';
-import { withFigures } from './readme-figures.js';
+import { withGrades, withOutcomes } from './reasons.js';
 import { withServices } from './services.js';
 import { TRIED_RECIPES, withTestedVersions, withTrials } from './trials.js';
 
@@ -16,25 +18,28 @@ import { TRIED_RECIPES, withTestedVersions, withTrials } from './trials.js';
 type Generate = (current: string) => string | Promise<string>;
 
 const FILES: Readonly<Record<string, Generate>> = {
+  'docs/benchmarks.md': () => benchmarksPage(),
+  'docs/images/benchmarks.svg': () => benchmarksChart(),
   'docs/reference/conf.d.md': () => referencePage(),
   'docs/reference/confetd.md': async () =>
     toMarkdown(
       await confetdManual('markdown'),
       'docs/generator/manuals/confetd.ts',
-      'This page lists the commands and flags of the daemon. Each flag is shown with its default. Other pages describe [the resources in conf.d](conf.d.md), [the backends](backends.md) that keys can come from, [the paths](../how-to/install.md#the-debian-package), [the exit codes](exit-codes.md#confetd), and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md).',
+      'This page lists the commands and flags of the daemon. Each flag is shown with its default. Other pages describe [the resources in conf.d](conf.d.md), [the backends](backends.md) that keys can come from, [the paths](../how-to/install.md#the-debian-package), [the exit codes](states.md#confetd), and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md).',
     ),
   'docs/reference/confetctl.md': async () =>
     toMarkdown(
       await confetctlManual(),
       'docs/generator/manuals/confetctl.ts',
-      'confetctl reads and changes the keys of confetd or etcd, and shows the state of the files that are rendered from them. This page lists its commands, and each flag with its default. Other pages explain [files of keys and list syncs](key-files.md), the [exit codes](exit-codes.md) and the [differences from etcdctl](compatibility/etcd.md#etcdctl).',
+      'confetctl reads and changes the keys of confetd or etcd, and shows the state of the files that are rendered from them. This page lists its commands, and each flag with its default. Other pages explain [files of keys and list syncs](key-files.md), the [exit codes](states.md#confetctl) and the [differences from etcdctl](compatibility/etcd.md#etcdctl).',
     ),
   'docs/reference/functions.md': functionsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/services.md': withServices,
-  'docs/reference/trials.md': withTrials,
+  'docs/reference/states.md': (page) => withOutcomes(withGrades(page)),
   'README.md': withFigures,
   'README.zh-CN.md': withFigures,
+  'test/e2e/trials/README.md': withTrials,
   ...Object.fromEntries(
     TRIED_RECIPES.map((name) => [
       `src/assets/recipes/${name}.toml`,

@@ -51,7 +51,7 @@ const SECTIONS = [
   {
     names: /^confetd_hook_/,
     heading: 'Metrics of hooks',
-    text: 'The label `hook` is the name of a [hook](../how-to/hook.md), as `confetctl status` shows it.',
+    text: 'The label `hook` is the name of a [hook](../how-to/hooks.md), as `confetctl status` shows it.',
   },
   {
     names: /^confetd_/,
@@ -79,7 +79,7 @@ export function metricsPage(): string {
   return `# Metrics
 <!-- Generated from src/server/metrics/ by npm run docs. Don't edit. -->
 
-confetd serves metrics for Prometheus at \`/metrics\`, on its client port and on the address that you give with \`--metrics-addr\`. The [guide to monitoring](../how-to/monitor.md) shows how to scrape them, and has alerts and a dashboard.
+confetd serves metrics for Prometheus at \`/metrics\`, on its client port and on the address that you give with \`--metrics-addr\`. The [guide to monitoring](../how-to/troubleshoot.md#monitor-with-prometheus) shows how to scrape them, and has alerts and a dashboard.
 
 If you watch only one metric, take \`confetd_problem\`.
 

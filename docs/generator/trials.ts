@@ -1,4 +1,4 @@
-// The table of docs/reference/trials.md and each recipe's `tested`, from the recorded trials.
+// The table of test/e2e/trials/README.md and each recipe's tested versions, from the recorded trials.
 import { ALL_SUITES, loadTrials, NAMES, type Results, readResults } from '../../test/e2e/trials/results.js';
 
 const BEGIN = '<!-- Written by `npm run docs` from here to the end. -->\n';
@@ -23,7 +23,12 @@ function runsOf(results: Results) {
   });
 }
 
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+/** The numbers of the versions that these runs had, without the program's name. */
+export function listVersions(runs: readonly { readonly version: string }[]): string {
+  return [...new Set(runs.map(({ version }) => version.split(' ').at(-1)))].join(', ');
+}
+
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |\n`;
   return `${line(head)}${'|---'.repeat(head.length)}|\n${rows.map(line).join('')}`;
 }
@@ -42,8 +47,8 @@ function matrix(): string {
     if (unknown !== undefined)
       throw new Error(`the table has no column for the outcome "${unknown}" of ${name}`);
     return [
-      `[${title}](../../test/e2e/trials/results/${name}.json)`,
-      [...new Set(runs.map(({ version }) => version.split(' ').at(-1)))].join(', '),
+      `[${title}](results/${name}.json)`,
+      listVersions(runs),
       ...OUTCOMES.map((column) => String(outcomes.filter((outcome) => outcome === column).length || '')),
     ];
   });

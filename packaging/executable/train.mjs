@@ -10,6 +10,7 @@ const TEMPLATES = {
   'b.hbs':
     '{{#each (gets "/web/*")}}{{base key}} {{value}}\n{{/each}}{{#each web}}{{@key}}{{else}}{{/each}}{{default "none" web.a}}\n',
 };
+const COMMANDS = 'check_cmd = "test -s {{.src}}"\nreload_cmd = "true"\n';
 /** Only a limit for what hangs: the machine may be busy. */
 const TIMEOUT = '5m';
 const KILL_AFTER_MS = 15 * 60_000;
@@ -22,7 +23,7 @@ export async function train([node, ...flags], directory) {
     for (const name of ['conf.d', 'templates']) mkdirSync(join(confdir, name), { recursive: true });
     for (const [name, text] of Object.entries(TEMPLATES)) {
       const dest = JSON.stringify(resolve(confdir, `${name}.out`));
-      const settings = `src = "${name}"\ndest = ${dest}\nkeys = ["/web"]\nmode = "0644"\n`;
+      const settings = `src = "${name}"\ndest = ${dest}\nkeys = ["/web"]\nmode = "0644"\n${COMMANDS}`;
       writeFileSync(join(confdir, 'templates', name), text);
       writeFileSync(join(confdir, 'conf.d', `${name}.toml`), `[template]\n${settings}`);
     }
@@ -33,11 +34,16 @@ export async function train([node, ...flags], directory) {
     join(import.meta.dirname, 'recorder.cjs'),
     join(import.meta.dirname, 'loader.cjs'),
   ];
-  const env = { PATH: process.env.PATH, SEA_CONFIG: join(directory, 'sea.json'), WEB_A: '1' };
+  const env = {
+    PATH: process.env.PATH,
+    SEA_CONFIG: join(directory, 'sea.json'),
+    CONFETD_STATE_HOME: resolve(cwd, 'state'),
+  };
   const ended = new AbortController();
-  const options = { cwd, env, timeout: KILL_AFTER_MS, killSignal: 'SIGKILL', signal: ended.signal };
+  const options = { cwd, timeout: KILL_AFTER_MS, killSignal: 'SIGKILL', signal: ended.signal };
   /** Rejects with the standard error of the process. */
-  const confetd = (line) => promisify(execFile)(node, [...program, ...line.split(' ')], options);
+  const confetd = (line, keys) =>
+    promisify(execFile)(node, [...program, ...line.split(' ')], { ...options, env: { ...env, ...keys } });
 
   // A socket in the directory, so that the build needs no free port.
   const url = 'unix://client.sock';
@@ -45,7 +51,9 @@ export async function train([node, ...flags], directory) {
   const onetime = `--onetime --confdir onetime ${renderer} --timeout ${TIMEOUT}`;
   const ctl = `ctl --endpoints ${url} --dial-timeout ${TIMEOUT} --command-timeout ${TIMEOUT}`;
 
-  await confetd(`env ${onetime}`);
+  // These runs create the files, replace them, and leave them alone. They come before the member, because it overwrites
+  // the code that others have saved while it ran.
+  for (const WEB_A of ['0', '1', '1']) await confetd(`env ${onetime}`, { WEB_A });
   const member = confetd(
     `--confdir daemon ${renderer} --data-dir data --listen-client-urls ${url} --advertise-client-urls ${url} --listen-peer-urls unix://peer.sock`,
   );
@@ -53,7 +61,6 @@ export async function train([node, ...flags], directory) {
     await confetd(`${ctl} put --wait --timeout ${TIMEOUT} /web/a 2`);
     await confetd(`${ctl} put /web/b 3`);
     await confetd(`${ctl} get --prefix /web`);
-    await confetd(`env ${onetime}`);
     await confetd(`${onetime} --backend etcdv3 --node ${url}`);
     member.child.kill();
   };

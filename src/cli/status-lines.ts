@@ -1,8 +1,8 @@
 // The status lines that confetd shows on a terminal while it waits for something.
 
 import { relative } from 'node:path';
+import { type SourceSpec, sourceAddresses } from '../backends/index.js';
 import type { Clock } from '../lib/io/index.js';
-import { type SourceSpec, sourceAddresses } from '../render/backends/index.js';
 import type { Activity } from '../render/index.js';
 import { abbreviateList, formatElapsed, ProgressLine, type StatusStream } from './progress.js';
 

@@ -21,6 +21,7 @@ import {
   type PutResponse,
   RangeRequest,
   type RangeResponse,
+  type ResponseHeader,
   type SnapshotResponse,
   type StatusResponse,
   type TxnRequest,
@@ -53,6 +54,12 @@ import {
 /** Longer than the daemon lets a check wait and run, so that its own message arrives. */
 const CHECK_TIMEOUT_MS = 5 * 60_000;
 
+export interface ChangeMessage {
+  readonly text: string;
+  /** Called after each request that the store has answered without keeping the message. */
+  onNotKept(): Promise<void>;
+}
+
 /**
  * A client for etcd's v3 API and confetd's own Render service. Calls reject with a ConfetdError that has the server's
  * message. A read is retried on another endpoint if one is unavailable. A write is never sent twice: after
@@ -60,6 +67,7 @@ const CHECK_TIMEOUT_MS = 5 * 60_000;
  */
 export class Client {
   readonly #pool: Pool;
+  #message: ChangeMessage | undefined;
 
   /** For `shared`, see {@link withTimeout}. */
   constructor(options: ClientOptions, shared?: Pool) {
@@ -73,6 +81,14 @@ export class Client {
   withTimeout(requestTimeoutMs: number): Client {
     const { connectAdvice: _advice, ...options } = this.#pool.options;
     return new Client({ ...options, requestTimeoutMs }, this.#pool);
+  }
+
+  /** Returns a client that gives a message to each change of keys, and uses the connections of this one. */
+  withMessage(message: ChangeMessage | undefined): Client {
+    if (message === undefined) return this;
+    const client = new Client(this.#pool.options, this.#pool);
+    client.#message = message;
+    return client;
   }
 
   range(request: Partial<RangeRequest>, options?: Partial<CallOptions>): Promise<RangeResponse> {
@@ -92,15 +108,15 @@ export class Client {
   }
 
   put(request: Partial<PutRequest>): Promise<PutResponse> {
-    return this.call(KVService.put, PutRequest.fromPartial(request), 'write');
+    return this.#change(KVService.put, PutRequest.fromPartial(request));
   }
 
   deleteRange(request: Partial<DeleteRangeRequest>): Promise<DeleteRangeResponse> {
-    return this.call(KVService.deleteRange, DeleteRangeRequest.fromPartial(request), 'write');
+    return this.#change(KVService.deleteRange, DeleteRangeRequest.fromPartial(request));
   }
 
   txn(request: Partial<TxnRequest>): Promise<TxnResponse> {
-    return this.call(KVService.txn, { ...EMPTY_TXN, ...request }, 'write');
+    return this.#change(KVService.txn, { ...EMPTY_TXN, ...request });
   }
 
   compact(request: Partial<CompactionRequest>): Promise<CompactionResponse> {
@@ -112,7 +128,7 @@ export class Client {
   }
 
   leaseRevoke(id: bigint): Promise<LeaseRevokeResponse> {
-    return this.call(LeaseService.leaseRevoke, { ID: id }, 'write');
+    return this.#change(LeaseService.leaseRevoke, { ID: id });
   }
 
   /** Renews the lease until it has expired or the signal aborts: see {@link keepAlive}. */
@@ -294,6 +310,16 @@ export class Client {
   /** Closes the client; it can't be used afterwards. */
   close(): void {
     this.#pool.close();
+  }
+
+  async #change<Request, Response extends { readonly header: ResponseHeader | undefined }>(
+    method: Method<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
+    const message = this.#message;
+    const response = await this.call(method, request, 'write', message && { message: message.text });
+    if (response.header?.messageKept !== true) await message?.onNotKept();
+    return response;
   }
 
   async #callEndpoint<Request, Response>(

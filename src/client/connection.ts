@@ -7,7 +7,7 @@ import type {
   ServiceError,
   VerifyOptions,
 } from '@grpc/grpc-js';
-import { ConfetdError, codeOf, parseUnixUrl, USER_HEADER } from '../lib/index.js';
+import { ConfetdError, changeMessageHeaders, codeOf, parseUnixUrl, USER_HEADER } from '../lib/index.js';
 import type { Clock } from '../lib/io/index.js';
 import { hostCaOption } from '../lib/net/index.js';
 import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
@@ -33,6 +33,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** Whether a member without a leader rejects the call immediately instead of letting it wait. */
   readonly requireLeader?: boolean;
+  /** The message of the change that the call makes. */
+  readonly message?: string;
 }
 
 /** Credentials of an etcd user. */
@@ -197,8 +199,9 @@ export class Connection {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    const { timeoutMs, totalTimeoutMs = timeoutMs, signal, requireLeader = false } = options;
+    const { timeoutMs, totalTimeoutMs = timeoutMs, signal, requireLeader = false, message = '' } = options;
     const metadata = this.#metadata(requireLeader);
+    for (const [name, value] of Object.entries(changeMessageHeaders(message))) metadata.set(name, value);
     return new Promise((resolve, reject) => {
       if (signal?.aborted === true) {
         reject(new ConfetdError('cancelled', 'cancelled'));

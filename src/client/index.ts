@@ -11,7 +11,7 @@
  * Start with `Client` in client.ts. pool.ts chooses the endpoint and retries; connection.ts is the channel to one endpoint.
  */
 
-export { Client } from './client.js';
+export { type ChangeMessage, Client } from './client.js';
 export type { Method, UserCredentials } from './connection.js';
 export { importClient, importTlsOptions } from './lazy.js';
 export type { CallKind, ClientOptions } from './pool.js';

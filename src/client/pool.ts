@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, ConfetdError, codeOf } from '../lib/index.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf, FailoverOrder } from '../lib/index.js';
 import { type Clock, type Random, sleep } from '../lib/io/index.js';
 import {
   type CallOptions,
@@ -47,11 +47,9 @@ const CONNECT_BACKOFF: Backoff = { initialMs: 20, maxMs: 250 };
 const RETRY_BACKOFF: Backoff = { initialMs: 20, maxMs: 500 };
 
 interface PoolState {
-  endpoints: readonly Endpoint[];
+  readonly endpoints: FailoverOrder<Endpoint>;
   /** By the text of the endpoint. */
   readonly connections: Map<string, Connection>;
-  /** The index of the endpoint that receives the calls. */
-  current: number;
   /** The texts of the endpoints that have accepted a connection at some time. */
   readonly reached: Set<string>;
   isClosed: boolean;
@@ -68,15 +66,14 @@ export class Pool {
     this.#state =
       shared === undefined
         ? {
-            endpoints: parseEndpoints(options.endpoints),
+            endpoints: new FailoverOrder(parseEndpoints(options.endpoints), ({ text }) => text),
             connections: new Map(),
-            current: 0,
             reached: new Set(),
             isClosed: false,
           }
         : shared.#state;
     this.options = { ...options, requestTimeoutMs: options.requestTimeoutMs ?? 5_000 };
-    if (this.#state.endpoints.length === 0) {
+    if (this.#state.endpoints.all.length === 0) {
       throw new ConfetdError('usage', 'no endpoint given: use --endpoints host:port');
     }
   }
@@ -125,7 +122,7 @@ export class Pool {
         const message = failures.size === 0 ? abortReason(signal) : describeFailures();
         throw new ConfetdError('cancelled', message);
       }
-      const triedAll = attempt + 1 >= this.#state.endpoints.length;
+      const triedAll = attempt + 1 >= this.#state.endpoints.all.length;
       if (triedAll && clock.monotonicMs() - startMs >= connectTimeoutMs) {
         throw new ConfetdError('unavailable', describeFailures());
       }
@@ -153,7 +150,7 @@ export class Pool {
 
   /** The endpoint that currently receives the calls. */
   get current(): Endpoint {
-    const endpoint = this.#state.endpoints[this.#state.current];
+    const [endpoint] = this.#state.endpoints.all;
     if (endpoint === undefined) throw new ConfetdError('usage', 'no endpoint is given');
     return endpoint;
   }
@@ -229,23 +226,15 @@ export class Pool {
   }
 
   #advancePast(endpoint: Endpoint): void {
-    if (this.current.text === endpoint.text)
-      this.#state.current = (this.#state.current + 1) % this.#state.endpoints.length;
-    void this.options.findEndpoints?.().then((found) => found && this.#setEndpoints(parseEndpoints(found)));
-  }
-
-  #setEndpoints(endpoints: readonly Endpoint[]): void {
-    const state = this.#state;
-    const texts = endpoints.map(({ text }) => text);
-    const removed = state.endpoints.filter(({ text }) => !texts.includes(text));
-    // DNS shuffles its answers, which must not disturb the order in which the endpoints are tried.
-    if (removed.length === 0 && endpoints.length === state.endpoints.length) return;
-    state.current = Math.max(0, texts.indexOf(this.current.text));
-    state.endpoints = endpoints;
-    for (const { text } of removed) {
-      state.connections.get(text)?.close();
-      state.connections.delete(text);
-    }
+    const { endpoints, connections } = this.#state;
+    endpoints.demote(endpoint);
+    void this.options.findEndpoints?.().then((found) => {
+      if (found === undefined) return;
+      for (const { text } of endpoints.replace(parseEndpoints(found))) {
+        connections.get(text)?.close();
+        connections.delete(text);
+      }
+    });
   }
 }
 

@@ -184,6 +184,7 @@ export class ResumingWatch implements WatchHandle {
     const stream = connection.duplex(WatchService.watch);
     this.#stream = stream;
     let isCreated = false;
+    let fragments: WatchResponse[] = [];
     let onAlive: ((revision?: number) => void) | undefined;
     return await new Promise((resolve, reject) => {
       const fail = (error: ConfetdError): void => {
@@ -233,11 +234,24 @@ export class ResumingWatch implements WatchHandle {
           connection.watches.add(monitored);
           this.#onCreated(response, endpoint);
         } else if (response.events.length === 0) this.#onProgress(response);
-        else this.#onEvents(response);
+        else if (response.fragment) fragments.push(response);
+        else {
+          this.#onEvents({ ...response, events: [...fragments, response].flatMap(({ events }) => events) });
+          fragments = [];
+        }
       });
       stream.on('error', (error: Error) => fail(callError(error, endpoint)));
       stream.on('end', () => fail(new ConfetdError('unavailable', `${endpoint} ended the watch`)));
-      const value = WatchCreateRequest.fromPartial({ key, rangeEnd, prevKv, progressNotify, startRevision });
+      // Without fragments, the member would hold all previous values of a revision at once, however many it has deleted.
+      const fragment = prevKv;
+      const value = WatchCreateRequest.fromPartial({
+        key,
+        rangeEnd,
+        prevKv,
+        fragment,
+        progressNotify,
+        startRevision,
+      });
       stream.write({ requestUnion: { $case: 'createRequest', value } });
     });
   }

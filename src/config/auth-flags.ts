@@ -1,7 +1,7 @@
 // The flags of authentication that name files or have a syntax of their own: --auth-token and --root-password-file.
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readSmallFile } from '../lib/fs/index.js';
 import { ConfetdError, messageOf, parseDuration } from '../lib/index.js';
 import type { Clock, Random } from '../lib/io/index.js';
 import { decodeText } from '../lib/text/index.js';
@@ -85,7 +85,7 @@ function verificationKey(key: KeyObject | undefined): KeyObject | undefined {
 async function readKey(path: string, option: 'pub-key' | 'priv-key', algorithm: string): Promise<KeyObject> {
   let key: KeyObject;
   try {
-    const content = await readFile(path);
+    const content = await readSmallFile(path);
     if (isHmac(algorithm)) return createSecretKey(content);
     key = option === 'pub-key' ? createPublicKey(content) : createPrivateKey(content);
   } catch (error) {
@@ -110,7 +110,7 @@ export async function readRootPassword(path: string): Promise<string | undefined
   if (path === '') return undefined;
   let password: string;
   try {
-    password = decodeText(await readFile(path), path).replace(/\r?\n?$/, '');
+    password = decodeText(await readSmallFile(path), path).replace(/\r?\n?$/, '');
   } catch (error) {
     throw new ConfetdError('config', `--root-password-file: can't read ${path}: ${messageOf(error)}`);
   }

@@ -11,7 +11,7 @@ import {
   readExec,
   type TomlTable,
 } from '../render/confdir/index.js';
-import type { ExecSettings } from '../render/service/index.js';
+import type { ExecSettings } from '../services/index.js';
 
 export interface ConfigFile {
   readonly path: string;

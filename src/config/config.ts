@@ -13,7 +13,7 @@ import { ConfetdError } from '../lib/index.js';
 import type { LogLevel } from '../lib/io/index.js';
 import { closestMatch } from '../lib/text/index.js';
 import { defaultWait, type KeyMatching, type LoadOptions, PREFIX_MODES } from '../render/confdir/index.js';
-import type { ExecSettings } from '../render/service/index.js';
+import type { ExecSettings } from '../services/index.js';
 import { BACKENDS } from './confd-flags.js';
 import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
@@ -39,6 +39,8 @@ export interface Config {
   readonly clientUrlsGiven: boolean;
   /** Whether --initial-advertise-peer-urls was given. */
   readonly peerUrlsGiven: boolean;
+  /** Whether --timeout was given: a one-shot run waits for other one-shot runs without a limit otherwise. */
+  readonly timeoutGiven: boolean;
   /** The words after `--`, if any. */
   readonly command: readonly string[] | undefined;
   /** The command that a daemon supervises, if any. */
@@ -156,6 +158,7 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
     flags,
     logLevel,
     clientUrlsGiven,
+    timeoutGiven: origins.timeout !== 'default',
     peerUrlsGiven,
     command,
     exec,

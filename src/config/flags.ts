@@ -113,7 +113,7 @@ export const DAEMON_FLAGS = {
       "this host won't come back with its files, as a pod or an autoscaled machine: when it stops after its services, no command waits for it any more; not for members",
     ),
     'state-dir': flag.string(
-      'directory in which confetd records what it has written and reloaded; default DATA-DIR/render for a member',
+      'directory in which confetd records what it has written and reloaded, or none; default DATA-DIR/render for a member, else one below /var/lib/confetd-state or ~/.local/state/confetd',
     ),
     'pass-env': flag.list(
       "variable with one of confetd's own passwords or tokens, such as VAULT_TOKEN, that commands, hooks and the program after -- inherit nevertheless; may be repeated",
@@ -123,7 +123,7 @@ export const DAEMON_FLAGS = {
   }),
   ...under('Backend', {
     timeout: flag.seconds(
-      'how long --onetime waits for the backend, and for another confetd that uses its files; how long a supervised command waits for the keys',
+      'how long --onetime waits for the backend, and for another confetd that uses its files (for another one-shot only if this is set); how long a supervised command waits for the keys',
       10,
       {
         // The name of this flag in the fork abtreece/confd.

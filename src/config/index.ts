@@ -9,7 +9,7 @@
 export { createTokens, readRootPassword } from './auth-flags.js';
 export { BACKENDS } from './confd-flags.js';
 export { type Config, confdirOptions, renderOptions } from './config.js';
-export { dataDirectory } from './data-directory.js';
+export { dataDirectory, namedStateDirectory } from './data-directory.js';
 export { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 export { HEADINGS } from './headings.js';
 export { backendNames, proxiesBackend, servesKeys, usesBackend, withMemberAsEtcd } from './layers.js';

@@ -131,8 +131,8 @@ function withConfigFile(given: GivenFlags, env: NodeJS.ProcessEnv, envPrefixes: 
     env,
     envPrefixes,
     defaultPrefix: 'CONFETD_DEFAULT_',
-    // etcd requires the first on some processors. The second is no flag, because confetctl reads it too.
-    knownVariables: ['ETCD_UNSUPPORTED_ARCH', 'CONFETD_RUNTIME_DIR'],
+    // etcd requires the first on some processors. The others name places for all runs on a host, and are no flags.
+    knownVariables: ['ETCD_UNSUPPORTED_ARCH', 'CONFETD_RUNTIME_DIR', 'CONFETD_STATE_HOME'],
   };
   const { origins, values } = resolveSettings(
     { 'config-file': DAEMON_FLAGS['config-file'] },

@@ -1,7 +1,4 @@
 import { resolve } from 'node:path';
-import type { UserCredentials } from '../client/index.js';
-import { ConfetdError } from '../lib/index.js';
-import type { Log } from '../lib/io/index.js';
 import {
   type BackendSpec,
   consulVariables,
@@ -13,7 +10,10 @@ import {
   type TlsFiles,
   type VaultAuth,
   vaultVariables,
-} from '../render/backends/index.js';
+} from '../backends/index.js';
+import type { UserCredentials } from '../client/index.js';
+import { ConfetdError } from '../lib/index.js';
+import type { Log } from '../lib/io/index.js';
 import type { DaemonFlags } from './flags.js';
 import { backendNames, type Layer, withMemberAsEtcd } from './layers.js';
 import { srvOf } from './srv.js';

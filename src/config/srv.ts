@@ -1,4 +1,5 @@
-import { type LookupSrv, type SrvSpec, srvNodes } from '../render/backends/index.js';
+import { type SrvSpec, srvNodes } from '../backends/index.js';
+import type { Dns } from '../lib/io/index.js';
 import type { DaemonFlags } from './flags.js';
 import type { Layer } from './layers.js';
 
@@ -19,12 +20,12 @@ export function srvOf(layer: Layer): SrvSpec | undefined {
 export async function withSrvNodes(
   flags: DaemonFlags,
   log: { info(fields: object, message: string): void },
-  lookup?: LookupSrv,
+  dns?: Dns,
 ): Promise<DaemonFlags> {
   const layer = flags.layers.find((one) => srvOf(one) !== undefined);
   const srv = layer && srvOf(layer);
   if (srv === undefined) return flags;
   log.info({}, `SRV record set to ${srv.record}`);
-  const node = await srvNodes(srv, lookup);
+  const node = await srvNodes(srv, dns);
   return { ...flags, layers: flags.layers.map((one) => (one === layer ? { ...one, node } : one)) };
 }

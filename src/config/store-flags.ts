@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
+import { storeOf } from '../backends/index.js';
 import { isTlsUrl } from '../lib/index.js';
 import { withoutUserinfo } from '../lib/text/index.js';
-import { storeOf } from '../render/backends/index.js';
 import type { DaemonFlags } from './flags.js';
 import { sourceSpec } from './source-spec.js';
 

@@ -2,7 +2,8 @@
  * What the hosts of a cluster coordinate through ordinary keys and leases, in confetd's store or in etcd.
  *
  * - Reports (`hosts/`): each host publishes a small summary of its files and hooks, and their details when they change.
- *   `reporter.ts` writes the records, and deletes them when the host leaves. `causes.ts` groups problems by their cause.
+ *   `reporter.ts` writes the records, and deletes them when the host leaves. `join.ts` joins them with a daemon's
+ *   status into one list of problems, whose shape is in `problem.ts`, and `causes.ts` groups those by their cause.
  * - Requests (`requests/`): a command such as `put --wait` or `del --drain` asks all hosts, and each answers for itself.
  *   `counted.ts` says which hosts must answer, and `control.ts` carries out a pause, resume, retry or accept.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
@@ -27,19 +28,14 @@ export { FleetReports } from './daemon/reports.js';
 export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
-export {
-  type Cause,
-  groupByCause,
-  headingOf,
-  isStaleList,
-  type Occurrence,
-  occurrencesOf,
-} from './hosts/causes.js';
+export { allOccurrences, type Cause, groupByCause, headingOf } from './hosts/causes.js';
 export {
   type ChangeSummary,
   type HostDetails,
+  type HostProblem,
   isSkipped,
   isUnconfirmed,
+  problemsOfDetails,
 } from './hosts/details.js';
 export {
   hostMatcher,
@@ -50,14 +46,28 @@ export {
   withoutHosts,
   withoutSuffixes,
 } from './hosts/host-pattern.js';
-export { type Host, listHosts, type StartingHost, startingHost } from './hosts/list.js';
+export {
+  type HostRecords,
+  type JoinedHost,
+  joinHosts,
+  limitOwnReport,
+  problemsOfFiles,
+} from './hosts/join.js';
+export { type Host, listHosts, missedSubtrees, startingHost } from './hosts/list.js';
 export {
   describeDownMembers,
   isHostOf,
   removedMembers,
   withPresence,
 } from './hosts/members.js';
-export { type ReportedProblem, reportedProblem } from './hosts/problem.js';
+export {
+  countedState,
+  isHaltedRollout,
+  isOfHost,
+  isStaleList,
+  type Problem,
+  problemOf,
+} from './hosts/problem.js';
 export { describeMismatch, speaksOtherProtocol } from './hosts/protocol.js';
 export {
   type Fleet,
@@ -66,7 +76,6 @@ export {
   readFleet,
   readResources,
 } from './hosts/read.js';
-export type { ReportedReason } from './hosts/reason.js';
 export { buildReport } from './hosts/report.js';
 export {
   ALL_RESOURCES,

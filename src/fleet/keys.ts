@@ -8,6 +8,8 @@ export const DETAILS_PREFIX = `${RESERVED_DIRECTORY}details/`;
 export const RESOURCES_PREFIX = `${RESERVED_DIRECTORY}resources/`;
 /** `members/NAME` holds the ID of a member that has managed files. The key has no lease: only `forget` deletes it. */
 export const MEMBERS_PREFIX = `${RESERVED_DIRECTORY}members/`;
+/** `stopped/NAME` holds the last summary of a member that has left a service running. It has no lease either. */
+export const STOPPED_PREFIX = `${RESERVED_DIRECTORY}stopped/`;
 /** `alive/NAME` has a lease, and exists as long as the host's confetd runs and can reach the store. */
 export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
 /** The records that `listHosts` takes. */
@@ -31,7 +33,7 @@ export function listSyncKey(path: string): string {
 
 /** The keys of all records of a host. */
 export function hostKeys(name: string): readonly string[] {
-  return [ALIVE_PREFIX, HOSTS_PREFIX, DETAILS_PREFIX, RESOURCES_PREFIX, MEMBERS_PREFIX].map(
+  return [ALIVE_PREFIX, HOSTS_PREFIX, DETAILS_PREFIX, RESOURCES_PREFIX, MEMBERS_PREFIX, STOPPED_PREFIX].map(
     (prefix) => prefix + name,
   );
 }

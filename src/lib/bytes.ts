@@ -90,3 +90,8 @@ export function prefixEnd(prefix: ByteString): ByteString {
   }
   return FROM_KEY_END;
 }
+
+/** The same memory, with the methods of a Buffer. Other threads and SQLite deliver plain arrays of bytes. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -37,6 +37,22 @@ export function coalesced<Key extends object>(
   };
 }
 
+/** Like {@link coalesced}, but a run gets the items of all callers who share it. A call without items does nothing. */
+export function collecting<Item>(
+  task: (items: readonly Item[]) => Promise<void>,
+): (items: readonly Item[]) => Promise<void> {
+  const waiting = new Set<Item>();
+  const run = coalesced(() => {
+    const items = [...waiting];
+    waiting.clear();
+    return task(items);
+  });
+  return async (items) => {
+    for (const item of items) waiting.add(item);
+    if (items.length > 0) await run(waiting);
+  };
+}
+
 /**
  * Runs a task for each item, at most `concurrency` at a time, and returns the results in the order of the items. Rejects
  * with the first failure, after which no further task starts.

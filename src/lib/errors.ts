@@ -3,7 +3,7 @@ import { AssertionError } from './assert.js';
 
 /**
  * Every error that a user or client may see has one of these codes. Where it leaves the process (as a gRPC status, an
- * HTTP response or an exit code), the code is translated once; no code parses messages. docs/reference/exit-codes.md explains
+ * HTTP response or an exit code), the code is translated once; no code parses messages. docs/reference/states.md explains
  * those that clients get. The numbers are gRPC's statuses (grpc/doc/statuscodes.md).
  */
 export const GRPC_STATUS = {

@@ -27,6 +27,7 @@ export { type Backoff, backoffMs } from './backoff.js';
 export { isBackup, isBackupOfKeys, KEYS_EXTENSION, VOLUME_LINK } from './backup-files.js';
 export {
   ALL_KEYS,
+  asBuffer,
   type ByteString,
   byteStringToUtf8,
   FROM_KEY_END,
@@ -41,7 +42,15 @@ export {
   utf8ToByteString,
   writeByteString,
 } from './bytes.js';
-export { coalesced, Mutex, mapConcurrently } from './concurrency.js';
+export {
+  changeMessageHeaders,
+  changeMessageProblem,
+  MAX_CHANGE_MESSAGE_BYTES,
+  MESSAGE_HEADER,
+  MESSAGE_NOT_KEPT,
+  parseChangeMessage,
+} from './change-message.js';
+export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.js';
 export { crc32c } from './crc32c.js';
 export { formatDuration, formatSeconds, parseDuration } from './duration.js';
 export {
@@ -70,6 +79,7 @@ export {
   lacksPermission,
   RemoteEtcdError,
 } from './etcd-errors.js';
+export { FailoverOrder } from './failover-order.js';
 export { groupBy, groupsOf } from './group-by.js';
 export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';

@@ -1,7 +1,6 @@
 // Entry point of confetctl, which can also be run as etcdctl: connects the commands in cli/ to this process.
 
 import { createReadStream } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import { type CliDeps, type CommandExit, type Output, runConfetctl } from '../cli/index.js';
@@ -10,7 +9,7 @@ import { systemCode } from '../lib/index.js';
 import { accountName, importInitProcess } from '../lib/linux/index.js';
 import { nodeDns } from '../lib/net/index.js';
 import { NodeClock, NodeRandom } from '../lib/node/index.js';
-import { importLinuxOs } from '../render/service/index.js';
+import { importLinuxOs } from '../services/index.js';
 import { interruptible } from './adapters/interruptible.js';
 import { statusStream } from './adapters/status-stream.js';
 import { dropForeignVariables } from './own-environment.js';
@@ -22,7 +21,7 @@ const GO_ERRORS: Readonly<Record<string, string>> = {
 };
 
 const clock = new NodeClock();
-let needsWholeOutput = false;
+let closedOutputAction: 'end' | 'fail' | undefined;
 
 const deps: CliDeps = {
   program: basename(process.argv[1] ?? '') === 'etcdctl' ? 'etcdctl' : 'confetctl',
@@ -36,12 +35,12 @@ const deps: CliDeps = {
   promptSecret: isatty(0) ? promptForPassword : undefined,
   stdout: (output) => write(process.stdout, output),
   stderr: (text) => write(process.stderr, text),
-  requireWholeOutput() {
-    needsWholeOutput = true;
+  onClosedOutput(action) {
+    closedOutputAction = action;
   },
   isTerminal: process.stdout.isTTY === true,
   status: statusStream(process.stderr),
-  readFile: (path) => readFile(path),
+  readFile: async (path) => (await import('../lib/fs/index.js')).readSmallFile(path),
   streamFile: (path) => createReadStream(path),
   listKeyFiles: async (path) => (await import('./adapters/key-files.js')).listKeyFiles(path),
   localSockets: async () => (await import('../lib/local-socket/index.js')).findLocalSockets(process.env),
@@ -62,12 +61,16 @@ const deps: CliDeps = {
   interruptible: interruptible(clock),
 };
 
-// With `confetctl get … | head -1` the reader closes the pipe early, which is not an error.
+// With `confetctl get … | head -1` the reader closes the pipe early, which is not an error. See `onClosedOutput`.
 process.stdout.on('error', (error) => {
-  if (systemCode(error) === 'EPIPE' && !needsWholeOutput) process.exit(0);
-  process.stderr.write(`Error: can't write to standard output: ${error.message}\n`);
-  process.exit(1);
+  if (systemCode(error) !== 'EPIPE' || closedOutputAction === 'fail') {
+    process.stderr.write(`Error: can't write to standard output: ${error.message}\n`);
+    process.exit(1);
+  }
+  if (closedOutputAction === 'end') process.exit(0);
 });
+// A message that can't be shown must not stop a command halfway.
+process.stderr.on('error', () => {});
 
 export async function main(argv = process.argv.slice(2)): Promise<void> {
   dropForeignVariables();

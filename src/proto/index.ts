@@ -36,8 +36,8 @@ export {
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
 export {
   abridgeProblems,
-  type ProblemClass,
   problemsOfStatus,
+  referenceStep,
   type Severity,
 } from './problems.js';
 export {
@@ -50,9 +50,11 @@ export {
   isProblem,
   MAX_LISTED_PENDING,
   type PreviousFile,
+  partsForWaits,
   type ResourceCounters,
   STATES,
   type State,
+  type StatusForCaller,
   stateName,
   stateText,
   WAIT_LIMITS,

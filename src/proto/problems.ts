@@ -1,17 +1,11 @@
 // What the lists of problems of a renderer and of a member have in common. See `Problem` in render.proto.
 
 import { groupsOf } from '../lib/index.js';
-import { NextStep, type Problem, type Reason, type RenderStatusResponse } from './generated/render.js';
+import { NextStep, Problem, type Reason, type RenderStatusResponse } from './generated/render.js';
 import type { BriefStatus } from './render-status.js';
 
 /** Alerts have the same names in their label `severity`. */
 export type Severity = 'critical' | 'warning';
-
-/** The columns that the renderer's and the member's tables of reasons share. See `Reason` in render.proto. */
-export interface ProblemClass {
-  readonly severity: Severity;
-  readonly isError: boolean;
-}
 
 /** Bounds the entries, and so the series of the metric, of each code and severity. */
 const MAX_SUBJECTS = 20;
@@ -37,18 +31,18 @@ export function problemsOfStatus(
 }
 
 function problemsOf(subject: string, reasons: readonly (Reason | undefined)[]): Problem[] {
-  return reasons.flatMap((reason) => (reason?.severity ? { subject, reason, more: 0 } : []));
+  return reasons.flatMap((reason) => (reason?.severity ? Problem.fromPartial({ subject, reason }) : []));
 }
 
 /** A reason without steps has its advice in its message, and in the reference. */
+export function referenceStep({ code }: Pick<Reason, 'code'>): Pick<NextStep, 'text' | 'isDetail'> {
+  return { text: `See ${code} in docs/reference/states.md`, isDetail: true };
+}
+
 function withStep(problem: Problem): Problem {
   const { reason } = problem;
   if (reason === undefined || reason.steps.length > 0) return problem;
-  const step = NextStep.fromPartial({
-    text: `See ${reason.code} in docs/reference/states.md`,
-    isDetail: true,
-  });
-  return { ...problem, reason: { ...reason, steps: [step] } };
+  return { ...problem, reason: { ...reason, steps: [NextStep.fromPartial(referenceStep(reason))] } };
 }
 
 /**

@@ -25,6 +25,22 @@ export function fitsInWait(keys: readonly (string | Uint8Array)[]): boolean {
   );
 }
 
+/** Divides keys into lists that fit in a wait, also as JSON. Leaves out those that are too long for templates to see. */
+export function partsForWaits(keys: readonly Buffer[]): readonly (readonly Buffer[])[] {
+  const parts: Buffer[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const key of keys.filter(({ length }) => length <= MAX_NAME_LENGTH)) {
+    const size = JSON.stringify(key.toString('latin1')).replace(/[^ -~]/g, '\\udc00').length;
+    bytes += size;
+    if (bytes > MAX_WAIT_BYTES || parts.at(-1)?.length === MAX_WAIT_KEYS) {
+      parts.push([]);
+      bytes = size;
+    }
+    parts.at(-1)?.push(key);
+  }
+  return parts;
+}
+
 /** See {@link FileSelection}. A host's report describes no more files than this. */
 export const MAX_LISTED_PENDING = 20;
 
@@ -46,7 +62,7 @@ export function isProblem(state: State): state is ProblemState {
 }
 
 /** A state as people read it, such as `up to date`. */
-export function stateText(state: State | 'offline' | 'stopped' | 'unknown' | 'critical'): string {
+export function stateText(state: State | 'warning' | 'offline' | 'stopped' | 'unknown' | 'critical'): string {
   return state.replaceAll('_', ' ');
 }
 
@@ -54,11 +70,6 @@ export function stateText(state: State | 'offline' | 'stopped' | 'unknown' | 'cr
 export function describeTrigger(trigger: RenderReconcile_Trigger): string {
   const texts: Readonly<Record<string, string>> = TRIGGER_TEXT;
   return texts[RenderReconcile_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
-}
-
-/** Whether a warning says that a list has keys, but no valid one. That is a problem, although its file is up to date. */
-function isInvalidList({ code }: { readonly code: string }): boolean {
-  return code === 'ListInvalid';
 }
 
 /** Whether a reason says that its `rollout` is halted. A file that the halt blocks has that reason, and so has the daemon. */
@@ -70,11 +81,12 @@ export function isHalt({ code }: { readonly code: string }): boolean {
 export function warningLabel(
   warning: { readonly code: string; readonly isExpected?: boolean | undefined } | undefined,
 ): string {
-  if (warning !== undefined && isInvalidList(warning)) return 'problem';
+  // A list that has keys, but no valid one, is a problem, although its file is up to date.
+  if (warning?.code === 'ListInvalid') return 'problem';
   return warning?.isExpected ? 'note' : 'warning';
 }
 
-/** What a failed wait knows of the version that a file had before. See docs/reference/exit-codes.md. */
+/** What a failed wait knows of the version that a file had before. See docs/reference/states.md. */
 export type PreviousFile = 'serving' | 'in_place' | 'missing' | 'unconfirmed';
 
 /**
@@ -124,3 +136,9 @@ export type ResourceCounters = Pick<
   ResourceStatus,
   'name' | 'dest' | 'renders' | 'renderMs' | 'failures' | 'swaps' | 'drifts' | 'reloads' | 'failedReloads'
 >;
+
+/** A daemon's status, and the part of it that a caller may see, unless that is all of it. */
+export interface StatusForCaller {
+  readonly status: RenderStatusResponse;
+  readonly visible?: RenderStatusResponse;
+}

@@ -38,7 +38,7 @@ const REWRITES = [
   },
   { from: /\.(u?int64)\(BigInt\(([\w.!]+)\)\)/g, to: '.$1($2)', removes: /int64\(\s*BigInt/ },
 
-  // Allocate and copy less: see docs/decisions/0010-what-a-put-costs-the-member.md.
+  // Allocate and copy less: see docs/decisions/0035-performance.md.
   { from: /new BinaryWriter\(\)/g, to: 'takeWriter()', oncePer: MESSAGE },
   { from: /Buffer\.alloc\(0\)/g, to: 'EMPTY', removes: /Buffer\.alloc\b/ },
   {

@@ -1,5 +1,5 @@
 // The reader and the writer of @bufbuild/protobuf, adapted for the generated code: they use Buffers, and the reader
-// rejects damaged messages that the package accepts. See docs/decisions/0010-what-a-put-costs-the-member.md.
+// rejects damaged messages that the package accepts. See docs/decisions/0035-performance.md.
 
 import { BinaryReader as BaseReader, BinaryWriter as BaseWriter, WireType } from '@bufbuild/protobuf/wire';
 

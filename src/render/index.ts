@@ -9,7 +9,7 @@
  * 3. `reconcile/reload-group.ts`: `reconcile` calls `#evaluateAndApply`, which has the files rendered, and chooses a batch.
  * 4. `reconcile/apply.ts`: `apply` checks, swaps and loads that batch, or rolls it back.
  * 5. `reconcile/steps/load.ts`: `load` has the service reloaded, or runs the `reload_cmd`.
- * 6. `session.ts`: `wait` joins the results of files and hooks for `put --wait`, and `status/verdict.ts` judges them.
+ * 6. `session.ts`: `wait` joins the results of files and hooks for `put --wait`, and `status/sum-up.ts` sums them up.
  *
  * The parts, from the top (src/layers.yaml says which may import which):
  *
@@ -23,8 +23,10 @@
  * - `desired/` finds out what each file should be, and whether it may be replaced.
  * - `disk/` reads and replaces destinations, and keeps the state directory.
  * - `model/` has the records, the reasons, and the rules for reloads and statuses. It does no I/O.
- * - `confdir/` reads conf.d, `template/` renders Go templates and Handlebars, and `guards/` tells lost keys from deleted ones.
- * - `service/` reloads a service, and proves that it has loaded its files. `backends/` supplies the keys.
+ * - `confdir/` reads conf.d, and `guards/` tells lost keys from deleted ones.
+ *
+ * Three libraries beside this directory do the rest: `backends/` supplies the keys, `templates/` turns them into text, and
+ * `services/` reloads a service, and proves that it has loaded its files.
  */
 
 export {
@@ -46,7 +48,7 @@ export {
   NodeRenderFiles,
   WORLD_READABLE,
 } from './disk/index.js';
-export type { Activity, RenderEvent, RenderOptions, RolloutStop } from './model/index.js';
+export type { Activity, RenderEvent, RenderOptions, RolloutStop, StateKind } from './model/index.js';
 export { describeReason, nextSteps } from './model/index.js';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.js';
 export type {

@@ -1,3 +1,4 @@
+import type { ProposedKey, Source, SourcePosition } from '../backends/index.js';
 import { ConfetdError, messageOf } from '../lib/index.js';
 import { unlessAborted, withDeadline } from '../lib/io/index.js';
 import {
@@ -8,24 +9,28 @@ import {
   RenderWhyResponse,
 } from '../proto/generated/render.js';
 import type { BriefStatus, FileSelection } from '../proto/index.js';
-import type { ProposedKey, Source, SourcePosition } from './backends/index.js';
-import { type ConfigDirectory, type Configuration, NO_DEFINITIONS, type Problem } from './confdir/index.js';
+import type { Quarantine } from '../templates/index.js';
+import {
+  type ConfigDirectory,
+  type Configuration,
+  NO_DEFINITIONS,
+  type Problem,
+  unloadedHookPrefixes,
+} from './confdir/index.js';
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
 import { Renderer, type RendererSettings } from './daemon.js';
 import { nearMisses } from './desired/index.js';
 import { StateDirectory } from './disk/index.js';
-import { type HookOutcome, HookSet, type HookSetDeps, situationOf } from './hooks/index.js';
+import { type HookOutcome, type HookReport, HookSet, type HookSetDeps, situationOf } from './hooks/index.js';
 import { changesText, explain } from './model/index.js';
 import {
   hookEvent,
-  judgeChange,
-  judgeRevision,
   type RenderSummary,
+  sumUp,
   type WaitOptions,
   withHookOutcomes,
   withHooks,
 } from './status/index.js';
-import type { Quarantine } from './template/index.js';
 import type { RenderDeps } from './wiring.js';
 
 /** How long a wait that skips hooks gives them after its files, so that it doesn't warn of each hook that has just begun. */
@@ -85,6 +90,8 @@ export class RendererSession {
       ...deps,
       source: this.renderer.source,
       acceptsSource: settings.options?.acceptSource,
+      mayLoseState: (settings.options?.stateKind ?? 'named') !== 'named',
+      installationId: settings.options?.installationId,
       files: this.renderer.forHooks,
       pauses: this.renderer.pauses,
       sensitiveSubtrees: () => this.renderer.subtreesOfSensitiveFiles(this.#configuration),
@@ -116,7 +123,7 @@ export class RendererSession {
     await this.#reloader.start(position);
   }
 
-  /** Waits for the files and hooks of a change, or with `includesEarlier` for all of them, and judges the result. */
+  /** Waits for the files and hooks of a change, or with `includesEarlier` for all of them, and sums up the result. */
   async wait(
     revision: number,
     timeoutMs: number,
@@ -127,17 +134,17 @@ export class RendererSession {
       const waited = await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal);
       // The change may have ended a halt, which the next `status` must not show.
       await this.#halts();
-      return judgeChange(waited);
+      return sumUp(waited, options);
     }
     if (refreshes && !(await this.#refreshIfLoaded(digest, timeoutMs)))
-      return judgeChange(RenderWaitResponse.fromPartial({ timedOut: true }));
+      return sumUp(RenderWaitResponse.fromPartial({ timedOut: true }), options);
     // The wait covers only a configuration that was loaded before it.
     const digestBefore = this.#reloader.digest;
     const waited = await this.#waitForFilesAndHooks(revision, timeoutMs, options, reveal);
     const [staleLists = [], halts] = await Promise.all([this.#deps.staleLists?.(), this.#halts()]);
     const otherDigest = [this.#reloader.digest, digestBefore].find((loaded) => loaded !== (digest ?? loaded));
     const timedOut = waited.timedOut || otherDigest !== undefined;
-    return judgeRevision({ ...waited, timedOut, otherDigest }, { staleLists, halts }, options);
+    return sumUp({ ...waited, timedOut, otherDigest }, options, { staleLists, halts });
   }
 
   /** Asking takes a call to another thread, which a daemon without rollouts saves. */
@@ -185,7 +192,9 @@ export class RendererSession {
     // No hook is known to be done, and one that has yet to start may read any key.
     return withHookOutcomes(
       { ...files, timedOut: timedOut || !options.skipsHooks, unread: false, unreadKeys: [] },
-      this.hooks.reports().map((report) => ({ outcome: 'aborted', report })),
+      this.hooks
+        .reports()
+        .map((report) => ({ outcome: report.hook.optional ? 'optional' : 'aborted', report })),
       options,
     );
   }
@@ -205,14 +214,15 @@ export class RendererSession {
     return await this.renderer.rejections(change, Math.max(position.revision, loadedAt), reveal);
   }
 
-  async status(): Promise<RenderStatusResponse> {
-    await this.#examine();
+  /** A poll leaves failed checks and probes to their backoff. */
+  async status(isPoll = false): Promise<RenderStatusResponse> {
+    await this.renderer.look(isPoll ? 'cheap' : 'all');
     return this.#completed(this.renderer.status());
   }
 
   /** Unlike `status`, doesn't scan the disk. */
   async briefStatus(files?: FileSelection): Promise<BriefStatus> {
-    await this.renderer.checkProcesses();
+    await this.renderer.look('cached');
     return this.#completed(this.renderer.briefStatus(files));
   }
 
@@ -229,7 +239,7 @@ export class RendererSession {
     reveal = false,
     texts = false,
   ): ReturnType<Renderer['why']> {
-    await this.#examine();
+    await this.renderer.look('all');
     return reveal && dest === '' && this.hooks.has(resource)
       ? {
           ...RenderWhyResponse.fromPartial({ hookOutput: this.hooks.revealedOutput(resource) }),
@@ -265,7 +275,7 @@ export class RendererSession {
   async retry(dest: string | undefined): Promise<readonly string[]> {
     const { renderer, hooks } = this;
     await this.#requestReread();
-    await this.#examine();
+    await this.renderer.look('all');
     if (dest !== undefined && hooks.has(dest)) return hooks.retry(dest);
     const retried = renderer.controls.retry(dest);
     // The files are rendered only after this call has returned.
@@ -330,20 +340,23 @@ export class RendererSession {
     if (isFirstLoad && this.#settings.options?.strict === true && this.#configuration.problems.length > 0)
       return;
     const { hooks, isEmpty } = this.#configuration;
-    const updated = isEmpty ? this.hooks.suspend() : this.hooks.setHooks(hooks, declaredAt);
+    const directory = this.#deps.confdir.resourceDirectory;
+    const unloaded = directory === undefined ? [] : unloadedHookPrefixes(this.#configuration, directory);
+    const updated = isEmpty ? this.hooks.suspend() : this.hooks.setHooks(hooks, declaredAt, unloaded);
     updated.catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
     await this.renderer.setConfiguration(this.#configuration);
-  }
-
-  /** Looks for edits by hand and crashed services, so that the response reflects them. */
-  async #examine(): Promise<void> {
-    await Promise.all([this.renderer.checkDrift(), this.renderer.checkHealth()]);
   }
 
   /** Adds the hooks and the configuration's digest to a status of the files. */
   #completed<Files extends RenderStatusResponse | BriefStatus>(files: Files): Files {
     const { renderer, hooks } = this;
-    const status = withHooks(files, hooks.reports(), renderer.configErrors);
+    // A held hook learns of a repair only from its next verdict.
+    const reports = hooks.reports().map((report): HookReport => {
+      const { state } = report;
+      const isOutdated = state.is === 'Held' && state.keys.length === 0 && !renderer.mayReject(state.by);
+      return isOutdated ? { ...report, state: { is: 'AwaitingFiles' } } : report;
+    });
+    const status = withHooks(files, reports, renderer.configErrors);
     const { resourceDirectory } = this.#deps.confdir;
     return {
       ...status,

@@ -1,6 +1,7 @@
-// Decides which findings fail a command. docs/reference/exit-codes.md has the same table for users.
+// The names under which a host sums up its answer to a wait, and under which a command reports what it finds out by
+// itself. docs/reference/states.md explains them to users.
 
-/** What a command may find out about its change, other than that it was applied; the most severe first. */
+/** The most severe first. */
 export const FINDINGS = [
   // A file or a hook that reads the change has failed, or is blocked or paused, or would be.
   'failed',
@@ -8,6 +9,10 @@ export const FINDINGS = [
   'skipped',
   // Nothing reads a key of the change, but a template or resource that can't be loaded may be meant to.
   'unloadable',
+  // The change has removed the last server of an upstream or a backend that is in use.
+  'emptied',
+  // Only files that their services don't include read the change, on all hosts that count.
+  'excluded',
   // A rollout is halted, so the next change of its files is blocked. Only a command that concerns all files counts this.
   'halted',
   // No list sync keeps a followed prefix current. Only a command that concerns all files counts this.
@@ -20,8 +25,8 @@ export const FINDINGS = [
   'edited',
   // A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it.
   'unconfirmed',
-  // A server that the change has put into service isn't up, or its reload has left a backend without a server that passes
-  // its health check. Only a strict wait awaits those checks.
+  // A server that the change has put into service isn't up, which only a strict wait awaits; or health checks have yet
+  // to judge a backend that the change has put at risk.
   'unhealthy',
   // A service accepts the change, but has a warning that it didn't have before; DNS hasn't answered a template; an
   // invalid or shadowed certificate or revocation list is written; a check can't see the new file; a template has a
@@ -36,39 +41,12 @@ export const FINDINGS = [
 ] as const;
 export type Finding = (typeof FINDINGS)[number];
 
-/** Which of the flags `--check` and `--strict` the user has given. */
-export interface Strictness {
-  readonly check?: boolean;
-  readonly strict?: boolean;
-}
+/** All other findings are doubts. */
+export const FAILURES: readonly Finding[] = ['failed', 'skipped', 'unloadable', 'emptied', 'excluded'];
 
-export function isFailure(finding: Finding, { check = false, strict = false }: Strictness): boolean {
-  switch (finding) {
-    case 'failed':
-    case 'skipped':
-    case 'unloadable':
-      return true;
-    case 'unchecked':
-      return check || strict;
-    case 'halted':
-    case 'stale':
-    case 'undone':
-    case 'edited':
-    case 'unconfirmed':
-    case 'unhealthy':
-    case 'warned':
-    case 'unread':
-    case 'unmatched':
-    case 'warning':
-      return strict;
-  }
-}
+/** The doubts about whether a service runs with all of a file. A warning carries the name of such a doubt in `caveat`. */
+const CAVEATS: readonly Finding[] = ['unconfirmed', 'unchecked', 'unhealthy', 'warned'];
 
-/** The findings that a warning of a file stands for if a change concerns that file. */
-const CAVEATS = ['unconfirmed', 'unchecked', 'unhealthy', 'warned'] as const;
-export type Caveat = (typeof CAVEATS)[number];
-
-/** Undefined for a warning that doesn't put in doubt that the file's service runs with all of it. */
-export function caveatOf(warning: { readonly caveat?: string | undefined }): Caveat | undefined {
+export function caveatOf(warning: { readonly caveat?: string | undefined }): Finding | undefined {
   return CAVEATS.find((caveat) => caveat === warning.caveat);
 }

@@ -1,18 +1,14 @@
 /**
- * What counts as success: one rule for `--wait`, `--check`, `apply`, `validate`, one-shots and the web page. These only
- * collect findings, and `isFailure` in findings.ts judges them. verdict.ts reads the findings that a daemon has sent in
- * response to a wait, and proposal.ts derives them from a file with proposed values. unloadable.ts has the
- * one finding that takes the answers of all hosts. Nothing here does I/O.
+ * What counts as success, for the gauge, readiness, `status`, waits, checks, drains, one-shots and the web page. These only
+ * select the problems that concern their caller, and `fails` grades each by the table in table.ts. Start there.
+ *
+ * A host sums up its answer to a wait in findings (findings.ts), which verdict.ts reads. proposal.ts derives them from a
+ * file with proposed values, and unloadable.ts has the one that takes the answers of all hosts. Nothing here does I/O.
  */
 
-export {
-  type Caveat,
-  caveatOf,
-  FINDINGS,
-  type Finding,
-  isFailure,
-  type Strictness,
-} from './findings.js';
-export { findingOfProposal } from './proposal.js';
+export { carriedGrades, fails, findingOf, gradesOf, gradesOfRow, type Strictness } from './fails.js';
+export { caveatOf, FINDINGS, type Finding } from './findings.js';
+export { findingOfProposal, findingsOfCheck } from './proposal.js';
+export { type Code, type Graded, QUESTIONS, type Question, TABLE } from './table.js';
 export { keysMeantForUnloadable } from './unloadable.js';
 export { isWarning, sortedBySeverity, verdictOf } from './verdict.js';

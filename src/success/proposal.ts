@@ -9,8 +9,24 @@ export interface ProposedFileResult {
   readonly skipped: object | undefined;
   readonly overwritesEdit?: boolean;
   readonly warnings?: readonly string[];
-  readonly note?: string | undefined;
   readonly check: Pick<FileCheck, 'result' | 'detail' | 'unavailable'> | undefined;
+}
+
+/** The fields of a `RenderPreviewResponse` that decide its findings. */
+interface CheckResult {
+  readonly files: readonly ProposedFileResult[];
+  readonly errors: readonly string[];
+  readonly hidden: number;
+}
+
+/** The findings of a check. A file that the user may not see is unchecked. */
+export function findingsOfCheck({ files, errors, hidden }: CheckResult): Finding[] {
+  const findings: (Finding | undefined)[] = [
+    ...files.map(findingOfProposal),
+    errors.length > 0 ? 'failed' : undefined,
+    hidden > 0 ? 'unchecked' : undefined,
+  ];
+  return findings.filter((finding) => finding !== undefined);
 }
 
 /** The most severe finding about a file with proposed values; undefined if there is none. */
@@ -19,7 +35,6 @@ export function findingOfProposal({
   skipped,
   overwritesEdit,
   warnings = [],
-  note,
   check,
 }: ProposedFileResult): Finding | undefined {
   const { FAILED, BLOCKED } = PreviewedFile_Effect;
@@ -27,6 +42,6 @@ export function findingOfProposal({
   if (skipped !== undefined) return 'skipped';
   if (check?.unavailable === true) return 'unchecked';
   if (overwritesEdit === true) return 'edited';
-  if (warnings.length > 0 || note !== undefined) return 'warned';
+  if (warnings.length > 0) return 'warned';
   return check?.result === FileCheck_Result.PASSED && check.detail !== '' ? 'warned' : undefined;
 }

@@ -1,7 +1,7 @@
-// Reads the response to a wait, which the daemon has judged in `render/status/verdict.ts`.
+// Reads the response to a wait, which the daemon has summed up in `render/status/sum-up.ts`.
 
 import { ConfetdError } from '../lib/index.js';
-import { type RenderProblem, type RenderWaitResponse, Status_State } from '../proto/generated/render.js';
+import { type Problem, type RenderWaitResponse, Status_State } from '../proto/generated/render.js';
 import { STATES, stateName } from '../proto/index.js';
 import { FINDINGS } from './findings.js';
 
@@ -24,12 +24,12 @@ export function verdictOf({ verdict }: RenderWaitResponse) {
 }
 
 /** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */
-export function isWarning({ state }: RenderProblem): boolean {
+export function isWarning({ state }: Problem): boolean {
   return state === Status_State.UNSPECIFIED;
 }
 
 /** The most severe first. A skipped value has no state, and comes last. */
-export function sortedBySeverity(problems: readonly RenderProblem[]): RenderProblem[] {
-  const rank = (one: RenderProblem) => (isWarning(one) ? STATES.length : STATES.indexOf(stateName(one)));
+export function sortedBySeverity(problems: readonly Problem[]): Problem[] {
+  const rank = (one: Problem) => (isWarning(one) ? STATES.length : STATES.indexOf(stateName(one)));
   return problems.toSorted((a, b) => rank(a) - rank(b));
 }

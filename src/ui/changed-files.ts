@@ -21,9 +21,10 @@ export function fetchChangedFiles(
   const request = lastRequest.then(async () => {
     if (cache.has(id) || signal.aborted) return cache.get(id);
     const writes = keys.map((key) => ({ key, value: undefined }));
-    const { files = [], more } = await fetchPreview(writes, revision);
+    const { files = [], more, hidden } = await fetchPreview(writes, revision);
     // A template that can't be rendered is listed whether or not it reads the keys.
     if (toNumber(more) > 0 || files.some(({ effect }) => effect === 'FAILED')) return undefined;
+    if (files.length === 0 && toNumber(hidden) > 0) return undefined;
     const dests = files.flatMap(({ dest }) => dest ?? []);
     if (cache.size >= MAX_CACHED) cache.clear();
     cache.set(id, dests);

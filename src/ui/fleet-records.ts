@@ -3,6 +3,7 @@ import {
   bySeverity,
   type Entry,
   HOST_LIST_PREFIXES,
+  type HostRecords,
   type IgnoredRecord,
   listHosts,
   listRollouts,
@@ -14,7 +15,6 @@ import {
 import { type ByteString, type KeyRange, prefixEnd } from '../lib/index.js';
 import { decodeUtf8, encodeUtf8 } from './api/bytes.js';
 import { type KeyValue, rangeRequest, readRanges, txn } from './api/kv.js';
-import type { HostRecords } from './model/host.js';
 
 /** What the page knows of the keys below `/_confetd/`. */
 export interface Fleet {

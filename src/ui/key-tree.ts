@@ -1,4 +1,5 @@
 import { ALL_KEYS, type ByteString, type KeyRange, prefixEnd, RESERVED_DIRECTORY } from '../lib/index.js';
+import { textMatcher } from './api/bytes.js';
 import { type KeyValue, readRange, readRanges } from './api/kv.js';
 import { isMasked } from './masking.js';
 
@@ -109,12 +110,11 @@ const SEARCH_BATCH_BYTES = 1_000_000;
  * so far after each batch.
  */
 export async function* searchKeys(
-  text: ByteString,
+  text: string,
   ranges: readonly KeyRange[],
   signal: AbortSignal,
 ): AsyncGenerator<SearchResult, void> {
-  const query = text.toLowerCase();
-  const matches = (bytes: ByteString) => bytes.toLowerCase().includes(query);
+  const matches = textMatcher(text);
   let entries: readonly TreeEntry[] = [];
   let isComplete = true;
   let total = 0;

@@ -3,14 +3,15 @@ import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '.
 import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../proto/generated/render.js';
-import { type ClusterView, stateName } from '../proto/index.js';
+import type { ClusterView } from '../proto/index.js';
 import type { Access } from './api/access.js';
 import { decode } from './api/decode.js';
 import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
-import { fetchRenderStatus } from './api/render.js';
+import { fetchRenderStatus, withOwnStates } from './api/render.js';
 import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
 import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.js';
+import { isChanging } from './model/host.js';
 import { RecentChanges } from './recent-changes.js';
 import { route } from './route.js';
 import {
@@ -121,6 +122,8 @@ class LiveConnection {
   #wakeUp = new AbortController();
   /** Number of key changes since the last refresh. */
   #eventCount = 0;
+  /** Whether the serving host's status is expected to change without another event. */
+  #expectsChange = false;
   readonly #records = new FleetRecords();
   /** Aborted when the records have changed, or another host is shown. */
   #recordsChanged = new AbortController();
@@ -170,11 +173,14 @@ class LiveConnection {
     }
   }
 
-  /** While authentication is on, a member shows its view to anybody only if it has no leader. */
+  /** While authentication is on, a member shows its status to nobody, and its view to anybody only if it has no leader. */
   async #pollSignIn(): Promise<void> {
     while (!this.#signal.aborted) {
       const view = await fetchView();
-      if (!this.#signal.aborted) isSignInDown.value = view !== undefined;
+      const isOpen = await fetchMemberStatus().then(Boolean, () => false);
+      if (this.#signal.aborted) return;
+      isSignInDown.value = view !== undefined && !isOpen;
+      if (isOpen) reconnect();
       await sleep(document.hidden ? HIDDEN_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#signal);
     }
   }
@@ -247,10 +253,7 @@ class LiveConnection {
   async #poll(recent: RecentChanges): Promise<void> {
     while (!this.#signal.aborted) {
       await sleep(MIN_REFRESH_INTERVAL_MS, this.#signal);
-      // A pending file finishes its check or reload without another key change, so it is polled at the highest rate.
-      const hasPendingFiles =
-        localStatus.value?.resources.some(({ status }) => stateName(status) === 'pending') ?? false;
-      const delayMs = document.hidden ? HIDDEN_POLL_INTERVAL_MS : hasPendingFiles ? 0 : POLL_INTERVAL_MS;
+      const delayMs = document.hidden ? HIDDEN_POLL_INTERVAL_MS : this.#expectsChange ? 0 : POLL_INTERVAL_MS;
       await sleep(delayMs, AbortSignal.any([this.#signal, this.#wakeUp.signal]));
       if (this.#signal.aborted) return;
       await this.#refresh(recent);
@@ -279,6 +282,8 @@ class LiveConnection {
       eventCount > 0 ? recent.read(eventCount) : undefined,
       loaded,
     ]);
+    // The page may learn of a changed key before the renderer does.
+    this.#expectsChange = rendererStatus !== undefined && (eventCount > 0 || isChanging(rendererStatus));
     const list = members.members ?? [];
     const view = list.length > 1 || rendererStatus === undefined ? await fetchView() : undefined;
     const memberName = (id: string | undefined) => list.find(({ ID }) => ID === id)?.name ?? '';
@@ -297,7 +302,7 @@ class LiveConnection {
         })),
         revision: status.revision,
       };
-      localStatus.value = rendererStatus;
+      localStatus.value = rendererStatus && withOwnStates(rendererStatus);
       changes.value = recent.list;
       now.value = serverTime();
     });
@@ -343,5 +348,5 @@ async function reloadIfUpgraded(): Promise<void> {
   const etag = response?.ok ? (response.headers.get('etag') ?? undefined) : undefined;
   runningEtag ??= etag;
   if (etag === undefined || etag === runningEtag) return;
-  if (document.querySelector('textarea, dialog[open], .pending-edits') === null) location.reload();
+  if (document.querySelector('textarea, dialog[open], .save, .pending-edits') === null) location.reload();
 }

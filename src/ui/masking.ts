@@ -1,8 +1,8 @@
 import { computed, signal } from '@preact/signals';
+import { cleanKey, containsSubtree, inSubtrees } from '../backends/index.js';
 import { sensitiveSubtrees } from '../fleet/index.js';
 import { type ByteString, isInRange, RESERVED } from '../lib/index.js';
 import { hasPrivateKey, isSecretName } from '../lib/text/index.js';
-import { cleanKey, containsSubtree, inSubtrees } from '../render/backends/index.js';
 import { decodeUtf8 } from './api/bytes.js';
 import { cluster, fleet, localStatus, session } from './state.js';
 

@@ -11,6 +11,7 @@ import { FilePage } from './views/hosts/file.js';
 import { HostPage } from './views/hosts/host.js';
 import { OverviewPage } from './views/hosts/overview.js';
 import { KeysPage } from './views/keys/keys.js';
+import { MessageNotice } from './views/keys/message.js';
 import { PendingTransaction } from './views/keys/transaction.js';
 import { UndoDialog } from './views/keys/undo.js';
 import { AccessDenied, SignedOut, SignIn } from './views/sign-in.js';
@@ -28,6 +29,7 @@ function Page() {
         <StatusLine />
       </ErrorBoundary>
       <main>
+        {showsData && <MessageNotice />}
         {showsData && <PendingTransaction />}
         <ErrorBoundary key={route.value.view} name="This view">
           <View />

@@ -1,6 +1,6 @@
-import { type KeyRange, withoutReserved } from '../lib/index.js';
+import { type ByteString, type KeyRange, withoutReserved } from '../lib/index.js';
 import { fetchHistory, type HistoryChange } from './api/history.js';
-import { groupByRevision, MAX_TXN_KEYS } from './model/transactions.js';
+import { commonDirectory, groupByRevision, MAX_TXN_KEYS } from './model/transactions.js';
 
 /** Number of recent revisions to keep, and of older ones to load at once. */
 const PAGE_SIZE = 30;
@@ -62,6 +62,37 @@ export async function fetchTransaction(
 ): Promise<readonly HistoryChange[]> {
   const query = { since: revision - 1, upTo: revision, count: 1, expected: 1 };
   return (await fetchRevisions(readable.flatMap(withoutReserved), query)).changes;
+}
+
+/** The size of a revision that has more than {@link MAX_TXN_KEYS} changes. */
+export interface RevisionSize {
+  readonly count: number;
+  /** False if there may be more changes than `count`. */
+  readonly isComplete: boolean;
+  /** The deepest directory that contains all keys; '' if there is none, or if that isn't known. */
+  readonly directory: ByteString;
+}
+
+/** The history has no counts, so the changes have to be read. */
+const MAX_COUNTED_PAGES = 10;
+
+export async function measureRevision(
+  readable: readonly KeyRange[],
+  revision: number,
+): Promise<RevisionSize> {
+  const keys: ByteString[] = [];
+  let pages = 0;
+  for (const range of readable.flatMap(withoutReserved)) {
+    let cursor: object | undefined;
+    do {
+      const page = await fetchHistory(range, MAX_LIMIT, { cursor, revision, since: revision - 1 });
+      keys.push(...page.changes.map(({ key }) => key));
+      cursor = page.cursor;
+      if (page.compactRevision >= revision || (cursor !== undefined && ++pages === MAX_COUNTED_PAGES))
+        return { count: keys.length, isComplete: false, directory: '' };
+    } while (cursor !== undefined);
+  }
+  return { count: keys.length, isComplete: true, directory: commonDirectory(keys) };
 }
 
 function newestRevisions(changes: readonly HistoryChange[], count: number): readonly HistoryChange[] {

@@ -1,6 +1,7 @@
 import { computed, signal } from '@preact/signals';
 import type { ByteString } from '../lib/index.js';
 import { decodeUtf8, encodeUtf8, percentDecode, percentEncode } from './api/bytes.js';
+import { mayDiscard } from './typed-text.js';
 
 /** The view that the URL's fragment selects. */
 export type Route =
@@ -28,9 +29,15 @@ function decodeSegment(part: string): string {
   return decodeUtf8(percentDecode(part)) ?? '';
 }
 
-/** Switches to the view of the URL's new fragment. */
+/** Switches to the view of the URL's new fragment, unless the user wants to keep typed text. */
 export function onHashChange(): void {
-  route.value = parseRoute(location.hash);
+  const next = parseRoute(location.hash);
+  const { href } = linkTo(route.value);
+  if (linkTo(next).href !== href && !mayDiscard()) {
+    history.replaceState(null, '', href);
+    return;
+  }
+  route.value = next;
   scrollTo(0, 0);
 }
 

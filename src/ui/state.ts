@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals';
-import { describeDownMembers, withPresence } from '../fleet/index.js';
+import { describeDownMembers, joinHosts, withPresence } from '../fleet/index.js';
 import type { Problem, RenderStatusResponse } from '../proto/generated/render.js';
 import { type ClusterView, describeLostMajority, downMembers } from '../proto/index.js';
 import { serverTime } from './api/gateway.js';
@@ -7,8 +7,7 @@ import type { HistoryChange } from './api/history.js';
 import type { Session } from './api/session.js';
 import { type Fleet, NO_FLEET } from './fleet-records.js';
 import { headline } from './model/headline.js';
-import { presentHosts, toHostView } from './model/host.js';
-import { listedOccurrences } from './model/occurrences.js';
+import { toHostView } from './model/host.js';
 import { findingsOf } from './model/problems.js';
 import { capitalize } from './model/text.js';
 
@@ -64,30 +63,36 @@ export const hasMajority = computed(
   () => cluster.value?.leader !== '' && !(clusterView.value && describeLostMajority(clusterView.value)),
 );
 
-const reportingHosts = computed(() =>
-  fleet.value.hosts.map((one) =>
-    toHostView({ ...one, host: withPresence(one.host, downMembers(clusterView.value)) }),
-  ),
-);
 /** The name of the serving host among the reports. A host that is cut off may no longer hold that name. */
 const ownName = computed(
   () => localStatus.value?.reportedAs || (hasMajority.value ? '' : (localStatus.value?.host ?? '')),
 );
-export const hosts = computed(() =>
-  presentHosts(reportingHosts.value, localStatus.value, ownName.value, hasMajority.value),
-);
+const joined = computed(() => {
+  const down = downMembers(clusterView.value);
+  const { value: problems } = memberProblems;
+  return joinHosts({
+    reports: fleet.value.hosts.map((one) => ({ ...one, host: withPresence(one.host, down) })),
+    areOutdated: !hasMajority.value,
+    // The page shows a digest only to compare the hosts' reports.
+    status: localStatus.value && { ...localStatus.value, configDigest: '' },
+    ownName: ownName.value,
+    members: problems.length === 0 ? undefined : [{ name: servingHost.value, problems }],
+  });
+});
+export const hosts = computed(() => {
+  const isAlone = !fleet.value.hosts.some(({ host }) => host.name === ownName.value);
+  return joined.value.hosts.map((one) => toHostView(one, { hasMajority: hasMajority.value, isAlone }));
+});
 /**
  * Whether a host is the one that serves the page. The page can call only that host; of the others it has only the
  * reports.
  */
 export function isServingHost(name: string): boolean {
-  return reportingHosts.value.length === 0 || (name !== '' && name === ownName.value);
+  return fleet.value.hosts.length === 0 || (name !== '' && name === ownName.value);
 }
 export const rolloutList = computed(() => (hasMajority.value ? fleet.value : NO_FLEET).rollouts);
 /** The cards of all hosts. */
-export const findings = computed(() =>
-  findingsOf(hosts.value, listedOccurrences(servingHost.value, { problems: memberProblems.value })),
-);
+export const findings = computed(() => findingsOf(joined.value.problems, hosts.value));
 const isRollingOut = computed(() =>
   rolloutList.value.rollouts.some(({ changing, waiting }) => changing.length + waiting.length > 0),
 );

@@ -4,20 +4,26 @@ import { type ByteString, prefixEnd } from '../lib/index.js';
 import { displayLine } from './api/bytes.js';
 import { GRPC_CODE, RpcError } from './api/gateway.js';
 import type { HistoryChange } from './api/history.js';
-import { findLeasedKeys, type KeyValue, readRanges } from './api/kv.js';
+import { type KeyValue, readVersions } from './api/kv.js';
+import { findEndedLeases } from './api/leases.js';
 import { MAX_TXN_KEYS, netChanges } from './model/transactions.js';
 import { fetchChangesSince, fetchTransaction } from './recent-changes.js';
 import { session } from './state.js';
 
+/** A change to take back. Its `previous` is the value to restore. */
+export interface Restoration extends HistoryChange {
+  /** The lease to restore; '0' for none, and undefined if the key didn't exist. */
+  readonly lease: string | undefined;
+  readonly current: KeyValue | undefined;
+}
+
 export interface Undoable {
-  /** One change for each key, whose `previous` is the value to restore. */
-  readonly changes: readonly HistoryChange[];
-  /** The current versions of those keys, in the same order. */
-  readonly current: readonly (KeyValue | undefined)[];
-  /** The keys that had a lease before the changes. */
-  readonly leased: readonly ByteString[];
-  /** Changed keys that are left as they are, because of their leases. */
-  readonly skipped: readonly ByteString[];
+  /** One change for each key. */
+  readonly changes: readonly Restoration[];
+  /** Keys that aren't restored because their lease has ended. Without the lease, they would exist forever. */
+  readonly ended: readonly ByteString[];
+  /** Newer keys that aren't deleted because they have a lease. */
+  readonly kept: readonly ByteString[];
 }
 
 /**
@@ -27,12 +33,13 @@ export interface Undoable {
 export async function loadUndo(revision: number): Promise<Undoable> {
   const changes = await fetchTransaction(session.value?.access.readable ?? [], revision);
   if (changes.length === 0) throw refusal('the history of this revision was compacted');
-  return await withCurrent(changes, revision - 1);
+  checkSize(changes);
+  return await plan(await withVersions(changes, revision - 1), []);
 }
 
 /**
- * Loads what restores `keys` to a revision. A directory ends with a slash. As in `confetctl rollback`, keys with a
- * lease are neither created nor deleted.
+ * Loads what restores `keys` to a revision. A directory ends with a slash. As in `confetctl rollback`, newer keys
+ * with a lease are not deleted.
  * @throws {RpcError} If the page can't restore the keys, or if there is nothing to restore.
  */
 export async function loadRollback(keys: readonly ByteString[], revision: number): Promise<Undoable> {
@@ -42,34 +49,64 @@ export async function loadRollback(keys: readonly ByteString[], revision: number
     throw refusal(
       'the history since that revision was compacted, or is so long that it needs confetctl rollback',
     );
-  const { changes, current, leased } = await withCurrent(netChanges(history.changes), revision);
-  const isSkipped = changes.map(({ key, previous }, index) => {
-    const pair = current[index];
-    return pair === undefined ? leased.includes(key) : previous === undefined && pair.lease !== '0';
-  });
-  if (changes.length === 0) throw refusal('the keys already match that revision');
-  if (!isSkipped.includes(false))
-    throw refusal('only keys with a lease have changed, which a rollback neither creates nor deletes');
-  return {
-    changes: changes.filter((_, index) => !isSkipped[index]),
-    current: current.filter((_, index) => !isSkipped[index]),
-    leased,
-    skipped: changes.filter((_, index) => isSkipped[index]).map(({ key }) => key),
-  };
+  const differences = (await withVersions(netChanges(history.changes), revision)).filter(
+    ({ previous, lease, current }) => previous !== current?.value || lease !== current?.lease,
+  );
+  const isKept = ({ previous, current }: Restoration) => previous === undefined && current?.lease !== '0';
+  return await plan(
+    differences.filter((change) => !isKept(change)),
+    differences.filter(isKept).map(({ key }) => key),
+  );
+}
+
+/**
+ * Loads the lease with which a change has put its key.
+ * @throws {RpcError} If that lease has ended.
+ */
+export async function loadLease({ key, revision }: HistoryChange): Promise<string> {
+  const lease = (await readVersions([key], revision))[0]?.lease ?? '0';
+  if ((await findEndedLeases([lease])).has(lease))
+    throw refusal('the lease of this version has ended: let its service register again, or edit the key');
+  return lease;
 }
 
 /** `revision` is the one before the changes. */
-async function withCurrent(unsorted: readonly HistoryChange[], revision: number): Promise<Undoable> {
+async function withVersions(
+  unsorted: readonly HistoryChange[],
+  revision: number,
+): Promise<readonly Restoration[]> {
   const changes = unsorted.toSorted((a, b) => (a.key < b.key ? -1 : 1));
-  const keys = changes.map(({ key }) => key);
-  if (keys.length > MAX_TXN_KEYS)
-    throw refusal(`more than ${MAX_TXN_KEYS} keys have changed: use confetctl rollback`);
-  const unwritable = keys.find((key) => session.value?.access.allows('write', key) !== true);
+  const restorations: Restoration[] = [];
+  for (let start = 0; start < changes.length; start += MAX_TXN_KEYS) {
+    const part = changes.slice(start, start + MAX_TXN_KEYS);
+    const keys = part.map(({ key }) => key);
+    const [earlier, current] = await Promise.all([readVersions(keys, revision), readVersions(keys, 0)]);
+    restorations.push(
+      ...part.map((change, at) => ({ ...change, lease: earlier[at]?.lease, current: current[at] })),
+    );
+  }
+  return restorations;
+}
+
+async function plan(restorations: readonly Restoration[], kept: readonly ByteString[]): Promise<Undoable> {
+  const endedLeases = await findEndedLeases(restorations.flatMap(({ lease }) => lease ?? []));
+  const hasEnded = ({ lease = '0' }: Restoration) => endedLeases.has(lease);
+  const hasRegisteredAgain = ({ previous, current }: Restoration) =>
+    current?.value === previous && current?.lease !== '0';
+  const changes = restorations.filter((change) => !hasEnded(change));
+  const ended = restorations.filter((change) => hasEnded(change) && !hasRegisteredAgain(change));
+  if (changes.length + ended.length + kept.length === 0)
+    throw refusal('the keys already match that revision');
+  checkSize(changes);
+  const unwritable = changes.find(({ key }) => session.value?.access.allows('write', key) !== true);
   if (unwritable !== undefined)
-    throw refusal(`the change includes ${displayLine(unwritable)}, which you may not write`);
-  const results = await readRanges(keys.map((key) => ({ key, end: '' })));
-  const leased = await findLeasedKeys(keys, revision);
-  return { changes, current: results.map(({ pairs }) => pairs[0]), leased, skipped: [] };
+    throw refusal(`the change includes ${displayLine(unwritable.key)}, which you may not write`);
+  return { changes, ended: ended.map(({ key }) => key), kept };
+}
+
+function checkSize(changes: readonly HistoryChange[]): void {
+  if (changes.length > MAX_TXN_KEYS)
+    throw refusal(`more than ${MAX_TXN_KEYS} keys have changed: use confetctl rollback`);
 }
 
 function refusal(message: string): RpcError {

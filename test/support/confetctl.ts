@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
+import { listKeyFiles } from '../../src/backends/index.js';
 import type { CliDeps, CommandExit } from '../../src/cli/confetctl/invocation/deps.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
 import type { Timer } from '../../src/lib/io/clock.js';
@@ -7,7 +8,6 @@ import { findLocalSockets } from '../../src/lib/local-socket/index.js';
 import { nodeDns } from '../../src/lib/net/dns.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
 import { NodeRandom } from '../../src/lib/node/random.js';
-import { listKeyFiles } from '../../src/render/backends/index.js';
 
 export interface Run {
   readonly exitCode: number;

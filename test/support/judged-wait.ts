@@ -1,11 +1,24 @@
 import type { RequestedRenderer } from '../../src/fleet/requests/wait.js';
+import type { RenderWaitResponse } from '../../src/proto/generated/render.js';
 import type { Renderer } from '../../src/render/daemon.js';
-import { judgeChange, judgeRevision } from '../../src/render/status/index.js';
+import { sumUp, type WaitOptions } from '../../src/render/status/index.js';
 
 /** The `wait` of a session, for files that have no session. */
 export function judgedWait(renderer: () => Renderer): RequestedRenderer['wait'] {
-  return async (revision, timeoutMs, options) => {
-    const waited = await renderer().wait(revision, timeoutMs, options);
-    return options.includesEarlier ? judgeRevision(waited) : judgeChange(waited);
-  };
+  return async (revision, timeoutMs, options) =>
+    sumUp(await renderer().wait(revision, timeoutMs, options), options);
+}
+
+/** Adds the verdict of a wait for one change. */
+export function judgeChange(waited: RenderWaitResponse): RenderWaitResponse {
+  return sumUp(waited, {});
+}
+
+/** Adds the verdict of a wait for all files. */
+export function judgeRevision(
+  waited: RenderWaitResponse,
+  ofHost: Parameters<typeof sumUp>[2] = {},
+  options: WaitOptions = {},
+): RenderWaitResponse {
+  return sumUp(waited, { ...options, includesEarlier: true }, ofHost);
 }

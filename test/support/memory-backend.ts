@@ -50,7 +50,7 @@ export class MemoryBackend implements Backend {
 
   async write(writes: Iterable<Write>): Promise<void> {
     await this.#writing();
-    for (const { table, key, value } of writes) this.#set(table, key, value);
+    for (const { table, key, value } of [...writes]) this.#set(table, key, value);
   }
 
   size(): StateSize {

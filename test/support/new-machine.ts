@@ -18,7 +18,7 @@ mount --bind /mnt/etc /etc
 mount --bind /mnt/log /var/log
 mount --bind /mnt/tmp /tmp
 PATH=/mnt/bin:$PATH
-export CONFETD_RUNTIME_DIR=/tmp
+export CONFETD_RUNTIME_DIR=/tmp CONFETD_STATE_HOME=/tmp/state
 cd /
 exec bash /mnt/script.sh
 `;

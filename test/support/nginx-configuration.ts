@@ -2,9 +2,9 @@ import { NodeClock } from '../../src/lib/node/clock.js';
 import {
   type NginxConfiguration,
   readConfiguration,
-} from '../../src/render/service/drivers/nginx/configuration.js';
-import { FileCache, type FileDeps, Snapshot } from '../../src/render/service/drivers/nginx/files.js';
-import { linuxFiles } from '../../src/render/service/os/linux/files.js';
+} from '../../src/services/drivers/nginx/configuration.js';
+import { FileCache, type FileDeps, Snapshot } from '../../src/services/drivers/nginx/files.js';
+import { linuxFiles } from '../../src/services/os/linux/files.js';
 
 /** Reads a configuration of nginx from the real disk, with the contents in `changed` in place of those at their paths. */
 export async function readNginx(

@@ -8,9 +8,9 @@ export const RULES = 'packaging/alerts.yml';
 
 export type Prometheus = Awaited<ReturnType<typeof startPrometheus>>;
 
-/** Starts Prometheus as docs/how-to/monitor.md configures it, but it scrapes and evaluates each second. */
+/** Starts Prometheus as docs/how-to/troubleshoot.md configures it, but it scrapes and evaluates each second. */
 export async function startPrometheus(targets: readonly string[], rules = readFileSync(RULES, 'utf8')) {
-  const page = readFileSync('docs/how-to/monitor.md', 'utf8');
+  const page = readFileSync('docs/how-to/troubleshoot.md', 'utf8');
   const settings = (fencesOf(page).find(({ info }) => info === 'prometheus.yml')?.text ?? '')
     .replace(/targets: .*/, `targets: ${JSON.stringify(targets)}`)
     .replace('scrape_interval: 15s', 'scrape_interval: 1s');

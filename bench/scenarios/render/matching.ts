@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Mirror } from '../../../src/backends/mirror.js';
 import { NodeDisk } from '../../../src/lib/fs/disk.js';
-import { Mirror } from '../../../src/render/backends/mirror.js';
 import { MirrorView } from '../../../src/render/desired/keys/view.js';
-import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
-import type { Template } from '../../../src/render/template/types.js';
+import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.js';
+import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.js';
+import type { Template } from '../../../src/templates/types.js';
 import { makeDirectory, removeDirectory } from '../../cleanup.js';
 import { median } from '../../report.js';
 import type { Bench } from '../../runner.js';

@@ -17,9 +17,6 @@ interface CommandHelp {
   readonly flags: readonly UsageRow[];
 }
 
-/** A flag or a sentence that this many commands have in common is described only once. */
-const MIN_COMMON = 3;
-
 async function loadCommands(): Promise<readonly CommandHelp[]> {
   const commands: CommandHelp[] = [];
   const seen = new Set<unknown>();
@@ -40,17 +37,18 @@ async function loadCommands(): Promise<readonly CommandHelp[]> {
   return commands;
 }
 
-/** The distinct items that occur at least {@link MIN_COMMON} times. */
+/** The distinct items that occur more than once. */
 function common<Item>(items: readonly Item[]): readonly Item[] {
   return items.filter((item, index) => {
     const isSame = (other: Item) => isDeepStrictEqual(other, item);
-    return items.findIndex(isSame) === index && items.filter(isSame).length >= MIN_COMMON;
+    return items.findIndex(isSame) === index && items.filter(isSame).length > 1;
   });
 }
 
 const exampleLine = ([example, purpose]: UsageRow): string => `${example}  # ${purpose}`;
 
-function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
+/** The commands under one heading. The flags and sentences that several of them share come first, and only once. */
+function commandSection(heading: string, commands: readonly CommandHelp[]): Block {
   // The first line of a description continues the summary, so it can't stand alone.
   const commonLines = common(commands.flatMap(({ lines }) => lines.slice(1))).filter((line) => line !== '');
   const allFlags = commands.flatMap(({ flags }) => flags);
@@ -76,19 +74,13 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
     );
   };
 
-  return [
-    section(
-      'What commands have in common',
-      paragraph(
-        'These flags belong to several commands. Each command below names the ones that it takes, and describes any that differ.',
-      ),
-      terms(commonFlags),
-      ...commonLines.map(paragraph),
-    ),
-    ...Object.entries(COMMANDS_BY_HEADING).map(([heading, group]) =>
-      section(heading, ...commands.filter(({ name }) => Object.hasOwn(group, name)).map(describe)),
-    ),
-  ];
+  return section(
+    heading,
+    ...commonLines.map(paragraph),
+    ...(commonFlags.length > 0 ? [paragraph('Common flags of the commands below:')] : []),
+    terms(commonFlags),
+    ...commands.map(describe),
+  );
 }
 
 /** The names of the commands of API 2 that work. The others only say what to use instead. */
@@ -105,6 +97,7 @@ async function api2Names(): Promise<readonly string[]> {
 }
 
 export async function confetctlManual(): Promise<Manual> {
+  const commands = await loadCommands();
   return {
     name: 'confetctl',
     manSection: 1,
@@ -117,8 +110,16 @@ export async function confetctlManual(): Promise<Manual> {
           'Every command takes these flags. You can also set them in the environment: --endpoints is `CONFETCTL_ENDPOINTS` or `ETCDCTL_ENDPOINTS`. The command line takes precedence. `NO_COLOR=1` turns colors off. confetctl warns if one value overrides another, or if a flag is given twice.',
         ),
         terms(flagRows(GLOBAL_FLAGS)),
+        paragraph(
+          'A value on standard input may have 64 MiB, although the store usually accepts far less. A file with a certificate, a key, a token or a password may have 16 MiB, also for confetd.',
+        ),
       ),
-      ...commandSections(await loadCommands()),
+      ...Object.entries(COMMANDS_BY_HEADING).map(([heading, group]) =>
+        commandSection(
+          heading,
+          commands.filter(({ name }) => Object.hasOwn(group, name)),
+        ),
+      ),
       section(
         'Commands of API 2',
         paragraph(

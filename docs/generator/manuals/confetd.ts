@@ -6,11 +6,12 @@ import { DAEMON_FLAGS } from '../../../src/config/flags.js';
 import { UNSUPPORTED_BACKEND_FLAGS } from '../../../src/config/unsupported-backends.js';
 import { formatDuration } from '../../../src/lib/duration.js';
 import type { FlagSet } from '../../../src/lib/flags/spec.js';
-import { flagRows } from '../../../src/lib/flags/usage.js';
+import { flagRows, type UsageRow } from '../../../src/lib/flags/usage.js';
+import { groupsOf } from '../../../src/lib/index.js';
 import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../../../src/main/help.js';
 import { SUBCOMMANDS } from '../../../src/main/subcommands.js';
-import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/settings.js';
-import { FORWARDED_SIGNALS } from '../../../src/render/service/supervisor/supervisor.js';
+import { EXEC_DEFAULTS } from '../../../src/services/supervisor/settings.js';
+import { FORWARDED_SIGNALS } from '../../../src/services/supervisor/supervisor.js';
 import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
 
 const FLAGS: FlagSet = DAEMON_FLAGS;
@@ -21,7 +22,7 @@ const TEMPLATE_WITHOUT_CONFD = section(
     '`confetd render --template IN:OUT` renders the template IN to the file OUT, without a resource. If you give several templates and one fails, nothing is printed or written, and no command is run.',
   ),
   paragraph(
-    'What causes the warning `TemplateMistake` in a resource, such as printing an unset `.Env.PORT`, is an error here. Only a word such as `off` in a condition remains a warning.',
+    'What causes the warning `TemplateMistake` in a resource, such as printing an unset `.Env.PORT`, is an error here. Only a word such as `off` in a condition, and a comparison of numbers as text whose result is right, are merely reported.',
   ),
   paragraph(
     "The template sees all keys, and finds its partials and includes next to IN, or in the working directory if IN is `-`. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host's store, and fails at once if that isn't running.",
@@ -135,6 +136,10 @@ const ENVIRONMENT = section(
       'an existing directory for the socket of `confetctl status`, instead of /run, /tmp or /dev/shm; confetctl needs the same value',
     ],
     [
+      'CONFETD_STATE_HOME',
+      'where the default state directories are, instead of /var/lib/confetd-state for root, and $XDG_STATE_HOME/confetd or ~/.local/state/confetd for others',
+    ],
+    [
       'CONFETD_DEFAULT_X',
       'replaces the default of a flag, for the authors of images: every other setting overrides it, without a warning',
     ],
@@ -183,19 +188,40 @@ const EXIT_STATUS = section(
   ]),
 );
 
+/** Describes each command. A flag that several commands have is described under the first of them. */
 async function commands(): Promise<readonly Block[]> {
   const sections: Block[] = [];
+  const describedUnder = new Map<string, string>();
   for (const [name, entry] of Object.entries(SUBCOMMANDS)) {
     const { usage, flags } = await entry.load();
     const { main, others } = splitFlags(flags);
-    const isShared = (flag: string) => flag === 'backend' || main[flag] === FLAGS[flag];
-    const own = Object.fromEntries(Object.entries(main).filter(([flag]) => !isShared(flag)));
-    const blocks = [...helpText(usage.replace(/^Usage:\n/m, '')), terms(flagRows(own))];
-    if (Object.keys(others).length > 0)
-      blocks.push(
-        paragraph("This command also takes the daemon's flags for conf.d and the backend: see --help-all."),
-      );
-    sections.push(section(`confetd ${name}`, ...blocks));
+    const rows: UsageRow[] = [];
+    const repeated: (readonly [flag: string, command: string])[] = [];
+    for (const [flag, spec] of Object.entries(main)) {
+      if (flag === 'backend' || spec === FLAGS[flag]) continue;
+      const own = flagRows({ [flag]: spec });
+      const first = describedUnder.get(own.join());
+      if (first === undefined) {
+        describedUnder.set(own.join(), name);
+        rows.push(...own);
+      } else repeated.push([flag, first]);
+    }
+    const further = [
+      ...groupsOf(repeated, ([, command]) => command).map(
+        (group) => `${flagList(group.map(([flag]) => flag))} of \`confetd ${group[0][1]}\``,
+      ),
+      ...(Object.keys(others).length > 0
+        ? ["the daemon's flags for conf.d and the backend: see --help-all"]
+        : []),
+    ];
+    sections.push(
+      section(
+        `confetd ${name}`,
+        ...helpText(usage.replace(/^Usage:\n/m, '')),
+        terms(rows),
+        ...(further.length > 0 ? [paragraph(`This command also takes ${further.join(', and ')}.`)] : []),
+      ),
+    );
   }
   return sections;
 }

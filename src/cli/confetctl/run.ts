@@ -6,7 +6,7 @@ import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../ex
 import { srvConflicts } from '../srv-discovery.js';
 import { API_2 } from './etcdctl-v2/registry.js';
 import { Invocation } from './invocation/command.js';
-import { withholdPasswords } from './invocation/credentials.js';
+import { protectPasswords } from './invocation/credentials.js';
 import type { CliDeps } from './invocation/deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './invocation/globals.js';
 import { API_3, COMMANDS, DAEMON_COMMANDS } from './registry.js';
@@ -118,7 +118,7 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
     knownVariables: KNOWN_VARIABLES,
   });
-  withholdPasswords(settings, deps);
+  protectPasswords(settings, deps);
   const { values: globals, conflicts, warnings } = settings;
   for (const warning of [...given.warnings, ...conflicts, ...srvConflicts(settings), ...warnings])
     await deps.stderr(`warning: ${warning}\n`);

@@ -16,6 +16,7 @@ const STATE_COLORS = {
   pending: 'cyan',
   paused: 'yellow',
   blocked: 'yellow',
+  warning: 'yellow',
   failed: 'red',
   offline: 'red',
   stopped: 'dim',

@@ -8,7 +8,7 @@ const COLUMNS = 80;
 export const INDENT = '    ';
 
 /** The label at the start of a line: the state of a file, a hook or a host. All labels have the same width. */
-export type Indicators = Readonly<Record<State | 'offline' | 'stopped', string>>;
+export type Indicators = Readonly<Record<State | 'warning' | 'offline' | 'stopped', string>>;
 
 export const UNICODE_INDICATORS: Indicators = {
   up_to_date: '✓ up to date',
@@ -16,6 +16,7 @@ export const UNICODE_INDICATORS: Indicators = {
   paused: '‖ paused    ',
   blocked: '■ blocked   ',
   failed: '✗ failed    ',
+  warning: '! warning   ',
   offline: '? offline   ',
   stopped: '- stopped   ',
 };
@@ -25,6 +26,7 @@ export const ASCII_INDICATORS: Indicators = {
   paused: 'paused    ',
   blocked: 'BLOCKED   ',
   failed: 'FAILED    ',
+  warning: 'warning   ',
   offline: 'OFFLINE   ',
   stopped: 'stopped   ',
 };

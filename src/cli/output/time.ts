@@ -20,3 +20,9 @@ export function formatMilliseconds(ms: number): string {
 export function formatTook(ms: number): string {
   return ms < 1000 ? formatMilliseconds(ms) : `${(ms / 1000).toFixed(1)} s`;
 }
+
+/** Formats a time in the local time zone, such as `2026-12-23 03:12:07`. */
+export function localTime(unixMs: number): string {
+  // Sweden writes dates as in ISO 8601.
+  return new Date(unixMs).toLocaleString('sv-SE');
+}

@@ -1,6 +1,6 @@
+import type { SourcePosition } from '../../backends/index.js';
 import { ConfetdError, lacksPermission, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
-import type { SourcePosition } from '../../render/backends/index.js';
 import type {
   HookCoordinator,
   HookLock,

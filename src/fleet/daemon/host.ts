@@ -1,10 +1,12 @@
 import { codeOf } from '../../lib/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { RenderHostResponse, RenderStatusResponse } from '../../proto/generated/render.js';
+import type { RenderHostResponse } from '../../proto/generated/render.js';
+import type { StatusForCaller } from '../../proto/index.js';
 import { toEntry, withPrefix } from '../api.js';
+import { withoutHidden } from '../hosts/hidden.js';
 import { listHosts } from '../hosts/list.js';
 import { PROTOCOL } from '../hosts/protocol.js';
-import { buildReport } from '../hosts/report.js';
+import { buildReport, type HostReport } from '../hosts/report.js';
 import { recordsOf } from '../hosts/writer.js';
 import { HOST_LIST_PREFIXES } from '../keys.js';
 import type { LocalMember } from './store.js';
@@ -23,12 +25,12 @@ export interface LocalHost extends Pick<RenderHostResponse, 'name' | 'claimId' |
 /** Says which host this daemon is. The only host stores no report, so with `readStatus` it returns one instead. */
 export async function describeHost(
   { version, member, storeFlags, ...host }: LocalHost,
-  readStatus?: () => Promise<RenderStatusResponse>,
+  readStatus?: () => Promise<StatusForCaller>,
 ): Promise<RenderHostResponse> {
   const { name } = host;
   const isOnly = member === undefined ? storeFlags === undefined : await isOnlyHost(member, name);
-  const status = isOnly ? await readStatus?.() : undefined;
-  const records = status && recordsOf(name, buildReport(status), { version, digest: status.configDigest });
+  const read = isOnly ? await readStatus?.() : undefined;
+  const records = read && recordsOf(name, reportFor(read), { version, digest: read.status.configDigest });
   return {
     ...host,
     version,
@@ -37,6 +39,11 @@ export async function describeHost(
     records: records ?? [],
     storeFlags: [...(storeFlags ?? [])],
   };
+}
+
+function reportFor({ status, visible }: StatusForCaller): HostReport {
+  const report = buildReport(status);
+  return visible === undefined ? report : { ...report, details: withoutHidden(report.details, visible) };
 }
 
 async function isOnlyHost(member: LocalMember, name: string): Promise<boolean> {

@@ -9,7 +9,7 @@ import type { FleetStore, LocalMember } from './store.js';
 
 export interface FleetReportsOptions
   extends Omit<HostReporterOptions, 'memberId'>,
-    Pick<HostReporterDeps, 'ownProblems'> {
+    Pick<HostReporterDeps, 'ownProblems' | 'servedSubtrees'> {
   readonly store: FleetStore;
   readonly member: LocalMember | undefined;
   readonly render: { briefStatus(files: 'reported'): Promise<BriefStatus> };
@@ -79,7 +79,7 @@ export class FleetReports {
 
   async #open(): Promise<void> {
     this.#hasOpened = true;
-    const { store, member, render, ownProblems, log } = this.#options;
+    const { store, member, render, ownProblems, servedSubtrees, log } = this.#options;
     const { signal } = this.#closed;
     const deps = await store.open();
     if (deps === undefined) return;
@@ -88,7 +88,7 @@ export class FleetReports {
     if (signal.aborted) return;
     this.#reporter = new HostReporter(
       { ...this.#options, memberId },
-      { ...deps, status: () => render.briefStatus('reported'), ownProblems, log },
+      { ...deps, status: () => render.briefStatus('reported'), ownProblems, servedSubtrees, log },
     );
   }
 }

@@ -1,9 +1,9 @@
+import { openClusterClient, type SourceSpec } from '../../backends/index.js';
 import type { Client } from '../../client/index.js';
 import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
-import { openClusterClient, type SourceSpec } from '../../render/backends/index.js';
 import { clientApi, type FleetApi } from '../api.js';
 import { currentProcess, ProcessLeases } from '../leases/process-leases.js';
 import type { QueueDeps } from '../queue/queue.js';

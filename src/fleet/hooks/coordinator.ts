@@ -1,10 +1,10 @@
 import { once } from 'node:events';
+import type { SourcePosition } from '../../backends/index.js';
 import { ConfetdError, predecessorKey, storeOrigin } from '../../lib/index.js';
 import { type Log, withTimeout } from '../../lib/io/index.js';
 import { printable } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
-import type { SourcePosition } from '../../render/backends/index.js';
 import type {
   HookCoordinator,
   HookLock,

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
+import { cleanKey } from '../../backends/index.js';
 import { type Backoff, backoffMs, isBug, messageOf } from '../../lib/index.js';
 import { type Log, logUnexpected, sleep, type Timer } from '../../lib/io/index.js';
 import { bytesOf, printableLine, truncated } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { fitsInWait, putOp } from '../../proto/index.js';
-import { cleanKey } from '../../render/backends/index.js';
 import type { AwaitedHosts, HookCoordinator, HostsQuestion, HostsVerdict } from '../../render/hooks/index.js';
 import { keysMeantForUnloadable } from '../../success/index.js';
 import { type Entry, isUnreachable, singleKey } from '../api.js';

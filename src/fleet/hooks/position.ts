@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { SourcePosition } from '../../render/backends/index.js';
+import type { SourcePosition } from '../../backends/index.js';
 import type { Entry } from '../api.js';
 import { IgnoredRecord, parseRecord, RevisionSchema } from '../records/parse.js';
 

@@ -3,6 +3,8 @@
 import * as v from 'valibot';
 
 const MAX_TEXT_LENGTH = 1_000;
+/** Of a subtree that is widened. */
+const MAX_DEPTH = 5;
 
 export const listOf = <Item extends v.GenericSchema>(item: Item) => v.pipe(v.array(item), v.readonly());
 export const StringsSchema = listOf(v.string());
@@ -17,9 +19,18 @@ export function limitJsonLength<Item>(maxLength: number, items: readonly Item[])
   return end < 0 ? items : items.slice(0, end);
 }
 
-/** Returns the subtree of all keys if the subtrees don't fit into `maxLength` characters of JSON. */
+/** Replaces the deepest subtrees with their parents, until all fit into `maxLength` characters of JSON. */
 export function widenSubtrees(maxLength: number, subtrees: readonly string[]): readonly string[] {
-  return JSON.stringify(subtrees).length > maxLength ? [''] : subtrees;
+  let widened = subtrees;
+  for (let depth = MAX_DEPTH; depth >= 0 && JSON.stringify(widened).length > maxLength; depth--)
+    widened = [...new Set(widened.map((subtree) => ancestorOf(subtree, depth)))];
+  return widened;
+}
+
+function ancestorOf(subtree: string, depth: number): string {
+  // A subtree such as `/a/b//` also selects `/a/bc`.
+  const names = subtree.replace(/\/[^/]*\/\/$/, '').split('/');
+  return names.slice(0, depth + 1).join('/');
 }
 
 /** Keeps both ends, because the error is usually at the end of a command's output. */

@@ -2,27 +2,13 @@
 
 import { groupBy, groupsOf } from '../../lib/index.js';
 import { truncatedList, withoutVolatile } from '../../lib/text/index.js';
-import { isForOwnHost, isHalt, type Step, warningLabel } from '../../proto/index.js';
-import { type HostDetails, NO_DETAILS, type ReportedFile } from './details.js';
+import { isForOwnHost, type Step, warningLabel } from '../../proto/index.js';
+import type { HostProblem } from './details.js';
 import { patternFor } from './host-pattern.js';
-import type { ReportedReason } from './reason.js';
+import { isHaltedRollout, isStaleList, PROBLEM_STATES } from './problem.js';
 
-const SEVERITIES = ['failed', 'blocked', 'paused', 'warning', 'pending'] as const;
-
-/** One problem or warning of one file, hook or host. That of a reported file also has the file's other fields. */
-export interface Occurrence extends Partial<Omit<ReportedFile, 'name' | 'state' | 'reason'>> {
-  /** '' if the daemon was asked directly, so that commands reach it without `--hosts`. */
-  readonly host: string;
-  /** The path of a file, or the name of a hook; '' for the host itself, as with an error in conf.d or a lost source. */
-  readonly dest: string;
-  /** The name of a file's resource. */
-  readonly name?: string | undefined;
-  readonly state: (typeof SEVERITIES)[number];
-  readonly reason: Omit<ReportedReason, 'steps'> & { readonly steps?: readonly Step[] | undefined };
-}
-
-/** Occurrences that have the same explanation. The first one speaks for all. */
-export interface Cause<One extends Occurrence = Occurrence> {
+/** Problems that have the same explanation. The first one speaks for all. */
+export interface Cause<One extends HostProblem = HostProblem> {
   readonly occurrences: readonly [One, ...One[]];
   /** The steps of all occurrences, each once. A command for a daemon has the `hosts` that need it. */
   readonly steps: readonly Step[];
@@ -30,37 +16,11 @@ export interface Cause<One extends Occurrence = Occurrence> {
   readonly consequences: readonly Cause<One>[];
 }
 
-/** Lists all that a host's details have to say. */
-export function occurrencesOf(host: string, details: HostDetails = NO_DETAILS): readonly Occurrence[] {
-  const { errors, staleLists = [], files, hooks, warnings, skipped } = details;
-  const ofHost = (state: Occurrence['state'], message: string): Occurrence => ({
-    host,
-    dest: '',
-    state,
-    reason: { code: '', message },
-  });
-  // A `for_each` has no file to warn about, and the details have only the first warnings.
-  const [skippedKey] = warnings.some(({ reason }) => reason.code === 'KeysSkipped') ? [] : skipped;
-  return [
-    ...errors.map((message) => ofHost('failed', message)),
-    ...staleLists.map((reason): Occurrence => ({ host, dest: '', state: 'failed', reason })),
-    ...files.map((file) => ({ ...file, host })),
-    ...hooks.map(({ name, ...hook }) => ({ ...hook, host, dest: name })),
-    ...warnings.map((warning): Occurrence => ({ ...warning, host, state: 'warning' })),
-    ...(skippedKey === undefined
-      ? []
-      : [ofHost('warning', `keys are skipped, such as ${JSON.stringify(skippedKey)}`)]),
-  ];
-}
-
-/** Whether a problem belongs to a followed prefix, which is the reason's `item`, and not to the hosts that report it. */
-export function isStaleList({ code }: Pick<ReportedReason, 'code'>): boolean {
-  return code === 'ListSyncFailing' || code === 'ListSyncGone';
-}
-
 /** Returns the causes, the most severe first. Every occurrence is in exactly one of them, or in one of their consequences. */
-export function groupByCause<One extends Occurrence>(occurrences: readonly One[]): readonly Cause<One>[] {
-  const sorted = occurrences.toSorted((a, b) => SEVERITIES.indexOf(a.state) - SEVERITIES.indexOf(b.state));
+export function groupByCause<One extends HostProblem>(occurrences: readonly One[]): readonly Cause<One>[] {
+  const sorted = occurrences.toSorted(
+    (a, b) => PROBLEM_STATES.indexOf(a.state) - PROBLEM_STATES.indexOf(b.state),
+  );
   const rootOf = rootFinder(sorted);
   return groupsOf(sorted, (one) => fingerprint(rootOf(one))).flatMap((all) =>
     alike(all.filter((one) => rootOf(one) === one)).map((cause) => ({
@@ -70,14 +30,20 @@ export function groupByCause<One extends Occurrence>(occurrences: readonly One[]
   );
 }
 
+/** The occurrences of a cause, and those of its consequences. */
+export function allOccurrences({ occurrences, consequences }: Cause): readonly HostProblem[] {
+  return [...occurrences, ...consequences.flatMap(allOccurrences)];
+}
+
 const MAX_NAMED_FILES = 3;
 const MAX_NAMED_HOSTS = 10;
 
 /** Says what is affected, such as `/etc/nginx/nginx.conf failed on lb1, lb2` or `hook purge#1 is blocked on lb1`. */
 export function headingOf({ occurrences }: Cause): string {
-  const [{ state, dest, host, reason }] = occurrences;
-  if (isStaleList(reason)) return 'a list is stale';
-  if (dest === '' && isHalt(reason)) return `the rollout ${reason.rollout} is halted`;
+  const [first] = occurrences;
+  const { state, dest, host, reason } = first;
+  if (isStaleList(first)) return 'a list is stale';
+  if (isHaltedRollout(first)) return `the rollout ${reason.rollout} is halted`;
   const names = [
     ...new Set(occurrences.map((one) => (one.dest.startsWith('/') ? one.dest : `hook ${one.dest}`))),
   ];
@@ -94,7 +60,7 @@ export function headingOf({ occurrences }: Cause): string {
 const MAX_DEPTH = 4;
 
 /** Returns a function that follows an occurrence to the problem that holds it back, or else returns the occurrence. */
-function rootFinder<One extends Occurrence>(all: readonly One[]): (one: One) => One {
+function rootFinder<One extends HostProblem>(all: readonly One[]): (one: One) => One {
   const problems = all.filter(({ state }) => state !== 'warning' && state !== 'pending');
   const files = new Map(problems.map((one) => [`${one.host}\n${one.dest}`, one]));
   const failures = problems.filter(({ state }) => state === 'failed');
@@ -126,7 +92,7 @@ function rootFinder<One extends Occurrence>(all: readonly One[]): (one: One) => 
   };
 }
 
-function undoneKeys({ reason }: Occurrence): readonly string[] {
+function undoneKeys({ reason }: HostProblem): readonly string[] {
   return reason.steps?.find(({ command }) => command === 'rollback')?.operands ?? [];
 }
 
@@ -134,10 +100,12 @@ function undoneKeys({ reason }: Occurrence): readonly string[] {
 const CONFDIR = /^\/\S*(?=\/(?:conf\.d|templates)\/)/;
 
 /** Leaves out what differs between hosts and files that have the same problem: paths, the item, times and process IDs. */
-function fingerprint({ dest, state, reason: { code, message, by, item = '', rollout } }: Occurrence): string {
+function fingerprint(problem: HostProblem): string {
+  const { dest, state } = problem;
+  const { code, message, by, item = '', rollout } = problem.reason;
   // Each host counts the age of a list by itself.
-  if (isStaleList({ code })) return JSON.stringify([item]);
-  if (dest === '' && isHalt({ code })) return JSON.stringify([code, rollout]);
+  if (isStaleList(problem)) return JSON.stringify([item]);
+  if (isHaltedRollout(problem)) return JSON.stringify([code, rollout]);
   // A hook of the cluster is pending on every host, and each names the part of the wait that it knows.
   if (state === 'pending' && dest !== '' && !dest.startsWith('/')) return JSON.stringify([dest, code]);
   const path = by || dest;
@@ -148,7 +116,7 @@ function fingerprint({ dest, state, reason: { code, message, by, item = '', roll
   return JSON.stringify([state, dest === '', code, text]);
 }
 
-function alike<One extends Occurrence>(all: readonly One[]): readonly Cause<One>[] {
+function alike<One extends HostProblem>(all: readonly One[]): readonly Cause<One>[] {
   return groupsOf(all, fingerprint).map((occurrences) => ({
     occurrences,
     steps: mergeSteps(occurrences),
@@ -157,7 +125,7 @@ function alike<One extends Occurrence>(all: readonly One[]): readonly Cause<One>
 }
 
 /** Each occurrence has its safest step first, so all first steps come before all second ones. */
-function mergeSteps(occurrences: readonly Occurrence[]): readonly Step[] {
+function mergeSteps(occurrences: readonly HostProblem[]): readonly Step[] {
   const all = occurrences
     .flatMap(({ host, reason }) => (reason.steps ?? []).map((step, rank) => ({ host, step, rank })))
     .sort((a, b) => a.rank - b.rank);

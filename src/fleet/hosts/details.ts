@@ -17,11 +17,11 @@ import {
   type State,
   stateName,
 } from '../../proto/index.js';
-import { caveatOf } from '../../success/index.js';
+import { caveatOf, fails } from '../../success/index.js';
 import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
-import { type ReportedProblem, ReportedProblemSchema, reportedProblem } from './problem.js';
-import { type ReportedReason, ReportedReasonSchema, reportedReason } from './reason.js';
+import { daemonProblem, encodeProblem, isTolerated, type Problem, ProblemSchema } from './problem.js';
+import { abridgeReason, type CommonReason, ReasonSchema } from './reason.js';
 import { CountSchema } from './summary.js';
 
 const ChangeSummarySchema = v.object({
@@ -52,7 +52,7 @@ const ReportedFileSchema = v.object({
   state: OutdatedStateSchema,
   /** The revision that the file on disk was rendered from; 0 if there is none in this store's history. */
   revision: RevisionSchema,
-  reason: ReportedReasonSchema,
+  reason: ReasonSchema,
   /** The newest change of a key that wasn't applied to the file, if the host knows it. */
   cause: v.optional(ChangeSummarySchema),
   /** The paths under which the file's template may read keys. */
@@ -61,10 +61,20 @@ const ReportedFileSchema = v.object({
 /** A file that isn't up to date. */
 export type ReportedFile = Readonly<v.InferOutput<typeof ReportedFileSchema>>;
 
+/** A problem with the host that has it. That of a reported file also has the file's other fields. */
+export interface HostProblem extends Problem, Partial<Pick<ReportedFile, 'revision' | 'cause'>> {
+  /** '' if the daemon was asked directly, so that commands reach it without `--hosts`. */
+  readonly host: string;
+  /** The name of a file's resource. */
+  readonly name?: string | undefined;
+  /** Set if only a daemon's list has the problem, and `problemsOfDetails` doesn't. */
+  readonly isOnlyListed?: boolean;
+}
+
 const ReportedHookSchema = v.object({
   name: v.string(),
   state: OutdatedStateSchema,
-  reason: ReportedReasonSchema,
+  reason: ReasonSchema,
 });
 type ReportedHook = Readonly<v.InferOutput<typeof ReportedHookSchema>>;
 
@@ -79,11 +89,11 @@ export const HostDetailsSchema = v.object({
   /** The first errors of conf.d, the templates and the source of the keys. */
   errors: StringsSchema,
   /** The first prefixes that no list sync keeps current; absent if there are none. */
-  staleLists: v.optional(listOf(ReportedReasonSchema)),
+  staleLists: v.optional(listOf(ReasonSchema)),
   /** The first warnings of files. Errors, such as invalid lists, come first, and then doubts that a service has loaded its file. */
-  warnings: listOf(v.object({ dest: v.string(), reason: ReportedReasonSchema })),
+  warnings: listOf(v.object({ dest: v.string(), reason: ReasonSchema })),
   /** The first entries of the daemon's list that are about no file, hook or list, such as its member's; absent if none. */
-  problems: v.optional(listOf(ReportedProblemSchema)),
+  problems: v.optional(listOf(ProblemSchema)),
   /** The most recently written keys that are skipped. A directory ends with a slash. */
   skipped: StringsSchema,
   /** The most severe state that didn't fit into `files`, `hooks` or `warnings`; absent if all their problems are listed. */
@@ -116,23 +126,27 @@ const MAX_SKIPPED_LENGTH = 5_000;
 /** The details have no timestamps or countdowns of their own, so they only change when the status does. */
 export function buildDetails(status: RenderStatusResponse): HostDetails {
   const files = outdated(status.resources);
-  const hooks = outdated(status.hooks);
+  // An optional hook must not displace one that counts.
+  const hooks = outdated(status.hooks)
+    .map(reportedHook)
+    .sort((a, b) => Number(isTolerated(a)) - Number(isTolerated(b)));
   const count = (state: State): number => files.filter((file) => file.state === state).length;
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
-  const weight = (warning: ReportedReason): number => (warning.isError ? 2 : Number(isUnconfirmed(warning)));
+  const weight = (warning: Pick<Problem, 'reason'>): number =>
+    fails(warning, 'status') ? 2 : Number(isUnconfirmed(warning.reason));
   const warnings = status.resources
     .flatMap(({ dest, status }) =>
-      (status?.warnings ?? []).map((warning) => ({ dest, reason: reportedReason(warning) })),
+      (status?.warnings ?? []).map((warning) => ({ dest, reason: abridgeReason(warning) })),
     )
-    .sort((a, b) => weight(b.reason) - weight(a.reason));
+    .sort((a, b) => weight(b) - weight(a));
   // Each list is sorted by severity, so its first entry beyond the bound is the most severe one that is left out.
   const unlisted = [
     files[MAX_FILES]?.state,
-    hooks[MAX_HOOKS]?.state,
-    warnings[MAX_WARNINGS]?.reason.isError && 'failed',
+    hooks.slice(MAX_HOOKS).find((hook) => !isTolerated(hook))?.state,
+    warnings.slice(MAX_WARNINGS).some((warning) => fails(warning, 'status')) && 'failed',
   ];
   const unlistedProblem = STATES.filter(isProblem).find((state) => unlisted.includes(state));
-  const staleLists = status.staleLists.slice(0, MAX_ERRORS).map(({ reason }) => reportedReason(reason));
+  const staleLists = status.staleLists.slice(0, MAX_ERRORS).map(({ reason }) => abridgeReason(reason));
   const problems = daemonProblems(status);
   return {
     files: files.slice(0, MAX_FILES).map((file) => reportedFile(file, status.changedRevision)),
@@ -142,7 +156,7 @@ export function buildDetails(status: RenderStatusResponse): HostDetails {
       paused: count('paused'),
       pending: count('pending'),
     },
-    hooks: hooks.slice(0, MAX_HOOKS).map(reportedHook),
+    hooks: hooks.slice(0, MAX_HOOKS),
     hookCount: hooks.length,
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
     ...(staleLists.length > 0 && { staleLists }),
@@ -162,7 +176,7 @@ function daemonProblems({
   resources,
   hooks,
   staleLists,
-}: RenderStatusResponse): readonly ReportedProblem[] {
+}: RenderStatusResponse): readonly Problem[] {
   const described = new Set([
     ...resources.map(({ dest }) => dest),
     ...hooks.map(({ name }) => name),
@@ -174,7 +188,36 @@ function daemonProblems({
         !described.has(subject) && scope !== 'cluster' && reason?.code !== 'HostWarning',
     )
     .slice(0, MAX_PROBLEMS)
-    .map(reportedProblem);
+    .map((entry) => encodeProblem(daemonProblem(entry)));
+}
+
+/** Lists all that a host's details say about its files, its hooks, its keys and its configuration. */
+export function problemsOfDetails(host: string, details: HostDetails = NO_DETAILS): readonly HostProblem[] {
+  const { errors, staleLists = [], files, hooks, warnings, skipped } = details;
+  const ofHost = (state: Problem['state'], message: string) => ({
+    dest: '',
+    state,
+    reason: { code: '', message },
+  });
+  // A `for_each` has no file to warn about, and the details have only the first warnings.
+  const [skippedKey] = warnings.some(({ reason }) => reason.code === 'KeysSkipped') ? [] : skipped;
+  const problems: readonly Problem[] = [
+    ...errors.map((message) => ofHost('failed', message)),
+    ...staleLists.map((reason): Problem => ({ dest: '', state: 'failed', reason })),
+    ...files,
+    ...hooks.map(
+      ({ name, ...hook }): Problem => ({
+        ...hook,
+        dest: name,
+        ...(isTolerated(hook) && { state: 'warning' }),
+      }),
+    ),
+    ...warnings.map((warning): Problem => ({ ...warning, state: 'warning' })),
+    ...(skippedKey === undefined
+      ? []
+      : [ofHost('warning', `keys are skipped, such as ${JSON.stringify(skippedKey)}`)]),
+  ];
+  return problems.map((problem) => ({ ...problem, host }));
 }
 
 /** Returns a text that is equal for equivalent details. It omits what varies when a failure repeats, such as times. */
@@ -186,7 +229,7 @@ export function detailsFingerprint(details: HostDetails): string {
 }
 
 /** Whether a warning says that a service is stopped, or may not have loaded its file. */
-export function isUnconfirmed(warning: Omit<ReportedReason, 'steps'>): boolean {
+export function isUnconfirmed(warning: CommonReason): boolean {
   return caveatOf(warning) === 'unconfirmed';
 }
 
@@ -206,10 +249,10 @@ export function reportedState(status: Status | undefined): State {
   return status?.triesNewerChange ? 'pending' : stateName(status);
 }
 
-function reasonOf(status: Status | undefined): ReportedReason {
+function reasonOf(status: Status | undefined): ReportedFile['reason'] {
   return status?.triesNewerChange
     ? { code: 'Applying', message: `is trying a newer change after ${status.reason?.code}` }
-    : reportedReason(status?.reason);
+    : abridgeReason(status?.reason);
 }
 
 /** Sorted by severity, so that many paused files don't displace one that has failed. */
@@ -226,7 +269,7 @@ function outdated<Item extends Pick<ResourceStatus, 'status'>>(items: readonly I
  * Fields that a report doesn't copy by name. It derives its state, revision and warnings from most of them, and leaves out
  * `retryAt`, because each retry would then rewrite the report.
  */
-type NotCopied = 'status' | 'appliedRevision' | 'triesNewerChange' | 'warnings' | 'retryAt';
+type NotCopied = 'status' | 'appliedRevision' | 'triesNewerChange' | 'isPauseIdle' | 'warnings' | 'retryAt';
 /** Only the host's own status has these fields. */
 type UnreportedOfFile =
   | keyof Omit<ResourceCounters, 'name' | 'dest'>
@@ -280,6 +323,7 @@ function reportedHook({ name, state, status }: HookStatus & Pick<ReportedHook, '
   >;
 }
 
+/** Omits the message, because a user may be allowed to read the reports, but not the key. */
 function changeSummary({ key, revision, deleted, changedBy, changedAt }: ChangedKey): ChangeSummary {
   return {
     key: truncateMiddle(key),
@@ -287,5 +331,5 @@ function changeSummary({ key, revision, deleted, changedBy, changedAt }: Changed
     deleted,
     author: changedBy,
     at: changedAt,
-  } satisfies EveryField<ChangedKey, 'changedBy' | 'changedAt'>;
+  } satisfies EveryField<ChangedKey, 'changedBy' | 'changedAt' | 'message'>;
 }

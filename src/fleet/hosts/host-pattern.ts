@@ -72,6 +72,12 @@ export function patternFor(hosts: readonly string[]): string {
   return [...new Set(hosts)].map((host) => host.replace(/[*?[\\!@]/g, '\\$&').replace(/[,\s]/g, '?')).join();
 }
 
+/** Returns a test for whether a pattern names a host without a glob. */
+export function nameMatcher(pattern: string): (host: string) => boolean {
+  const parts = new Set(globsOf(pattern));
+  return (host) => parts.has(patternFor([host]));
+}
+
 /** The hosts that `*` or a result of {@link patternFor} selects. Other globs select none, so none has to be compiled. */
 export function listedHosts(pattern: string, hosts: readonly string[]): readonly string[] {
   if (pattern === '*') return hosts;

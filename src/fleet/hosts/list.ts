@@ -44,6 +44,11 @@ export function startingHost({ name, version = '', protocol }: StartingHost): Ho
   };
 }
 
+/** The subtrees whose changes a stopped host misses, although its services go on using their keys. */
+export function missedSubtrees({ presence, summary }: Host): readonly string[] {
+  return (presence === 'stopped' && summary?.served) || [];
+}
+
 type HostEntry = Pick<Entry, 'key' | 'value' | 'lease' | 'modRevision'>;
 
 /** Lists the hosts, given the keys of `alive/`, `hosts/` and `members/`. Other keys are skipped. */

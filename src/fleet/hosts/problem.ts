@@ -1,18 +1,121 @@
+// The one shape of what is wrong, for the hosts' records and answers, for confetctl and for the page.
+
 import * as v from 'valibot';
-import type { Problem } from '../../proto/generated/render.js';
-import type { EveryField } from '../../proto/index.js';
-import { ReportedReasonSchema, reportedReason } from './reason.js';
+import { type Status, Status_State } from '../../proto/generated/render.js';
+import { isHalt, type State, stateName } from '../../proto/index.js';
+import { fails, findingOf, type Graded } from '../../success/index.js';
+import { abridgeReason, type CommonReason, NO_REASON, ReasonSchema } from './reason.js';
 import { CountSchema } from './summary.js';
 
-/** See `Problem` in render.proto. */
-export const ReportedProblemSchema = v.object({
-  subject: v.string(),
-  reason: ReportedReasonSchema,
-  more: CountSchema,
-});
-/** An entry of a daemon's list of problems, as a host writes it into the store. */
-export type ReportedProblem = Readonly<v.InferOutput<typeof ReportedProblemSchema>>;
+/** The most severe first. What has only a warning is up to date. */
+export const PROBLEM_STATES = ['failed', 'blocked', 'paused', 'warning', 'pending'] as const;
 
-export function reportedProblem({ subject, reason, more }: Problem): ReportedProblem {
-  return { subject, reason: reportedReason(reason), more } satisfies EveryField<Problem, 'scope'>;
+/** A problem, a warning or a pending change. See `Problem` in render.proto for the optional fields. */
+export interface Problem {
+  /** The path of a file, or the name of a hook; '' for anything else, such as an error in conf.d or a lost source. */
+  readonly dest: string;
+  readonly state: (typeof PROBLEM_STATES)[number];
+  readonly reason: CommonReason;
+  /** Only an entry of a daemon's list has these. */
+  readonly subject?: string | undefined;
+  readonly scope?: string | undefined;
+  readonly more?: number | undefined;
+  /** Only the answer to a wait has these. */
+  readonly previousFile?: string | undefined;
+  readonly mayRead?: boolean | undefined;
+}
+
+/** Reads what {@link encodeProblem} has written. In earlier releases, a report has neither `dest` nor `state`. */
+export const ProblemSchema = v.pipe(
+  v.object({
+    dest: v.optional(v.string(), ''),
+    state: v.optional(v.picklist(PROBLEM_STATES)),
+    reason: ReasonSchema,
+    subject: v.optional(v.string()),
+    more: v.optional(CountSchema.wrapped),
+    previousFile: v.optional(v.string()),
+    mayRead: v.optional(v.boolean()),
+  }),
+  v.transform(({ dest, state, ...rest }): Problem => ({ dest, state: state ?? daemonState(rest), ...rest })),
+);
+
+/** Abridges a problem for a report or an answer. */
+export function encodeProblem({
+  dest,
+  state,
+  reason,
+  subject,
+  more,
+  previousFile,
+  mayRead,
+}: Problem): Problem {
+  return {
+    dest,
+    state,
+    reason: abridgeReason(reason),
+    ...(subject !== undefined && { subject }),
+    ...(more && { more }),
+    ...(previousFile && { previousFile }),
+    ...(mayRead && { mayRead }),
+  };
+}
+
+/** The reason of a file or a hook, from its status or from the response to a wait. */
+export function problemOf(
+  dest: string,
+  status: (Pick<Status, 'state' | 'reason'> & Pick<Problem, 'previousFile' | 'mayRead'>) | undefined,
+): Problem {
+  const { reason = NO_REASON, previousFile, mayRead } = status ?? {};
+  const state = stateName(status);
+  const isWarning = state === 'up_to_date' || status?.state === Status_State.UNSPECIFIED;
+  return {
+    dest,
+    state: isWarning || isTolerated({ state, reason }) ? 'warning' : state,
+    reason,
+    previousFile,
+    mayRead,
+  };
+}
+
+/** Whether a hook has failed or is blocked, but is optional, so that this counts as a warning. */
+export function isTolerated(hook: {
+  readonly state: State;
+  readonly reason: CommonReason | undefined;
+}): boolean {
+  const { state, reason } = hook;
+  return (state === 'failed' || state === 'blocked') && reason?.isOptional === true;
+}
+
+/** An entry of a daemon's list that is about no file or hook, abridged. */
+export function daemonProblem(
+  entry: Pick<Problem, 'subject' | 'scope' | 'more'> & { readonly reason?: CommonReason | undefined },
+): Problem {
+  const { subject, scope, more } = entry;
+  const reason = abridgeReason(entry.reason);
+  return { dest: '', state: daemonState({ reason }), reason, subject, scope, more };
+}
+
+function daemonState({ reason }: Pick<Problem, 'reason'>): Problem['state'] {
+  if (isHalt(reason)) return 'blocked';
+  return fails({ reason }, 'status') ? 'failed' : 'warning';
+}
+
+/** Whether a problem belongs to a followed prefix, which is the reason's `item`. */
+export function isStaleList(problem: Graded): boolean {
+  return findingOf(problem, 'wait') === 'stale';
+}
+
+/** Whether a problem says that a rollout is halted, and not that the halt blocks a file. */
+export function isHaltedRollout({ dest, reason }: Problem): boolean {
+  return dest === '' && isHalt(reason);
+}
+
+/** Whether a problem belongs to the host that tells of it, rather than to the cluster, a rollout or a list. */
+export function isOfHost(problem: Problem): boolean {
+  return problem.scope !== 'cluster' && !isHaltedRollout(problem) && !isStaleList(problem);
+}
+
+/** How a problem counts for the state of its host: a warning that fails `status` counts as a failure. */
+export function countedState(problem: Problem): Problem['state'] {
+  return problem.state === 'warning' && fails(problem, 'status') ? 'failed' : problem.state;
 }

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { NextStep, Reason } from '../../proto/generated/render.js';
-import { type EveryField, STEP_COMMANDS } from '../../proto/index.js';
+import { type EveryField, STEP_COMMANDS, type Step } from '../../proto/index.js';
 import { RevisionSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle } from './bounds.js';
 
@@ -31,7 +31,7 @@ type Unreported =
   | 'since';
 
 /** See `Reason` in render.proto. Fields that don't apply are absent. */
-export const ReportedReasonSchema = v.object({
+export const ReasonSchema = v.object({
   code: v.string(),
   /** After a failure, this includes the last lines of the command or the service. */
   message: v.string(),
@@ -43,21 +43,30 @@ export const ReportedReasonSchema = v.object({
   rolledBack: v.optional(v.boolean()),
   item: v.optional(v.string()),
   isExpected: v.optional(v.boolean()),
+  isOptional: v.optional(v.boolean()),
   by: v.optional(v.string()),
   rollout: v.optional(v.string()),
   host: v.optional(v.string()),
 } satisfies EveryField<Reason, Unreported>);
-/** A reason or a warning, as a host writes it into the store. */
-export type ReportedReason = Readonly<v.InferOutput<typeof ReportedReasonSchema>>;
+
+/** The fields of a reason or a warning that all readers have. A daemon that is asked directly sends more. */
+export type CommonReason = Readonly<Omit<v.InferOutput<typeof ReasonSchema>, 'steps'>> & {
+  readonly steps?: readonly Step[] | undefined;
+};
+
+export const NO_REASON = { code: '', message: '' };
 
 /** In characters of JSON. */
 const MAX_STEPS_LENGTH = 1_200;
 
-export function reportedReason(reason: Reason | undefined): ReportedReason {
-  if (reason === undefined) return { code: '', message: '' };
-  const steps = reason.steps.map((step) => ({ ...nonEmptyFields(StepSchema, step), text: step.text }));
+/** Limits the size of a reason, and leaves out the fields that records don't have. */
+export function abridgeReason(reason: CommonReason = NO_REASON): v.InferOutput<typeof ReasonSchema> {
+  const steps = (reason.steps ?? []).map((step) => ({
+    ...nonEmptyFields(StepSchema, step),
+    text: step.text,
+  }));
   return {
-    ...nonEmptyFields(ReportedReasonSchema, { ...reason, steps: limitJsonLength(MAX_STEPS_LENGTH, steps) }),
+    ...nonEmptyFields(ReasonSchema, { ...reason, steps: limitJsonLength(MAX_STEPS_LENGTH, steps) }),
     code: reason.code,
     message: truncateMiddle(reason.message),
   };

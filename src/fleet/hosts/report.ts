@@ -1,6 +1,7 @@
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { type BriefStatus, STATES } from '../../proto/index.js';
-import { buildDetails, type HostDetails } from './details.js';
+import { buildDetails, type HostDetails, problemsOfDetails } from './details.js';
+import { countedState, isOfHost, isTolerated } from './problem.js';
 import { buildResources, type HostResources } from './resources.js';
 import type { HostSummary } from './summary.js';
 
@@ -19,14 +20,14 @@ export function buildReport(status: RenderStatusResponse, fileCount = status.res
   const { resources: files, hooks, skippedKeys, filesKnown, sourceError, changedRevision } = status;
   const details = buildDetails(status);
   const states = [
-    ...[...details.files, ...details.hooks].map(({ state }) => state),
-    details.errors.length > 0 && 'failed',
-    details.warnings.some(({ reason }) => reason.isError) && 'failed',
+    ...problemsOfDetails('', details).filter(isOfHost).map(countedState),
     !filesKnown && 'pending',
   ];
   // A stale list is no failure of this host. The count tells readers that the details have something to say.
   const warnings =
-    status.staleLists.length + files.reduce((sum, { status }) => sum + (status?.warnings.length ?? 0), 0);
+    status.staleLists.length +
+    details.hooks.filter(isTolerated).length +
+    files.reduce((sum, { status }) => sum + (status?.warnings.length ?? 0), 0);
   return {
     summary: {
       state: STATES.find((state) => states.includes(state)) ?? 'up_to_date',

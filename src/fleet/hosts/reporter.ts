@@ -34,6 +34,8 @@ export interface HostReporterDeps extends NameClaimDeps {
   readonly status: () => Promise<BriefStatus>;
   /** The rest of the daemon's list, such as its member's problems. No event tells of these, so each refresh compares them. */
   readonly ownProblems?: (() => Promise<readonly Problem[]>) | undefined;
+  /** Asked when the host stops: see `HostSummary.served`. */
+  readonly servedSubtrees?: (() => Promise<readonly string[]>) | undefined;
 }
 
 /** Most changes are applied within this time, and then take a single read. */
@@ -127,10 +129,13 @@ export class HostReporter {
   async close(): Promise<void> {
     this.#closed.abort();
     this.changed();
+    // Without a renderer, no service is known to run.
+    const looking = this.#deps.servedSubtrees?.().catch(() => undefined);
+    const served = looking && (await withTimeout(this.#deps.clock, CLOSE_TIMEOUT_MS, looking));
     const stop = async (): Promise<void> => {
       await this.#done;
       // A full store rejects the put, but not the revocation.
-      await this.#mutex.run(() => this.#writer.markStopped()).catch(() => undefined);
+      await this.#mutex.run(() => this.#writer.markStopped(served ?? [])).catch(() => undefined);
       await this.#claim.release();
     };
     await withTimeout(this.#deps.clock, CLOSE_TIMEOUT_MS, stop()).catch(() => undefined);

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
+import { inSubtrees } from '../../backends/index.js';
 import { groupsOf } from '../../lib/index.js';
 import type { DeclaredResource, RenderStatusResponse } from '../../proto/generated/render.js';
 import type { EveryField } from '../../proto/index.js';
-import { inSubtrees } from '../../render/backends/index.js';
 import { limitJsonLength, listOf, StringsSchema, widenSubtrees } from './bounds.js';
 import type { Host } from './list.js';
 

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { STATES } from '../../proto/index.js';
 import { RevisionSchema } from '../records/parse.js';
+import { StringsSchema } from './bounds.js';
 import { ReleaseSchema } from './protocol.js';
 
 export const CountSchema = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
@@ -27,7 +28,9 @@ export const HostSummarySchema = v.object({
   member: v.optional(v.string()),
   /** Its confetd has shut down cleanly. */
   stopped: v.optional(v.boolean(), false),
+  /** With `stopped`: the subtrees that the files of its running services read. A host with `--ephemeral` names none. */
+  served: v.optional(StringsSchema),
 });
 
-/** The record `hosts/NAME`, whose size doesn't depend on the host's files. */
+/** The record `hosts/NAME`, whose size doesn't depend on the files of a running host. */
 export type HostSummary = Readonly<v.InferOutput<typeof HostSummarySchema>>;

@@ -11,11 +11,13 @@ import {
   hostKeys,
   MEMBERS_PREFIX,
   RESOURCES_PREFIX,
+  STOPPED_PREFIX,
 } from '../keys.js';
 import { grantAnonymous, OnDemandLease } from '../leases/lease.js';
 import type { ProcessLeases } from '../leases/process-leases.js';
 import { hasLease, notPutAfter } from '../records/compares.js';
 import { readKey } from '../records/single-key.js';
+import { widenSubtrees } from './bounds.js';
 import { detailsFingerprint, NO_DETAILS } from './details.js';
 import type { Host } from './list.js';
 import type { NameClaim } from './name-claim.js';
@@ -39,6 +41,9 @@ const SHARED_RECORDS = [
   ['details', DETAILS_PREFIX],
   ['resources', RESOURCES_PREFIX],
 ] as const;
+
+/** In characters of JSON. */
+const MAX_SERVED_LENGTH = 5_000;
 
 /** 48 bits in base64. */
 const HASH_LENGTH = 8;
@@ -80,6 +85,7 @@ export class RecordWriter {
       written === undefined ? source.member : undefined,
     );
     operations.push(...former.flatMap((host) => hostKeys(host.name).map(remove)));
+    if (written === undefined) operations.push(remove(STOPPED_PREFIX + name));
     const hasManagedFiles = summary.files > 0 || former.some(({ isRequired }) => isRequired);
     if (source.member !== undefined && hasManagedFiles && !written?.summary.files)
       operations.push(put(MEMBERS_PREFIX + name, source.member, 0n));
@@ -102,11 +108,18 @@ export class RecordWriter {
   }
 
   /** Says in the summary that the host has stopped, and deletes its `alive` key in the same revision. */
-  async markStopped(): Promise<void> {
+  async markStopped(subtrees: readonly string[]): Promise<void> {
     if (this.#written === undefined) return;
     const { name, summary } = this.#written;
-    const stop = put(HOSTS_PREFIX + name, encode({ ...summary, stopped: true }), await this.#lease.acquire());
-    await this.#commit(name, [], [stop, remove(ALIVE_PREFIX + name)]);
+    const served = subtrees.length === 0 ? undefined : widenSubtrees(MAX_SERVED_LENGTH, subtrees);
+    const last = encode({ ...summary, stopped: true, served });
+    const operations = [
+      put(HOSTS_PREFIX + name, last, await this.#lease.acquire()),
+      remove(ALIVE_PREFIX + name),
+    ];
+    if (served !== undefined && summary.member !== undefined)
+      operations.push(put(STOPPED_PREFIX + name, last, 0n));
+    await this.#commit(name, [], operations);
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Clock } from '../../lib/io/index.js';
-import { linuxOs, type Probe, probe } from '../../render/service/index.js';
+import { linuxOs, type Probe, probe } from '../../services/index.js';
 import type { HealthCheck } from './health.js';
 
 /**

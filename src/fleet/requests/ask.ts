@@ -3,14 +3,14 @@ import { type Clock, type Random, sleep } from '../../lib/io/index.js';
 import { bytesOf, printableLine } from '../../lib/text/index.js';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
-import { hostMatcher } from '../hosts/host-pattern.js';
+import { hostMatcher, nameMatcher } from '../hosts/host-pattern.js';
 import { type Host, listHosts, type StartingHost, startingHost } from '../hosts/list.js';
 import { describeMismatch } from '../hosts/protocol.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, STOPPED_PREFIX } from '../keys.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
 import { readKey } from '../records/single-key.js';
-import { awaitsAllMembers, type Uncounted, whyUncounted } from './counted.js';
+import { awaitsAllMembers, type Counting, type Uncounted, whyUncounted } from './counted.js';
 import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, SHARED_SCOPE, scopePrefix } from './keys.js';
 import {
   type FleetAnswer,
@@ -29,7 +29,7 @@ export interface AskDeps {
   readonly random: Random;
 }
 
-export interface AskOptions<Kind extends RequestKind> {
+export interface AskOptions<Kind extends RequestKind> extends Counting {
   readonly timeoutMs: number;
   /** Has the effect of the timeout. */
   readonly signal?: AbortSignal;
@@ -37,8 +37,6 @@ export interface AskOptions<Kind extends RequestKind> {
   readonly members: readonly string[];
   /** Hosts that are known to run, although their records may not say so: they are starting, or store none. */
   readonly starting?: readonly StartingHost[];
-  /** See `removedMembers`. */
-  readonly removed?: readonly string[];
   /** The scopes in which the user may write; by default, the shared one. */
   readonly scopes?: readonly string[];
   /** Names the program that asks, if a host speaks another protocol; by default, `this confetd`. */
@@ -77,8 +75,8 @@ const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
 
 /**
  * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is
- * offline, or until the timeout. Hosts that start meanwhile count too. A drain also waits for those that are stopped or
- * offline, because their load balancers may still run. `counted.ts` has the rules.
+ * offline, or until the timeout. Hosts that start meanwhile count too. A stopped host that counts is waited for, as it
+ * may be restarting, and a drain also waits for offline ones. `counted.ts` has the rules.
  * @throws `failed_precondition` if the request or its revision is lost, as after a restore, or if a host that counts
  * speaks another protocol; `invalid_argument` if a host refuses the request; the store's error if it can't be written.
  */
@@ -170,10 +168,14 @@ class Collector<Kind extends RequestKind> {
   readonly #request: OpenRequest;
   readonly #content: FleetRequest<Kind>;
   readonly #isSelected: (host: string) => boolean;
+  /** Whether the pattern names a host without a glob. Such a host counts, whatever its records say. */
+  readonly #isNamed: (host: string) => boolean;
   readonly #deps: AskDeps;
   readonly #done = new AbortController();
   #changed = new AbortController();
-  readonly #copies: Readonly<Record<'request' | 'answers' | 'alive' | 'summaries' | 'members', Copy>>;
+  readonly #copies: Readonly<
+    Record<'request' | 'answers' | 'alive' | 'summaries' | 'members', Copy> & { stopped?: Copy }
+  >;
   /** Every host that has been seen, and since when it has been stopped or offline, by Clock.monotonicMs(). */
   readonly #offlineSince = new Map<string, number | undefined>();
   /** The hosts whose records have shown them running. */
@@ -186,6 +188,8 @@ class Collector<Kind extends RequestKind> {
     this.#request = request;
     this.#content = content;
     this.#isSelected = hostMatcher(content.hosts);
+    // A control reports each host that it hasn't reached, without waiting for it.
+    this.#isNamed = nameMatcher(kind === 'control' ? '' : content.hosts);
     this.#deps = deps;
     this.#copies = {
       request: this.#follow(singleKey(request.key)),
@@ -193,6 +197,8 @@ class Collector<Kind extends RequestKind> {
       alive: this.#follow(withPrefix(ALIVE_PREFIX)),
       summaries: this.#follow(withPrefix(HOSTS_PREFIX)),
       members: this.#follow(withPrefix(MEMBERS_PREFIX)),
+      // A drain counts all members anyway, and its user may not read these records.
+      ...(kind === 'wait' && { stopped: this.#follow(withPrefix(STOPPED_PREFIX)) }),
     };
   }
 
@@ -251,7 +257,8 @@ class Collector<Kind extends RequestKind> {
 
   #awaitedUntilMs(silent: readonly Host[]): number {
     const awaitsOffline = this.#kind === 'drain' || this.#kind === 'files';
-    if (awaitsOffline && silent.length > 0) return Number.POSITIVE_INFINITY;
+    if (silent.some(({ presence }) => awaitsOffline || presence === 'stopped'))
+      return Number.POSITIVE_INFINITY;
     const untilMs = ({ name }: Host) => (this.#offlineSince.get(name) ?? Number.POSITIVE_INFINITY) + GRACE_MS;
     return silent.reduce((latest, host) => Math.max(latest, untilMs(host)), 0);
   }
@@ -274,22 +281,33 @@ class Collector<Kind extends RequestKind> {
     );
   }
 
-  #replies({
-    members,
-    starting = [],
-    removed = [],
-    asker = 'this confetd',
-  }: AskOptions<Kind>): Replies<Kind> {
-    const { answers, alive, summaries, members: required } = this.#copies;
+  /** The hosts' summaries, by key. That of a member which has left a service running lasts until `forget`. */
+  #summaries(): ReadonlyMap<string, Entry> {
+    const { summaries, members, stopped } = this.#copies;
+    const all = new Map(summaries.entries);
+    for (const entry of stopped?.entries.values() ?? []) {
+      const name = entry.key.slice(STOPPED_PREFIX.length);
+      const key = HOSTS_PREFIX + name;
+      // Readers ignore a summary that has no lease.
+      if (!all.has(key) && members.entries.has(MEMBERS_PREFIX + name))
+        all.set(key, { ...entry, key, lease: 1n });
+    }
+    return all;
+  }
+
+  #replies(options: AskOptions<Kind>): Replies<Kind> {
+    const { members, starting = [], asker = 'this confetd' } = options;
+    const { answers, alive, members: required } = this.#copies;
+    const summaries = this.#summaries();
     const { revision, lease, answers: prefix } = this.#request;
     const nowMs = this.#deps.clock.monotonicMs();
-    // A member whose report has expired is a host only for a request that waits for all members.
-    const records = [...required.entries.values()].filter(
-      ({ key }) =>
-        awaitsAllMembers(this.#kind, this.#content) ||
-        summaries.entries.has(HOSTS_PREFIX + key.slice(MEMBERS_PREFIX.length)),
-    );
-    const list = listHosts([...alive.entries.values(), ...summaries.entries.values(), ...records]);
+    // A member whose report has expired is a host only for a request that names it, or waits for all members.
+    const awaitsAll = awaitsAllMembers(this.#kind, this.#content);
+    const records = [...required.entries.values()].filter(({ key }) => {
+      const name = key.slice(MEMBERS_PREFIX.length);
+      return awaitsAll || this.#isNamed(name) || summaries.has(HOSTS_PREFIX + name);
+    });
+    const list = listHosts([...alive.entries.values(), ...summaries.values(), ...records]);
     const hosts = new Map(list.hosts.map((host) => [host.name, host]));
     for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
     for (const { value } of alive.entries.values()) if (value !== '') this.#claimIds.add(value);
@@ -323,9 +341,10 @@ class Collector<Kind extends RequestKind> {
       const host: Host | undefined = isUnlisted
         ? { name, presence: 'running', summary: undefined }
         : hosts.get(name);
-      const why = host && whyUncounted(host, this.#kind, this.#content, removed);
+      const why = host && whyUncounted(host, this.#kind, this.#content, options);
       if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });
       else if (answer !== undefined && !pending.has(name)) answered.push({ name, answer });
+      else if (this.#isNamed(name)) silent.push(host ?? { name, presence: 'offline', summary: undefined });
       else if (host === undefined) uncounted.push({ name, why: seen.has(name) ? 'removed' : 'unreported' });
       else if (why !== undefined) uncounted.push({ name, why });
       else silent.push(host);

@@ -1,6 +1,10 @@
 import { ConfetdError, codeOf, formatDuration, messageOf } from '../../lib/index.js';
 import { filesNamed, truncatedList } from '../../lib/text/index.js';
-import type { RenderAcceptResponse, RenderStatusResponse } from '../../proto/generated/render.js';
+import type {
+  RenderAcceptResponse,
+  RenderPauseResponse,
+  RenderStatusResponse,
+} from '../../proto/generated/render.js';
 import { truncateMiddle } from '../hosts/bounds.js';
 import type { FleetAnswer, FleetRequest } from './records.js';
 import type { Handler } from './responder.js';
@@ -11,7 +15,7 @@ export type Control = Omit<FleetRequest<'control'>, 'hosts'>;
 
 /** The operator's calls of a host's API. `dest` is the path of a file, the name of a hook, or undefined for all of them. */
 export interface Controls {
-  pause(dest: string | undefined, forMs: number, by: string): Promise<unknown>;
+  pause(dest: string | undefined, forMs: number, by: string): Promise<RenderPauseResponse>;
   resume(dest: string | undefined): Promise<unknown>;
   retry(dest: string | undefined): Promise<readonly string[]>;
   accept(dest: string | undefined): Promise<RenderAcceptResponse>;
@@ -22,6 +26,12 @@ const MAX_NAMED = 5;
 const EVERYTHING = "this host's files and hooks";
 /** A file that is pending for longer waits for something else than the keys. */
 const WAIT_BEFORE_ACCEPT_MS = 5_000;
+
+/** What one call has affected. `keptIn`: see `RenderPauseResponse`. */
+interface Effect {
+  readonly affected: readonly string[];
+  readonly keptIn?: string;
+}
 
 /** Carries out the controls that arrive through the store. */
 export function controlHandler(
@@ -52,24 +62,46 @@ export async function applyControl(
 ): Promise<FleetAnswer<'control'>> {
   if (control.target !== undefined && !status.filesKnown && destsOf(control, status).length === 0)
     return { state: 'failed', text: "the daemon doesn't know all of its files yet: try again" };
-  const results: (readonly string[])[] = [];
+  const results: Effect[] = [];
+  const edits = remainingEdits(control, status);
+  const notes = edits.length === 0 ? '' : `; ${describeEdits(edits)}`;
   let absence: string | undefined;
   for (const dest of destsOf(control, status)) {
     try {
-      results.push(await act(control, dest, host));
+      const effect = await act(control, dest, host);
+      results.push({ ...effect, affected: effect.affected.filter((one) => !edits.includes(one)) });
     } catch (error) {
       // The command succeeds even if, for example, only some files of a resource were paused.
       if (codeOf(error) === 'not_found') absence ??= messageOf(error);
       else {
-        const before = results.length === 0 ? '' : `; ${describe(control, results.flat())}`;
+        const before = results.length === 0 ? '' : `; ${describe(control, results)}`;
         return { state: 'failed', text: messageOf(error) + before };
       }
     }
   }
-  if (results.length > 0) return { state: 'done', text: describe(control, results.flat()) };
+  if (results.length > 0) return { state: 'done', text: describe(control, results) + notes };
   const known = [...status.resources.map(({ dest }) => dest), ...status.hooks.map(({ name }) => name)];
   const hint = known.length === 0 ? '' : `; there are: ${truncatedList(known, MAX_NAMED)}`;
-  return { state: 'absent', text: absence ?? `has no file or hook ${control.target?.argument}${hint}` };
+  return {
+    state: 'absent',
+    text: (absence ?? `has no file or hook ${control.target?.argument}${hint}`) + notes,
+  };
+}
+
+/** The files of a control whose emergency edit it doesn't end. Of all edits, only those have `resume` as a remedy. */
+function remainingEdits(control: Control, status: RenderStatusResponse): readonly string[] {
+  const { action, target } = control;
+  if (action === 'pause' || (action !== 'retry' && target !== undefined)) return [];
+  const named = target && new Set(destsOf(control, status));
+  return status.resources.flatMap(({ dest, status: { reason, warnings = [] } = {} }) => {
+    const edit = [reason, ...warnings].find((one) => one?.code === 'Modified');
+    return edit?.steps.some(({ command }) => command === 'resume') && named?.has(dest) !== false ? dest : [];
+  });
+}
+
+function describeEdits(dests: readonly string[]): string {
+  const [verb, file] = dests.length === 1 ? ['stays', dests[0]] : ['stay', 'FILE'];
+  return `${truncatedList(dests, MAX_NAMED)} ${verb} blocked by an edit by hand: \`confetctl resume ${file}\` discards it`;
 }
 
 function namesHook({ target }: Control, { hooks }: RenderStatusResponse): boolean {
@@ -87,31 +119,35 @@ function destsOf(control: Control, status: RenderStatusResponse): readonly (stri
   return status.hidden > 0 ? [path] : [];
 }
 
-/** Returns what the call has affected. */
-async function act({ action, forMs = 0, by = '' }: Control, dest: string | undefined, host: Controls) {
+async function act(
+  { action, forMs = 0, by = '' }: Control,
+  dest: string | undefined,
+  host: Controls,
+): Promise<Effect> {
   switch (action) {
     case 'pause':
-      await host.pause(dest, forMs, by);
-      return [dest ?? EVERYTHING];
+      return { affected: [dest ?? EVERYTHING], keptIn: (await host.pause(dest, forMs, by)).keptIn };
     case 'resume':
       await host.resume(dest);
-      return [dest ?? EVERYTHING];
+      return { affected: [dest ?? EVERYTHING] };
     case 'retry':
-      return await host.retry(dest);
+      return { affected: await host.retry(dest) };
     case 'accept': {
       const { dests, effect } = await host.accept(dest);
-      if (effect === '') return dests;
+      if (effect === '') return { affected: dests };
       if (dests.length === 0) throw new ConfetdError('not_found', `nothing to accept: ${effect}`);
-      return [`${dest} (${effect})`];
+      return { affected: [`${dest} (${effect})`] };
     }
   }
 }
 
-function describe({ action, forMs = 0 }: Control, affected: readonly string[]): string {
+function describe({ action, forMs = 0 }: Control, effects: readonly Effect[]): string {
+  const affected = effects.flatMap((effect) => effect.affected);
+  const keptIn = effects[0]?.keptIn;
   const list = truncatedList(affected, MAX_NAMED);
   switch (action) {
     case 'pause':
-      return `paused${forMs === 0 ? '' : ` for ${formatDuration(forMs)}`}: ${list}`;
+      return `paused${forMs === 0 ? '' : ` for ${formatDuration(forMs)}`}: ${list}${keptIn ? ` (the pause is kept in ${keptIn}, which a new container has only on a volume)` : ''}`;
     case 'resume':
       return `resumed: ${list}`;
     case 'retry':

@@ -2,7 +2,8 @@
 // command or a template. So the fields are listed one by one, and one that is added later is left out too.
 
 import { plural } from '../../lib/text/index.js';
-import type { AnswerMessage, FleetAnswer } from './records.js';
+import type { Problem } from '../hosts/problem.js';
+import type { FleetAnswer } from './records.js';
 
 const REASONS: Readonly<Partial<Record<FleetAnswer<'drain'>['state'], string>>> = {
   pending: "it isn't done yet",
@@ -28,22 +29,23 @@ export function summarizeDrain(answer: FleetAnswer<'drain'>): FleetAnswer<'drain
 
 function summarizeWait(answer: FleetAnswer<'wait'>): FleetAnswer<'wait'> {
   const { state, findings, problems, warnings, more, latencyMs, activation } = answer;
-  const { unread, possiblyRead, nearlyRead } = answer;
+  const { unread, possiblyRead, nearlyRead, isAllExcluded } = answer;
   return {
     state,
     findings,
-    problems: problems?.map(summarizeMessage),
-    warnings: warnings?.map(summarizeMessage),
+    problems: problems?.map(summarizeProblem),
+    warnings: warnings?.map(summarizeProblem),
     more,
     latencyMs,
     activation,
     unread,
     possiblyRead,
     nearlyRead,
+    isAllExcluded,
   };
 }
 
-function summarizeMessage({ dest, state, reason, previousFile, mayRead }: AnswerMessage): AnswerMessage {
+function summarizeProblem({ dest, state, reason, previousFile, mayRead }: Problem): Problem {
   const { code, summary, caveat, severity, isError, rolledBack } = reason;
   return {
     dest,

@@ -5,7 +5,13 @@ import type { DrainQuery, HostDrainState } from '../../render/index.js';
 import { truncateMiddle } from '../hosts/bounds.js';
 import type { FleetAnswer } from './records.js';
 import type { ProgressHandler } from './responder.js';
-import { awaitRequest, type RequestedRenderer, SERVERS_MS, whyServersPending } from './wait.js';
+import {
+  awaitingChecks,
+  awaitRequest,
+  isApplied,
+  type RequestedRenderer,
+  whyServersPending,
+} from './wait.js';
 
 export interface DrainedRenderer extends RequestedRenderer {
   drainState(query: DrainQuery): Promise<HostDrainState>;
@@ -39,14 +45,21 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
     }
     if (applied === undefined) return undefined;
     let failure: FleetAnswer<'drain'> | undefined =
-      applied.state === 'up_to_date' ? undefined : { state: 'unapplied', applied };
+      applied.state === 'up_to_date' || (applied.problems && isApplied(applied))
+        ? undefined
+        : { state: 'unapplied', applied };
     if (failure !== undefined && !request.stopsAnyway) return failure;
 
     const addresses = request.addresses.flatMap((text) => parseServerAddress(text) ?? []);
     let query: DrainQuery = { addresses, keys: request.change?.keys ?? [], since: request.change?.since };
     const checksDueMs = clock.monotonicMs() + FIRST_CHECKS_MS;
+    let awaitsChecks = false;
     let told = { reason: '', down: '', atMs: Number.NEGATIVE_INFINITY };
     while (!signal.aborted) {
+      if (awaitsChecks)
+        applied =
+          (await awaitRequest(renderer, request, revision, { ...options, ...awaitingChecks(request) })) ??
+          applied;
       const startMs = clock.monotonicMs();
       const observation = renderer.drainState(query);
       if (told.reason === '' && (await withTimeout(clock, PROGRESS_MS, observation)) === undefined)
@@ -56,6 +69,7 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
         unlisted = [],
         unconfirmed = [],
         downBackends = [],
+        downBefore = [],
         uncheckedBackends = [],
         ...found
       } = await observation;
@@ -68,14 +82,17 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
         ...(down && { downBackends: down }),
         applied,
       };
-      if (request.strict && down !== '') return { state: 'outage', downBackends: down, applied };
-      if (request.strict && answer.state === 'drained') {
-        if (whyServersPending(applied) !== undefined)
-          applied =
-            (await awaitRequest(renderer, request, revision, { ...options, serversTimeoutMs: SERVERS_MS })) ??
-            applied;
-        const awaited = whyServersPending(applied) ?? whyUnchecked(uncheckedBackends);
-        answer = { ...answer, applied, ...(awaited && { state: 'pending', reason: awaited }) };
+      const isOutage = down !== '' && downBackends.some((name) => !downBefore.includes(name));
+      if (isOutage && !request.stopsAnyway) return { state: 'outage', downBackends: down, applied };
+      if (answer.state === 'drained' && request.stopsAnyway) {
+        // The server stops whatever becomes of its backend, so `downBackends` is only a warning.
+        if (failure === undefined && applied.problems)
+          answer = { ...answer, applied: { state: 'up_to_date' } };
+      } else if (answer.state === 'drained') {
+        awaitsChecks = whyServersPending(applied) !== undefined;
+        const awaited = whyServersPending(applied) ?? whyUnchecked(request.strict ? uncheckedBackends : []);
+        if (awaited !== undefined) answer = { ...answer, state: 'pending', reason: awaited };
+        else if (applied.state !== 'up_to_date') return { state: 'unapplied', applied };
       }
       if (
         answer.state === 'drained' &&

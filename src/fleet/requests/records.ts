@@ -1,13 +1,13 @@
 import * as v from 'valibot';
+import { cleanKey } from '../../backends/index.js';
 import { parseServerAddress } from '../../lib/index.js';
 import type { PossibleReads } from '../../proto/generated/render.js';
 import { fitsInWait } from '../../proto/index.js';
-import { cleanKey } from '../../render/backends/index.js';
 import type { KeyReads } from '../../render/hooks/index.js';
 import { FINDINGS } from '../../success/index.js';
 import type { Entry } from '../api.js';
 import { isHostPattern } from '../hosts/host-pattern.js';
-import { ReportedReasonSchema } from '../hosts/reason.js';
+import { ProblemSchema } from '../hosts/problem.js';
 import { AuthorSchema, RevisionSchema } from '../records/parse.js';
 import { ControlAnswerSchema } from './control-answer.js';
 
@@ -49,24 +49,14 @@ const WaitRequestSchema = v.object({
   strict: v.optional(v.boolean()),
 });
 
-const MessageSchema = v.object({
-  /** A file, or the name of a hook; '' for conf.d and templates. */
-  dest: v.string(),
-  state: v.picklist(['failed', 'blocked', 'paused', 'pending', 'warning']),
-  reason: ReportedReasonSchema,
-  /** As in `RenderProblem`. */
-  previousFile: v.optional(v.string()),
-  mayRead: v.optional(v.boolean()),
-});
-
 const WaitAnswerSchema = v.object({
   /** The most severe state of the files and hooks that the wait concerns; `pending` while a server isn't up. */
   state: v.picklist(['pending', 'failed', 'blocked', 'paused', 'up_to_date']),
   /** Complete, unlike the messages. One that only a newer version knows counts as a failure. */
   findings: v.optional(v.array(v.fallback(v.picklist(FINDINGS), 'failed'))),
   /** The first problems, the most severe first, and the first warnings. `more` is the number of the others. */
-  problems: v.optional(v.array(MessageSchema)),
-  warnings: v.optional(v.array(MessageSchema)),
+  problems: v.optional(v.array(ProblemSchema)),
+  warnings: v.optional(v.array(ProblemSchema)),
   more: v.optional(v.number()),
   /** The first files that the revision has changed (see `RenderedFile`), and the first hooks that have run for a change. */
   files: v.optional(
@@ -76,6 +66,7 @@ const WaitAnswerSchema = v.object({
         revision: RevisionSchema,
         latencyMs: v.optional(v.number()),
         activation: v.optional(v.string()),
+        removed: v.optional(v.boolean()),
       }),
     ),
   ),
@@ -90,6 +81,8 @@ const WaitAnswerSchema = v.object({
   possiblyRead: v.optional(v.string()),
   /** `RenderWaitResponse.near_misses` as a `KeyBitmap`. */
   nearlyRead: v.optional(v.string()),
+  /** As in `RenderWaitResponse`. */
+  isAllExcluded: v.optional(v.boolean()),
 });
 
 /** What a hook asks before it runs once for the cluster. Without a `change`, it concerns all files. */
@@ -140,7 +133,7 @@ const DrainRequestSchema = v.object({
 });
 
 const DrainAnswerSchema = v.object({
-  /** As in `HostDrainState`, `unapplied` if the wait has failed, or `outage` if a strict drain has `downBackends`. */
+  /** As in `HostDrainState`, `unapplied` if the wait has failed, or `outage` if the drain has caused `downBackends`. */
   state: v.picklist(['pending', 'drained', 'unconcerned', 'routed', 'unobservable', 'unapplied', 'outage']),
   reason: v.optional(v.string()),
   connections: v.optional(v.number()),
@@ -174,7 +167,6 @@ export const SCHEMAS = {
 export type RequestKind = keyof typeof SCHEMAS;
 export type FleetRequest<Kind extends RequestKind> = v.InferOutput<(typeof SCHEMAS)[Kind]['request']>;
 export type FleetAnswer<Kind extends RequestKind> = v.InferOutput<(typeof SCHEMAS)[Kind]['answer']>;
-export type AnswerMessage = v.InferOutput<typeof MessageSchema>;
 
 /** One bit for each of the keys of a request, in base64. */
 export type KeyBitmap = string;

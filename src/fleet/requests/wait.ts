@@ -1,17 +1,11 @@
 import { isAbsolute } from 'node:path';
 import { truncated } from '../../lib/text/index.js';
-import type { RenderProblem, RenderWaitResponse } from '../../proto/generated/render.js';
+import type { Problem as DaemonProblem, RenderWaitResponse } from '../../proto/generated/render.js';
 import { stateName } from '../../proto/index.js';
 import type { SessionWaitOptions } from '../../render/index.js';
 import { isWarning, verdictOf } from '../../success/index.js';
-import { reportedReason } from '../hosts/reason.js';
-import {
-  type AnswerMessage,
-  bitmapOfNames,
-  encodeReads,
-  type FleetAnswer,
-  type FleetRequest,
-} from './records.js';
+import { encodeProblem, type Problem, problemOf } from '../hosts/problem.js';
+import { bitmapOfNames, encodeReads, type FleetAnswer, type FleetRequest } from './records.js';
 
 /** The call of a host's own API that a request stands for. */
 export interface RequestedRenderer {
@@ -21,7 +15,7 @@ export interface RequestedRenderer {
 /** A call of `wait` can't be cancelled, so this is how long one may outlast its request. */
 const WAIT_MS = 30_000;
 /** How often the reason why a server isn't up is brought up to date. */
-export const SERVERS_MS = 500;
+const SERVERS_MS = 500;
 /** Bounds for the size of an answer: about 25 KB. */
 const MAX_MESSAGES = 5;
 const MAX_CHANGED = 10;
@@ -43,18 +37,27 @@ export function waitHandler(renderer: RequestedRenderer) {
       if (signal.aborted) return undefined;
       if (reason !== told) await progress?.({ ...answer, state: 'pending' });
       told = reason;
-      answer = await awaitRequest(renderer, request, revision, { serversTimeoutMs: SERVERS_MS });
+      answer = await awaitRequest(renderer, request, revision, awaitingChecks(request));
     }
     return undefined;
   };
 }
 
-/** Undefined unless the files and hooks are done, and a strict wait has found a server that isn't up yet. */
-export function whyServersPending({ problems = [], warnings = [] }: FleetAnswer<'wait'>): string | undefined {
-  return problems.length > 0
-    ? undefined
-    : warnings.find(({ reason }) => reason.caveat === 'unhealthy' && reason.code !== 'BackendDown')?.reason
-        .message;
+/** The options of a further wait, while health checks have yet to answer. */
+export function awaitingChecks({ strict }: FleetRequest<'wait'>): SessionWaitOptions {
+  return { backendsTimeoutMs: SERVERS_MS, ...(strict && { serversTimeoutMs: SERVERS_MS }) };
+}
+
+/** Whether the files and hooks are done, so that at most a backend is down. */
+export function isApplied({ problems = [] }: FleetAnswer<'wait'>): boolean {
+  return problems.every(({ reason }) => reason.code === 'BackendDown');
+}
+
+/** Undefined unless the files and hooks are done, and a server or a backend that the wait judges isn't up yet. */
+export function whyServersPending(answer: FleetAnswer<'wait'>): string | undefined {
+  return isApplied(answer)
+    ? answer.warnings?.find(({ reason }) => reason.caveat === 'unhealthy')?.reason.message
+    : undefined;
 }
 
 /** Resolves with undefined if the host hasn't applied what a request waits for within `timeoutMs`. */
@@ -67,6 +70,7 @@ export async function awaitRequest(
 ): Promise<FleetAnswer<'wait'> | undefined> {
   const { revision = requestRevision, change, digest, strict } = request;
   const response = await renderer.wait(revision, timeoutMs, {
+    backendsTimeoutMs: 0,
     ...(strict && { serversTimeoutMs: 0 }),
     ...options,
     ...(change ?? { includesEarlier: true, refreshes: true, digest }),
@@ -76,9 +80,10 @@ export async function awaitRequest(
 }
 
 function unreadOf(response: RenderWaitResponse, keys: readonly string[]) {
-  const { nearMisses } = response;
+  const { nearMisses, isAllExcluded } = response;
   return {
     ...encodeReads(keys, response),
+    ...(isAllExcluded && { isAllExcluded }),
     ...(nearMisses.length > 0 && { nearlyRead: bitmapOfNames(keys, nearMisses) }),
   };
 }
@@ -90,7 +95,7 @@ function toAnswer(response: RenderWaitResponse): FleetAnswer<'wait'> {
   const more =
     Math.max(0, problems.length - MAX_MESSAGES) + Math.max(0, warnings.length - MAX_MESSAGES) + moreNotices;
   // A warning that a finding rests on must not be displaced by the problems of unrelated files.
-  const rank = (notice: RenderProblem): number => (isWarning(notice) ? 0 : notice.mayRead ? 1 : 2);
+  const rank = (notice: DaemonProblem): number => (isWarning(notice) ? 0 : notice.mayRead ? 1 : 2);
   const ownFirst = warnings.toSorted((a, b) => rank(a) - rank(b));
   return {
     ...verdict,
@@ -104,29 +109,24 @@ function toAnswer(response: RenderWaitResponse): FleetAnswer<'wait'> {
   };
 }
 
-function toMessage(problem: RenderProblem): AnswerMessage {
-  const state = isWarning(problem) ? 'warning' : stateName(problem);
-  return {
-    dest: truncated(problem.dest, MAX_SUBJECT_LENGTH),
-    state: state === 'up_to_date' ? 'failed' : state,
-    reason: reportedReason(problem.reason),
-    ...(problem.previousFile && { previousFile: problem.previousFile }),
-  };
+function toMessage(problem: DaemonProblem): Problem {
+  return encodeProblem(problemOf(truncated(problem.subject, MAX_SUBJECT_LENGTH), problem));
 }
 
 /**
  * The problem of a file that the wait doesn't concern is only mentioned, without its steps. Of such a hook, only the state
  * is told: the message has its keys and its output, and every user who may wait can read every answer.
  */
-function toWarning(notice: RenderProblem): AnswerMessage {
-  const { dest, reason } = toMessage(notice);
+function toWarning(notice: DaemonProblem): Problem {
+  const problem = toMessage(notice);
+  if (isWarning(notice)) return problem;
+  const { dest, reason, mayRead } = problem;
   const { code, summary = stateName(notice) } = reason;
-  const isHook = notice.dest !== '' && !isAbsolute(notice.dest);
-  const message = isHook ? summary : reason.message;
-  return {
+  const isHook = notice.subject !== '' && !isAbsolute(notice.subject);
+  return encodeProblem({
     dest,
     state: 'warning',
-    reason: isWarning(notice) ? reason : { code, message },
-    ...(notice.mayRead && { mayRead: true }),
-  };
+    reason: { code, message: isHook ? summary : reason.message },
+    mayRead,
+  });
 }

@@ -10,7 +10,7 @@ export interface Credential {
 
 interface Protection {
   /** The names that children don't inherit. */
-  readonly withheld: readonly string[];
+  readonly uninherited: readonly string[];
   /** The name that replaces each secret. */
   readonly names: ReadonlyMap<string, string>;
   /** Finds the secrets; undefined if there are none. */
@@ -39,7 +39,7 @@ function protectionOf(credentials: readonly Credential[], passed: readonly strin
     .sort((a, b) => b.secret.length - a.secret.length);
   const patterns = secrets.map(({ name, secret }) => patternOf(name, secret));
   return {
-    withheld: credentials.map(({ name }) => name).filter((name) => !passed.includes(name)),
+    uninherited: credentials.map(({ name }) => name).filter((name) => !passed.includes(name)),
     names: new Map(secrets.map(({ name, secret }) => [secret, name])),
     pattern: patterns.length === 0 ? undefined : new RegExp(patterns.join('|'), 'g'),
   };
@@ -62,13 +62,13 @@ export function maskCredentials(text: string): string {
 }
 
 /** The names of the variables that children don't inherit. */
-export function withheldNames(): readonly string[] {
-  return protection.withheld;
+export function uninheritedNames(): readonly string[] {
+  return protection.uninherited;
 }
 
 /** Returns `env` without the variables that children don't inherit. */
 export function withoutCredentials(env: Readonly<NodeJS.ProcessEnv>): Readonly<NodeJS.ProcessEnv> {
-  const { withheld } = protection;
-  if (!withheld.some((name) => name in env)) return env;
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !withheld.includes(name)));
+  const { uninherited } = protection;
+  if (!uninherited.some((name) => name in env)) return env;
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !uninherited.includes(name)));
 }

@@ -5,7 +5,6 @@
 
 export {
   type Data,
-  type Document,
   DocumentError,
   MAX_DOCUMENT_BYTES,
   TOO_LARGE,

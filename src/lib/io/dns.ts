@@ -5,7 +5,7 @@ export interface SrvTarget {
 }
 
 export interface Dns {
-  /** The targets of an SRV record; empty if there is no such record. Rejects if the lookup fails. */
+  /** The targets of an SRV record, preferred ones first; empty if there is no such record. Rejects if the lookup fails. */
   srv(record: string): Promise<readonly SrvTarget[]>;
   /** The IP addresses of a host; empty if they can't be found. */
   addresses(host: string): Promise<readonly string[]>;

@@ -24,10 +24,11 @@ export {
   readFile,
   writeFile,
 } from './disk.js';
-export type { Dns, SrvTarget } from './dns.js';
+export type { Dns } from './dns.js';
 export type { HttpRequest, HttpResponse, SendHttp } from './http.js';
 export { KeepAlive, type KeepAliveLimits } from './keep-alive.js';
 export { isLogged, type Log, type LogLevel, logTo, logUnexpected, silentLog } from './log.js';
 export type { Memory } from './memory.js';
 export type { Random } from './random.js';
 export { rateLimitedLog } from './rate-limited-log.js';
+export { etcdSrvRecords, etcdSrvUrls, srvAddresses } from './srv.js';

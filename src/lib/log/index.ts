@@ -5,6 +5,6 @@
 
 export { logConsoleErrors, pinoLog } from './log.js';
 export { logDestination } from './log-destination.js';
-export { logToStderr, writeStderr, writeStdout } from './stdio.js';
+export { ignoreClosedPipes, logToStderr, writeStderr, writeStdout } from './stdio.js';
 export { queueTerminalOutput } from './terminal.js';
 export { terminalLog, textLog } from './text-log.js';

@@ -20,3 +20,16 @@ export function writeStderr(output: string | Buffer): void {
 export function logToStderr(message: string, level: keyof Log): void {
   writeStderr(journalFormat(2)(message, level));
 }
+
+/**
+ * Lets a command finish, and keep its exit code, if the reader closes its output early, as in `confetd validate | head`.
+ * Any other failure to write to standard output exits with 1.
+ */
+export function ignoreClosedPipes(): void {
+  process.stderr.on('error', () => {});
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EPIPE') return;
+    writeStderr(`confetd: can't write the output: ${error.message}\n`);
+    process.exit(1);
+  });
+}

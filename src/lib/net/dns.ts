@@ -6,6 +6,8 @@ export const nodeDns: Dns = {
   async srv(record) {
     try {
       const found = await dns.resolveSrv(record);
+      // RFC 2782: lower priority first, then higher weight.
+      found.sort((a, b) => a.priority - b.priority || b.weight - a.weight);
       return found.map(({ name, port }) => ({ host: name.replace(/\.$/, ''), port }));
     } catch (error) {
       if (['ENOTFOUND', 'ENODATA'].includes(systemCode(error) ?? '')) return [];

@@ -7,6 +7,7 @@ export {
   repeatDaily,
   warnAboutValidity,
 } from './certificate-expiry.js';
+export { alternativeHostsOf, coversHost, hostNamesOf } from './certificate-names.js';
 export {
   bundleValidity,
   chainValidity,

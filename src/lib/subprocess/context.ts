@@ -20,7 +20,7 @@ export interface SpawnSpec {
  */
 export function spawnSpecOf(
   spec: CommandSpec,
-  added: Readonly<Record<string, string>> | undefined,
+  added: Readonly<NodeJS.ProcessEnv> | undefined,
   context: CommandContext | undefined,
 ): SpawnSpec {
   const argv = argvOf(spec, context?.args);
@@ -30,7 +30,10 @@ export function spawnSpecOf(
   const setup = Object.entries({ ...variables, ...added, PATH })
     .filter(([name]) => isVariableName(name))
     // With `command`, a variable that the shell keeps read-only doesn't end it.
-    .map(([name, value]) => `command export ${name}=${shellQuote(value)} 2>/dev/null`);
+    .map(
+      ([name, value]) =>
+        `command ${value === undefined ? `unset ${name}` : `export ${name}=${shellQuote(value)}`} 2>/dev/null`,
+    );
   if (directory !== undefined) setup.push(`cd ${shellQuote(directory)} 2>/dev/null || cd /`);
   return {
     argv: [

@@ -1,5 +1,5 @@
 import { userInfo } from 'node:os';
-import { withheldNames, withoutCredentials } from '../credentials/protection.js';
+import { uninheritedNames, withoutCredentials } from '../credentials/protection.js';
 import { givenEnvironment } from '../masked-variables.js';
 
 /** Where daemons are installed. On Debian, the PATH of an ordinary user and that of cron lack these directories. */
@@ -29,8 +29,8 @@ export function inheritedEnvironment(): Readonly<NodeJS.ProcessEnv> {
 }
 
 /** The variables that other programs don't inherit. Only a command that supplies keys gets them. */
-export function withheldVariables(): Readonly<Record<string, string>> {
-  const variables = Object.entries(givenEnvironment()).filter(([name]) => withheldNames().includes(name));
+export function uninheritedVariables(): Readonly<Record<string, string>> {
+  const variables = Object.entries(givenEnvironment()).filter(([name]) => uninheritedNames().includes(name));
   return Object.fromEntries(variables.map(([name, value = '']) => [name, value]));
 }
 
@@ -47,7 +47,7 @@ function lookUpHome(): string {
 }
 
 /** The {@link inheritedEnvironment} with `added`, and with the {@link searchPath}. */
-export function commandEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
+export function commandEnvironment(added: Readonly<NodeJS.ProcessEnv> = {}): NodeJS.ProcessEnv {
   const env = { ...inheritedEnvironment(), ...added };
   env.PATH = searchPath(env.PATH);
   return env;

@@ -17,7 +17,7 @@ export {
   shellExitCode,
 } from './child.js';
 export { isVariableName, spawnSpecOf } from './context.js';
-export { fitsEnvironmentVariable, searchPath, withheldVariables } from './environment.js';
+export { fitsEnvironmentVariable, searchPath, uninheritedVariables } from './environment.js';
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';
 export { commandRunner } from './run.js';

@@ -30,8 +30,8 @@ export interface CommandOptions {
   /** Time limit for the whole run. After it, the process group gets SIGTERM, and SIGKILL `killGraceMs` later. */
   readonly timeoutMs: number;
   readonly killGraceMs?: number;
-  /** Variables added to this process's environment. PATH also gets the directories of daemons, such as /usr/sbin. */
-  readonly env?: Readonly<Record<string, string>>;
+  /** Variables added to this process's environment; undefined removes one. PATH also gets the directories of daemons, such as /usr/sbin. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
   /**
    * Text for standard input, a pipe that is then closed; without it, standard input is /dev/null. The pieces of an iterable
    * are requested only as fast as the command reads them.

@@ -18,7 +18,9 @@ export {
 export { COLOR_CHOICES, type Colors, colored, usesColor } from './colors.js';
 export { decodeText, NotUtf8Error, withoutByteOrderMark } from './decode.js';
 export { closestMatch, didYouMean, didYouMeanClause } from './did-you-mean.js';
+export { changedLines, groupEqualFiles, withoutDiffHeader } from './equal-files.js';
 export { filesNamed, type NamedFile } from './file-names.js';
+export { type FloatVerb, formatFloat } from './go-float.js';
 export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
 export { goQuote, goQuoteRune, isPrintable, parseBool, unquote, unquoteChar } from './go-strconv.js';
 export { humanBytes } from './human-bytes.js';
@@ -35,7 +37,7 @@ export { findJsonSyntaxError, jsonKind, locateJsonSyntaxError } from './json-syn
 export { lastLinesOf } from './last-lines.js';
 export { oneLine, plural } from './phrases.js';
 export { invalidUtf8Position, positionAt, type TextPosition } from './position.js';
-export { printable, printableData, printableJson, printableLine } from './printable.js';
+export { printable, printableData, printableJson, printableLine, printableLines } from './printable.js';
 export { hasPrivateKey, isSecretName, isSecretPair } from './secrets.js';
 export { shellOperand, shellQuote } from './shell-quote.js';
 export { snakeName } from './snake-name.js';

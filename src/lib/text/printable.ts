@@ -16,6 +16,11 @@ export function printableLine(text: string): string {
   return printable(text).replaceAll('\t', '  ').replaceAll('\n', REPLACEMENT);
 }
 
+/** Makes each line printable, and ends it with a line break. */
+export function printableLines(lines: readonly string[]): string {
+  return lines.map((line) => `${printableLine(line)}\n`).join('');
+}
+
 /** For JSON text: escapes the control characters, so that a program still reads the same values. */
 export function printableJson(json: string): string {
   return printable(json, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

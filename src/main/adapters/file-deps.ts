@@ -15,7 +15,7 @@ import {
   importHandlebarsEngine,
   importHelpers,
   nodeResolver,
-} from '../../render/template/index.js';
+} from '../../templates/index.js';
 
 /** The renderer's dependencies other than services, whose code a short run loads only if it needs it. */
 export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {

@@ -1,5 +1,5 @@
+import type { EmbeddedFeed } from '../../backends/index.js';
 import { FROM_KEY_END, storeOrigin } from '../../lib/index.js';
-import type { EmbeddedFeed } from '../../render/backends/index.js';
 import type { Member } from '../../store/index.js';
 import { rangeQuery } from '../../store/mvcc/index.js';
 

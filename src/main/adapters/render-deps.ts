@@ -1,6 +1,6 @@
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { RenderDeps } from '../../render/index.js';
-import { createServices, linuxOs, type OperatingSystem, type Services } from '../../render/service/index.js';
+import { createServices, linuxOs, type OperatingSystem, type Services } from '../../services/index.js';
 import { fileDeps } from './file-deps.js';
 
 /** The real implementations of the renderer's injected dependencies. */

@@ -4,7 +4,7 @@ import type { RegisterDeps } from '../../cli/index.js';
 import { currentProcess, probeCheckFactory } from '../../fleet/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { commandRunner, loadChildStarter } from '../../lib/subprocess/index.js';
-import { FORWARDED_SIGNALS, linuxProcesses, type ProcessInfo } from '../../render/service/index.js';
+import { FORWARDED_SIGNALS, linuxProcesses, type ProcessInfo } from '../../services/index.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
 

@@ -84,6 +84,7 @@ export const snapshotFiles: SnapshotFiles = {
         // This opens the present member and deletes an earlier unused one, and either may be the source.
         if (!movesMember && !isFromDatabase && (await findUnusedMember(directory, deps)) !== undefined)
           await archiveUnusedMember(directory, deps);
+        options.onImport?.(() => snapshot.database.fractionRead);
         const revision = await restoreMember(
           snapshot.database,
           { directory, cluster, clusterToken, bumpRevision, dropAuth, oldMemberPath },

@@ -131,7 +131,7 @@ async function openCopy(disk: Disk, { file, wal }: StoppedDatabase, copy: string
     if (codeOf(cause) !== 'data_loss') throw cause;
     throw new ConfetdError(
       'data_loss',
-      "it is damaged, lacks its -wal file, or wasn't written by this version of confetd: restore a snapshot, or another member's database",
+      "it is damaged, lacks its -wal file, was copied from a running member, or wasn't written by this version of confetd: restore a snapshot, or another member's database",
       { cause },
     );
   }

@@ -1,7 +1,7 @@
+import type { SourcePosition } from '../../backends/index.js';
 import type { Client } from '../../client/index.js';
 import { codeOf, storeOrigin } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { SourcePosition } from '../../render/backends/index.js';
 import type { Member } from '../../store/index.js';
 
 /** A cluster that doesn't answer delays the start of the daemon, and of a new hook, by at most this long. */

@@ -1,7 +1,7 @@
 import { type Config, type PreviewCommandLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../../config/index.js';
 import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
+import { ignoreClosedPipes } from '../../lib/log/index.js';
 import { commandLog } from './log.js';
-import { exitOnClosedPipe } from './preview-command.js';
 import { runRender } from './render.js';
 import { runValidate } from './validate.js';
 
@@ -13,7 +13,7 @@ import { runValidate } from './validate.js';
  */
 export async function runAlias(config: Config, env: NodeJS.ProcessEnv): Promise<number> {
   const { flags } = config;
-  exitOnClosedPipe();
+  ignoreClosedPipes();
   if (flags['check-config'] || flags.validate || flags.preflight) {
     const commandLine = toCommandLine(config, VALIDATE_FLAGS, {
       'check-dest': flags['check-config'],

@@ -1,6 +1,7 @@
 import { accessSync, constants } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { type DaemonFlags, dataDirectory, usesBackend } from '../../config/index.js';
+import { type DaemonFlags, dataDirectory, namedStateDirectory, usesBackend } from '../../config/index.js';
+import { defaultStateDirectory } from '../state-directory.js';
 
 /** The directories that the systemd units in packaging/ use. */
 const SYSTEM_CONFDIRS = ['/etc/confetd', '/etc/confd'];
@@ -8,13 +9,14 @@ const SYSTEM_STATE_DIRECTORY = '/var/lib/confetd-render';
 
 /** The state directory of a daemon with these settings; undefined if there is none that this account can read. */
 export function findDaemonState(flags: DaemonFlags): string | undefined {
-  if (flags['state-dir'] !== '') return resolve(flags['state-dir']);
+  if (flags['state-dir'] !== '') return namedStateDirectory(flags);
   if (flags.onetime) return undefined;
   const mayReadMember = (['embedded', 'etcd', 'etcdv3'] as const).some((name) => usesBackend(flags, name));
   return [
     ...(SYSTEM_CONFDIRS.includes(resolve(flags.confdir)) ? [SYSTEM_STATE_DIRECTORY] : []),
     ...(mayReadMember ? [join(dataDirectory(flags), 'render')] : []),
-  ].find(isReadable);
+    defaultStateDirectory(flags, process.env),
+  ].find((directory) => directory !== undefined && isReadable(directory));
 }
 
 function isReadable(directory: string): boolean {

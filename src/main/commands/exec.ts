@@ -1,5 +1,5 @@
 import module from 'node:module';
-import { withheldNames } from '../../lib/credentials/index.js';
+import { uninheritedNames } from '../../lib/credentials/index.js';
 import { messageOf, restoreVariables, systemCode } from '../../lib/index.js';
 import { exec } from '../../lib/linux/index.js';
 import { writeStderr } from '../../lib/log/index.js';
@@ -19,7 +19,7 @@ export function execAtExit(command: readonly string[], renderExitCode: number): 
     // Node.js 22 and later would write the cache only after this listener.
     (module as { flushCompileCache?: () => void }).flushCompileCache?.();
     restoreVariables(process.env);
-    for (const name of withheldNames()) delete process.env[name];
+    for (const name of uninheritedNames()) delete process.env[name];
     const error = exec(command);
     const isMissing = systemCode(error) === 'ENOENT';
     const reason = isMissing

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { isWithin, type Snapshot, type Source, storeOf, subtreesToRequest } from '../../backends/index.js';
 import { OnetimeProgress } from '../../cli/index.js';
 import {
   type Config,
@@ -8,15 +9,22 @@ import {
   renderOptions,
 } from '../../config/index.js';
 import { givenEnvironment } from '../../lib/index.js';
+import type { Timer } from '../../lib/io/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { usesColor } from '../../lib/text/index.js';
-import { isWithin, type Source, storeOf, subtreesToRequest } from '../../render/backends/index.js';
-import { type Configuration, load, logProblems, type Resource } from '../../render/confdir/index.js';
+import {
+  type Configuration,
+  describeMisnamedFiles,
+  load,
+  logProblems,
+  type Resource,
+} from '../../render/confdir/index.js';
 import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
+import { chooseStateDirectory } from '../state-directory.js';
 import { execAtExit } from './exec.js';
-import { commandLog } from './log.js';
+import { commandLog, withRevealBeforeCommand } from './log.js';
 import type { openRollouts } from './onetime-rollouts.js';
-import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
+import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 
 /**
  * Renders everything once. Returns the exit code: 1 if any resource or any file of conf.d failed; the others are still
@@ -32,17 +40,22 @@ export async function onetime(config: Config): Promise<number> {
 async function renderAll(config: Config): Promise<number> {
   const clock = new NodeClock();
   const progress = new OnetimeProgress(clock, config.flags['log-format']);
-  const log = progress.log(await commandLog(config));
+  const hasCommand = config.command !== undefined;
+  const plainLog = progress.log(await commandLog(config));
+  const log = hasCommand ? withRevealBeforeCommand(plainLog) : plainLog;
   for (const warning of config.warnings) log.warn({}, warning);
   const flags = await waitForSrvNodes(config.flags, log);
   const spec = onetimeSourceSpec(flags);
   logSource(flags, spec, log);
-  const [source, configuration] = await Promise.all([
-    openCommandSource(spec, givenEnvironment(), clock),
+  const abort = new AbortController();
+  const timeout = new LoadTimeout(abort, clock, flags.timeout);
+  const [source, configuration, skipped] = await Promise.all([
+    openCommandSource(spec, givenEnvironment(), clock, timeout),
     load(flags.confdir, confdirOptions(flags)),
+    describeMisnamedFiles(flags.confdir),
   ]);
+  for (const line of skipped) log.warn({}, line);
   const isConfdirBroken = logProblems(configuration, flags.strict, log) > 0;
-  const hasCommand = config.command !== undefined;
   if (configuration.resources.length === 0) {
     if (hasCommand) log.error({}, 'there is nothing to render, so the command is not run');
     return isConfdirBroken || hasCommand ? 1 : 0;
@@ -52,13 +65,11 @@ async function renderAll(config: Config): Promise<number> {
   const write = (text: string): void => void progress.withLineCleared(() => output.write(text));
   const isTerminal = output.isTTY === true;
   const color = usesColor(flags.color, isTerminal, process.env);
-  const abort = new AbortController();
-  const timeout = abortOnTimeout(abort, clock, flags.timeout);
   const removeSignalListeners = abortOnSignals(abort);
   let rollouts: Awaited<ReturnType<typeof openRollouts>> | undefined;
   try {
     progress.loading(spec);
-    const prefetched = prefetch(source, configuration, abort.signal, () => timeout.cancel());
+    const prefetched = prefetch(source, configuration, abort.signal, () => timeout.start());
     const { renderOnce, depsFor, terminal } = await import('./onetime-renderer.js');
     const store = storeOf(spec);
     if (store.type === 'etcdv3' && configuration.resources.some(({ rollout }) => rollout !== undefined))
@@ -67,11 +78,13 @@ async function renderAll(config: Config): Promise<number> {
       ...(await depsFor(configuration.resources, config.command, clock, log)),
       slots: rollouts?.slots,
     };
+    const state = chooseStateDirectory(flags, process.env);
     const settings: OnceSettings = {
       templates: resolve(flags.confdir, 'templates'),
-      stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
+      stateDirectory: state.path,
       options: {
         ...renderOptions(flags),
+        stateKind: state.kind,
         diffs: isTerminal,
         diffContext: flags['diff-context'],
         startsCommand: hasCommand,
@@ -79,6 +92,8 @@ async function renderAll(config: Config): Promise<number> {
       onEvent: terminal({ write, color, cwd: process.cwd() }),
       onActivity: progress.onActivity,
       lockTimeoutMs: flags.timeout,
+      limitsTurn: config.timeoutGiven,
+      loadAgain: prefetched.loadAgain,
       signal: abort.signal,
     };
     const result =
@@ -95,7 +110,6 @@ async function renderAll(config: Config): Promise<number> {
     if (length > 0) write(`${length} ${length === 1 ? 'file' : 'files'} up to date${but}\n`);
     return ok && !abort.signal.aborted ? 0 : 1;
   } finally {
-    timeout.cancel();
     removeSignalListeners();
     progress.done();
     await Promise.all([source.close(), rollouts?.close()]);
@@ -110,15 +124,23 @@ function prefetch(
   source: Source,
   { resources }: Configuration,
   signal: AbortSignal,
-  onLoaded: () => void,
-): Pick<Source, 'load' | 'history'> {
+  startTimeout: () => Timer,
+): Pick<Source, 'load' | 'history'> & { readonly loadAgain: () => Promise<Snapshot> } {
   const requested = subtreesToRequest(source, resources);
-  const snapshot = source.load(requested, signal);
+  const request = (): Promise<Snapshot> => {
+    const timeout = startTimeout();
+    return source.load(requested, signal).finally(() => timeout.cancel());
+  };
+  let snapshot = request();
   // The caller of `load` gets the error. Until then, it must not count as an unhandled rejection.
-  snapshot.then(onLoaded, () => undefined);
+  snapshot.catch(() => undefined);
   return {
     load: (subtrees, deadline) =>
       subtrees.every((subtree) => isWithin(requested, subtree)) ? snapshot : source.load(subtrees, deadline),
+    loadAgain() {
+      snapshot = request();
+      return snapshot;
+    },
     history: source.history,
   };
 }

@@ -4,7 +4,7 @@ import { type PreviewCommandLine, parsePreviewCommandLine } from '../../config/i
 import { protectCredentials } from '../../lib/credentials/index.js';
 import type { FlagSet } from '../../lib/flags/index.js';
 import { messageOf } from '../../lib/index.js';
-import { writeStderr, writeStdout } from '../../lib/log/index.js';
+import { ignoreClosedPipes, writeStderr, writeStdout } from '../../lib/log/index.js';
 import { printDocument, withoutPosition } from '../../render/preview/index.js';
 
 /** A command that shows or checks files without writing them. */
@@ -37,7 +37,7 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     return 0;
   }
   protectCredentials(commandLine.credentials, commandLine.flags['pass-env']);
-  exitOnClosedPipe();
+  ignoreClosedPipes();
   try {
     return await run(commandLine, env);
   } catch (error) {
@@ -50,13 +50,4 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     }
     return 1;
   }
-}
-
-/** Exits with code 0 if the reader closes standard output early, as in `confetd render | head`, and with 1 if a write fails. */
-export function exitOnClosedPipe(): void {
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0);
-    writeStderr(`confetd: can't write the output: ${error.message}\n`);
-    process.exit(1);
-  });
 }

@@ -13,7 +13,7 @@ import {
   resourcesFromArguments,
 } from '../../render/confdir/index.js';
 import { type RenderDeps, Templates, TextDisk } from '../../render/index.js';
-import type { TemplateDisk } from '../../render/template/index.js';
+import type { TemplateDisk } from '../../templates/index.js';
 
 /** That of a template file. */
 const MAX_INPUT_BYTES = 4 * 1024 * 1024;

@@ -1,6 +1,6 @@
+import type { Snapshot } from '../../backends/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { writeStderr } from '../../lib/log/index.js';
-import type { Snapshot } from '../../render/backends/index.js';
 import { isPrinted } from '../../render/confdir/index.js';
 import {
   describeReason,
@@ -10,7 +10,7 @@ import {
   terminal,
 } from '../../render/index.js';
 import { problemOf, type RenderCommandOutput } from '../../render/preview/index.js';
-import { isFailure } from '../../success/index.js';
+import { fails } from '../../success/index.js';
 
 /**
  * Writes the OUT of each `--template IN:OUT` as a one-shot run would, but only if all templates have rendered. Returns
@@ -23,7 +23,9 @@ export async function writeOutputs(
 ): Promise<RenderCommandOutput> {
   const files = result.files.map(({ file }) => file);
   const hasFailed = files.some(
-    (file) => problemOf(file) !== undefined || (file.warnings.length > 0 && isFailure('warning', { strict })),
+    (file) =>
+      problemOf(file) !== undefined ||
+      (file.warnings.some(({ isExpected }) => !isExpected) && fails('warning', 'once', { strict })),
   );
   const resources = files.map(({ resource }) => resource).filter((resource) => !isPrinted(resource));
   if (hasFailed || resources.length === 0) return result;

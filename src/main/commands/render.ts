@@ -42,7 +42,7 @@ import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
 import { loadTemplateArguments } from './render-arguments.js';
 import { writeOutputs } from './render-outputs.js';
-import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
+import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 import type { Subcommand } from './subcommand.js';
 
 const USAGE = `confetd render previews the files that conf.d describes. With --template, it needs no conf.d, and can write the result and start a program.
@@ -209,9 +209,10 @@ export async function runRender(
   const renderFromBackend = async () => {
     const spec =
       mock.length === 0 ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env) : mockSourceSpec(mock);
-    const source = await openCommandSource(spec, env);
+    const loadTimeout = new LoadTimeout(abort, clock, flags.timeout);
+    const source = await openCommandSource(spec, env, clock, loadTimeout);
     const removeSignalListeners = abortOnSignals(abort);
-    const timeout = abortOnTimeout(abort, clock, flags.timeout);
+    const timeout = loadTimeout.start();
     try {
       const request = requestFor(source, deps, () => timeout.cancel());
       progress.loading(spec);

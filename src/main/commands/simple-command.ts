@@ -1,6 +1,6 @@
 import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { codeOf, messageOf } from '../../lib/index.js';
-import { writeStderr, writeStdout } from '../../lib/log/index.js';
+import { ignoreClosedPipes, writeStderr, writeStdout } from '../../lib/log/index.js';
 import { subcommandHelp } from '../help.js';
 import type { Subcommand } from './subcommand.js';
 
@@ -25,6 +25,7 @@ export function simpleCommand<Flags extends FlagSet>({
   return {
     ...help,
     async run(argv, env) {
+      ignoreClosedPipes();
       try {
         const given = parseFlags(flags, argv, { interspersed: true });
         for (const warning of given.warnings) writeStderr(`confetd ${name}: ${warning}\n`);

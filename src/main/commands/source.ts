@@ -1,10 +1,10 @@
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { openSource, type Source, type SourceDeps, type SourceSpec } from '../../backends/index.js';
 import { type DaemonFlags, withSrvNodes } from '../../config/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { type Clock, type Log, retryFor, silentLog, type Timer } from '../../lib/io/index.js';
 import { NodeClock, NodeRandom } from '../../lib/node/index.js';
-import { openSource, type Source, type SourceDeps, type SourceSpec } from '../../render/backends/index.js';
 import { watchPaths } from '../../render/confdir/index.js';
 
 /** Like {@link withSrvNodes}, but waits --timeout for records that don't exist yet. */
@@ -20,6 +20,7 @@ export function openCommandSource(
   spec: SourceSpec,
   env: SourceDeps['env'],
   clock: Clock = new NodeClock(),
+  timeout?: LoadTimeout,
 ): Promise<Source> {
   const embedded = (): never => {
     throw new ConfetdError('internal', 'this command has no member of its own');
@@ -33,14 +34,40 @@ export function openCommandSource(
     env,
     watch,
     embedded,
+    onProgress: () => timeout?.extend(),
   });
 }
 
-/** Implements --timeout. Cancel the timer once the keys are loaded. */
-export function abortOnTimeout(abort: AbortController, clock: Clock, timeoutMs: number): Timer {
-  return clock.schedule(timeoutMs, () => {
-    abort.abort(new ConfetdError('source', `no response within --timeout (${timeoutMs} ms)`));
-  });
+/** Implements --timeout: aborts if keys are being loaded, and none have arrived for that long. */
+export class LoadTimeout {
+  readonly #schedule: () => Timer;
+  readonly #loads = new Set<{ timer: Timer }>();
+
+  constructor(abort: AbortController, clock: Clock, timeoutMs: number) {
+    this.#schedule = () =>
+      clock.schedule(timeoutMs, () => {
+        abort.abort(new ConfetdError('source', `no response within --timeout (${timeoutMs} ms)`));
+      });
+  }
+
+  /** Cancel the result once the keys are loaded. */
+  start(): Timer {
+    const load = { timer: this.#schedule() };
+    this.#loads.add(load);
+    return {
+      cancel: () => {
+        this.#loads.delete(load);
+        load.timer.cancel();
+      },
+    };
+  }
+
+  extend(): void {
+    for (const load of this.#loads) {
+      load.timer.cancel();
+      load.timer = this.#schedule();
+    }
+  }
 }
 
 /**

@@ -1,5 +1,14 @@
 import { resolve } from 'node:path';
 import {
+  combinedSubtrees,
+  listDirectoryBackups,
+  listKeyFiles,
+  type Snapshot,
+  type Source,
+  type SourceSpec,
+  skippedBackup,
+} from '../../backends/index.js';
+import {
   confdirOptions,
   mockSourceSpec,
   onetimeSourceSpec,
@@ -10,15 +19,6 @@ import { ConfetdError } from '../../lib/index.js';
 import { writeStderr } from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { printableLine } from '../../lib/text/index.js';
-import {
-  combinedSubtrees,
-  listDirectoryBackups,
-  listKeyFiles,
-  type Snapshot,
-  type Source,
-  type SourceSpec,
-  skippedBackup,
-} from '../../render/backends/index.js';
 import { describeSkippedFiles, type Resource } from '../../render/confdir/index.js';
 import {
   checkBackendKeys,
@@ -32,7 +32,7 @@ import { renderDeps } from '../adapters/render-deps.js';
 import { findDaemonState } from './daemon-state.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
-import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
+import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 import type { Subcommand } from './subcommand.js';
 
 const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
@@ -75,26 +75,32 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   const confdir = resolve(flags.confdir);
   const deps = { ...renderDeps(clock, log), env };
 
-  async function withBackend<T>(use: (source: Source, signal: AbortSignal) => Promise<T>): Promise<T> {
-    const source = await openCommandSource(onetimeSourceSpec(await waitForSrvNodes(flags, log), env), env);
+  async function withBackend<T>(
+    use: (source: Source, load: Source['load'], signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const spec = onetimeSourceSpec(await waitForSrvNodes(flags, log), env);
     const abort = new AbortController();
-    const timeout = abortOnTimeout(abort, clock, flags.timeout);
+    const loadTimeout = new LoadTimeout(abort, clock, flags.timeout);
+    const source = await openCommandSource(spec, env, clock, loadTimeout);
+    const load: Source['load'] = (subtrees, signal) => {
+      const timeout = loadTimeout.start();
+      return source.load(subtrees, signal).finally(() => timeout.cancel());
+    };
     try {
-      return await use(source, abort.signal);
+      return await use(source, load, abort.signal);
     } finally {
-      timeout.cancel();
       await source.close();
     }
   }
 
   const checkBackend = (resources: readonly Resource[]) =>
-    withBackend((source, signal) => {
+    withBackend((source, load, signal) => {
       const stateDirectory = findDaemonState(flags);
       const previewer =
         stateDirectory === undefined
           ? undefined
           : new Previewer({ deps, confdir, stateDirectory, source, strict: false, signal });
-      return checkBackendKeys(source, resources, previewer, signal);
+      return checkBackendKeys({ load }, resources, previewer, signal);
     });
 
   /** `path` names the files of --mock; undefined for the backend. */
@@ -103,7 +109,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     async (resources, rest) => {
       const subtrees = combinedSubtrees([...resources, ...rest.others]);
       const liveKeys =
-        path === undefined ? await withBackend((source, signal) => source.load(subtrees, signal)) : undefined;
+        path === undefined ? await withBackend((_, load, signal) => load(subtrees, signal)) : undefined;
       const abort = new AbortController();
       const removeSignalListeners = abortOnSignals(abort);
       try {

@@ -1,4 +1,5 @@
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
+import { readSmallFile } from '../../lib/fs/index.js';
 import { messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import {
@@ -15,7 +16,7 @@ export const CLIENT_CERTIFICATE_FLAGS = ['client-cert', 'client-cert-file', 'pee
 /** When the certificate in a file is valid. Undefined for a pipe, which can be read only once. */
 export async function readValidity(file: string, clock: Clock): Promise<Validity | undefined> {
   if (!(await stat(file)).isFile()) return undefined;
-  return chainValidity(await readCertificates(await readFile(file), clock));
+  return chainValidity(await readCertificates(await readSmallFile(file), clock));
 }
 
 /**

@@ -9,13 +9,13 @@ import {
   type OperatingSystem,
   type Supervisor,
   stopGracefully,
-} from '../../render/service/index.js';
+} from '../../services/index.js';
 import type { DaemonContext } from './context.js';
 
 /**
  * Receives the signals that are meant for the supervised command, from long before its start. It forwards them, except
  * that the graceful stop signal of the command's program shuts the daemon down. The program gets that signal only
- * once no more reloads are started, because one would make a stopping HAProxy accept connections again.
+ * once no more reloads are started, because one would make a stopping HAProxy 2.6 accept connections again.
  */
 export class CommandSignals {
   readonly #command: CommandSpec;

@@ -4,7 +4,13 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { backendNames, type Config, type DaemonFlags, dataDirectory } from '../../config/index.js';
+import {
+  backendNames,
+  type Config,
+  type DaemonFlags,
+  dataDirectory,
+  namedStateDirectory,
+} from '../../config/index.js';
 import { lockDirectory } from '../../lib/fs/index.js';
 import {
   codeOf,
@@ -63,7 +69,7 @@ async function forgetStore(
   { clusterId }: DirectoryIdentity,
   { disk }: UnusedMemberDeps,
 ): Promise<void> {
-  const directory = flags['state-dir'] || join(dataDirectory(flags), 'render');
+  const directory = namedStateDirectory(flags) ?? join(dataDirectory(flags), 'render');
   const read = async (name: StateFileName): Promise<unknown> => {
     const path = join(directory, name);
     const json = parseJson(await readFile(path, 'utf8').catch(() => ''));

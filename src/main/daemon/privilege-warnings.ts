@@ -2,7 +2,7 @@
 
 import { readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type DaemonFlags, dataDirectory } from '../../config/index.js';
+import { type DaemonFlags, dataDirectory, namedStateDirectory } from '../../config/index.js';
 import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/fs/index.js';
 
 /**
@@ -14,7 +14,7 @@ export function untrustedDirectoryWarnings(flags: DaemonFlags): readonly string[
   const logFiles = flags['log-outputs'].filter((output) => !['default', 'stderr', 'stdout'].includes(output));
   const directories = [
     ['--data-dir', flags['state-dir'] === '' ? dataDirectory(flags) : flags['data-dir']],
-    ['--state-dir', flags['state-dir']],
+    ['--state-dir', namedStateDirectory(flags) ?? ''],
     ['--wal-dir', flags['wal-dir']],
     ['--snapshot-dir', flags['snapshot-dir']],
     ...logFiles.map((output) => ['--log-outputs', dirname(output)] as const),

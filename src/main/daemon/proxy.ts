@@ -1,10 +1,12 @@
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
+import { nodeTlsOptions, openClusterClient, openTls, storeOf } from '../../backends/index.js';
 import type { Client } from '../../client/index.js';
 import {
   commandWithOtherPorts,
   type DaemonFlags,
   dataDirectory,
   logsIn,
+  namedStateDirectory,
   sourceSpec,
   withMemberAsEtcd,
 } from '../../config/index.js';
@@ -12,7 +14,6 @@ import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
 import { ConfetdError, formatServerAddress, toBytes } from '../../lib/index.js';
 import { httpClient } from '../../lib/net/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
-import { nodeTlsOptions, openClusterClient, openTls, storeOf } from '../../render/backends/index.js';
 import { apiVersions, parseListenUrl, readPage, registerCertificateMetrics } from '../../server/index.js';
 import {
   ClusterProxy,
@@ -138,7 +139,7 @@ export async function startBackendProxy(
   const current = await openTls(files, { clock, log });
   const tls = async () => nodeTlsOptions(await current());
   const upstream = { peers: { clientUrls }, send: httpClient(undefined, tls), tls };
-  const directory = resolve(flags['state-dir'] || dataDirectory(flags));
+  const directory = namedStateDirectory(flags) ?? dataDirectory(flags);
   return {
     ...(await createProxyServer(upstream, flags, directory, access, context)),
     conflicts: () => conflicts,

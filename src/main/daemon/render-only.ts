@@ -1,13 +1,13 @@
-import { resolve } from 'node:path';
+import { storeOf } from '../../backends/index.js';
 import {
   commandWithOtherPorts,
   type DaemonFlags,
   dataDirectory,
   logsIn,
+  namedStateDirectory,
   sourceSpec,
 } from '../../config/index.js';
 import { assert } from '../../lib/index.js';
-import { storeOf } from '../../render/backends/index.js';
 import { importRenderApi, type RenderApi } from '../../server/index.js';
 import { watchCertificateProblems } from './certificate-problems.js';
 import type { DaemonContext } from './context.js';
@@ -25,7 +25,7 @@ export async function createRenderOnlyServer(
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ): Promise<DaemonServer> {
   const { adminGroup, browsers } = access;
-  const directory = resolve(flags['state-dir'] || dataDirectory(flags));
+  const directory = namedStateDirectory(flags) ?? dataDirectory(flags);
   const tls = listensWithTls(flags)
     ? await (await import('./tls.js')).loadClientTls(flags, directory, {
         clock,
@@ -43,11 +43,6 @@ export async function createRenderOnlyServer(
     exposure,
     conflicts: () => conflicts,
     async serve(render) {
-      if (flags['state-dir'] === '')
-        log.info(
-          {},
-          'without --state-dir, pending reloads and the last valid version of conf.d are lost at a restart',
-        );
       assert(render !== undefined, 'a daemon without a store renders');
       const options = {
         render,

@@ -1,3 +1,4 @@
+import { storeOf } from '../../backends/index.js';
 import { packageVersion } from '../../cli/index.js';
 import { backendNames, clientPortFlags, servesKeys, sourceSpec, storeFlags } from '../../config/index.js';
 import {
@@ -15,13 +16,14 @@ import {
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { withTimeout } from '../../lib/io/index.js';
 import { usesColor } from '../../lib/text/index.js';
-import { storeOf } from '../../render/backends/index.js';
 import { type RenderEvent, terminal } from '../../render/index.js';
 import { clusterPosition, memberPosition, newestClusterRevision } from '../adapters/store-position.js';
+import { chooseStateDirectory } from '../state-directory.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { CommandSignals } from './command-signals.js';
 import type { DaemonContext } from './context.js';
 import { demoHint, pageHint } from './demo.js';
+import { installationIdOf } from './installation-id.js';
 import { localClientUrl } from './listeners.js';
 import type { DaemonServer } from './server.js';
 import { createSupervisor } from './supervised-command.js';
@@ -68,6 +70,7 @@ export async function createRenderer(
       retry: (dest) => renderer.retry(dest),
       accept: (dest) => renderer.accept(dest),
       verdict: (...args) => renderer.verdict(...args),
+      servedSubtrees: () => renderer.servedSubtrees(),
       drainState: (query) => renderer.drainState(query),
     },
     context,
@@ -82,6 +85,9 @@ export async function createRenderer(
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
+    state: chooseStateDirectory(server.rendererFlags, process.env, server.dataDirectory),
+    installationId:
+      source.type === 'embedded' && member ? installationIdOf(member.identity, flags) : undefined,
     feed: server.feed,
     clusterClient: () => store.client(),
     storePosition: async () => {
@@ -171,7 +177,10 @@ function missingVariablesError(): ConfetdError {
 function createFleetComponents(
   server: DaemonServer,
   store: FleetStore,
-  render: Pick<RendererClient, 'status' | 'briefStatus' | 'wait' | keyof Controls | 'verdict' | 'drainState'>,
+  render: Pick<
+    RendererClient,
+    'status' | 'briefStatus' | 'wait' | keyof Controls | 'verdict' | 'drainState' | 'servedSubtrees'
+  >,
   { flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;
@@ -192,6 +201,7 @@ function createFleetComponents(
           member,
           render,
           ownProblems: server.ownProblems,
+          servedSubtrees: flags.ephemeral ? undefined : () => render.servedSubtrees(),
           log,
         }),
       )

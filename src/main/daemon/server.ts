@@ -1,6 +1,6 @@
+import type { EmbeddedFeed } from '../../backends/index.js';
 import type { DaemonFlags } from '../../config/index.js';
 import type { LocalMember } from '../../fleet/index.js';
-import type { EmbeddedFeed } from '../../render/backends/index.js';
 import type {
   Exposure,
   ListenerTls,

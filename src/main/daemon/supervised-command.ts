@@ -1,7 +1,7 @@
 import { isatty } from 'node:tty';
 import { withTimeout } from '../../lib/io/index.js';
 import { isEndedBy, loadChildStarter, shellExitCode } from '../../lib/subprocess/index.js';
-import { type ExecSettings, linuxOs, namedBy, Supervisor, stopServices } from '../../render/service/index.js';
+import { type ExecSettings, linuxOs, namedBy, Supervisor, stopServices } from '../../services/index.js';
 import type { CommandSignals } from './command-signals.js';
 import type { DaemonContext } from './context.js';
 

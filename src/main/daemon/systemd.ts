@@ -58,11 +58,12 @@ export function readyStatus({
 
 /**
  * Whether to send a keep-alive to the watchdog. If the main thread hangs, this isn't called, and if the renderer hangs, it
- * never resolves. A renderer that has exited counts as responsive, because the daemon restarts it.
+ * never resolves. A template may run until its timeout. A renderer that has exited counts as responsive, because the
+ * daemon restarts it.
  */
-export async function isResponsive(renderer: Pick<RendererClient, 'summary'> | undefined): Promise<boolean> {
+export async function isResponsive(renderer: Pick<RendererClient, 'ping'> | undefined): Promise<boolean> {
   try {
-    await renderer?.summary();
+    await renderer?.ping();
     return true;
   } catch (error) {
     return codeOf(error) === 'unavailable';

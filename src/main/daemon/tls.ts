@@ -1,9 +1,9 @@
 // Converts the TLS flags to the certificates of listeners and of outgoing connections.
 
+import { nodeTlsOptions, openTls } from '../../backends/index.js';
 import { type DaemonFlags, requiresPeerCertificate, tlsProtocol } from '../../config/index.js';
 import { parseUnixUrl, withoutBrackets } from '../../lib/index.js';
 import type { DailyCheckDeps } from '../../lib/net/index.js';
-import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {
   checkPeerIdentity,
   parseListenUrl,

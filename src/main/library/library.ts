@@ -2,11 +2,11 @@
 // handle signals or leave anything running.
 
 import { basename, dirname, extname, posix, resolve } from 'node:path';
+import { EnvSource, flatten, LocalRevisions, Mirror } from '../../backends/index.js';
 import { codeOf, messageOf, positionOf } from '../../lib/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { SYNTAXES } from '../../lib/syntax/index.js';
-import { EnvSource, flatten, LocalRevisions, Mirror } from '../../render/backends/index.js';
 import { areDelimiters, BUILT_IN_DEFAULTS, syntaxOfTemplate } from '../../render/confdir/index.js';
 import {
   compileWith,
@@ -18,7 +18,7 @@ import {
   TextDisk,
 } from '../../render/index.js';
 import { validateConfdir } from '../../render/preview/index.js';
-import { type Helpers, renderWithLookups, type TemplateDisk } from '../../render/template/index.js';
+import { type Helpers, renderWithLookups, type TemplateDisk } from '../../templates/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
 import type * as api from './api.js';
 

@@ -1,4 +1,3 @@
-import type { Log, LogLevel } from '../../lib/io/index.js';
 import type {
   FeedMessage,
   FeedRequest,
@@ -6,7 +5,8 @@ import type {
   SourcePosition,
   SourceSpec,
   WatchNotice,
-} from '../../render/backends/index.js';
+} from '../../backends/index.js';
+import type { Log, LogLevel } from '../../lib/io/index.js';
 import type { LoadOptions, Problem } from '../../render/confdir/index.js';
 import type { HookCoordinator, HookFiles } from '../../render/hooks/index.js';
 import type {
@@ -19,9 +19,9 @@ import type {
   RolloutSlots,
   SessionDeps,
 } from '../../render/index.js';
-import type { SupervisedProgram } from '../../render/service/index.js';
-import type { QuarantineData } from '../../render/template/index.js';
 import type { RenderControl } from '../../server/index.js';
+import type { SupervisedProgram } from '../../services/index.js';
+import type { QuarantineData } from '../../templates/index.js';
 
 /** The settings of the renderer's thread. They are plain data, so that the thread could become a separate process. */
 export interface RendererSettings extends Omit<LoadOptions, 'env'> {
@@ -43,7 +43,7 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
 
 /** The methods of the renderer's thread, which the main thread calls. */
 export interface RendererMethods
-  extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh' | 'wait'> {
+  extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh' | 'wait' | 'unlessBlocked'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
   wait: RendererSession['wait'];
@@ -57,8 +57,10 @@ export interface RendererMethods
   beforeCommandStarts(): Promise<void>;
   /** Whether this host's load balancers are done with some servers. */
   drainState(query: DrainQuery): Promise<HostDrainState>;
-  /** Undefined if all services of this host have stopped. The only method that may be called after `shutdown`. */
+  /** Undefined if all services of this host have stopped. Only this and the next method may be called after `shutdown`. */
   whyServicesMayRun(): Promise<string | undefined>;
+  /** The keys that the files of this host's running services read. */
+  servedSubtrees(): Promise<readonly string[]>;
   /** For a hook of any host that waits for this host's files. */
   verdict: HookFiles['verdict'];
   reload: RendererSession['reload'];

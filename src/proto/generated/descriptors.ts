@@ -25,6 +25,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"applied_revision","jsonName":"appliedRevision","number":4,"type":"int64"},
     {"name":"retry_at","jsonName":"retryAt","number":5,"type":"int64"},
     {"name":"tries_newer_change","jsonName":"triesNewerChange","number":6,"type":"bool","oneof":"_tries_newer_change"},
+    {"name":"is_pause_idle","jsonName":"isPauseIdle","number":7,"type":"bool","oneof":"_is_pause_idle"},
   ],
   "confetdpb.Reason": [
     {"name":"code","number":1,"type":"string"},
@@ -52,6 +53,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"uses_last_valid","jsonName":"usesLastValid","number":70,"type":"bool"},
     {"name":"item","number":71,"type":"string"},
     {"name":"is_expected","jsonName":"isExpected","number":72,"type":"bool"},
+    {"name":"is_optional","jsonName":"isOptional","number":73,"type":"bool","oneof":"_is_optional"},
     {"name":"since","number":17,"type":"int64"},
   ],
   "confetdpb.Problem": [
@@ -59,6 +61,9 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"reason","number":2,"type":"message","typeName":"confetdpb.Reason"},
     {"name":"more","number":3,"type":"uint32"},
     {"name":"scope","number":10,"type":"string","oneof":"_scope"},
+    {"name":"state","number":4,"type":"enum","typeName":"confetdpb.Status.State"},
+    {"name":"previous_file","jsonName":"previousFile","number":5,"type":"string","oneof":"_previous_file"},
+    {"name":"may_read","jsonName":"mayRead","number":6,"type":"bool","oneof":"_may_read"},
   ],
   "confetdpb.NextStep": [
     {"name":"text","number":1,"type":"string"},
@@ -92,6 +97,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"template","number":2,"type":"string"},
     {"name":"problem","number":3,"type":"string"},
     {"name":"key","number":4,"type":"string"},
+    {"name":"is_last_server","jsonName":"isLastServer","number":110,"type":"bool","oneof":"_is_last_server"},
   ],
   "confetdpb.RenderPreviewRequest": [
     {"name":"keys","number":1,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},
@@ -160,6 +166,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"verify","number":16,"type":"message","typeName":"confetdpb.CommandStatus"},
     {"name":"has_revisions","jsonName":"hasRevisions","number":17,"type":"bool"},
     {"name":"diff","number":18,"type":"string"},
+    {"name":"diff_outcome","jsonName":"diffOutcome","number":23,"type":"enum","typeName":"confetdpb.RenderWhyResponse.DiffOutcome"},
+    {"name":"diff_revision","jsonName":"diffRevision","number":24,"type":"int64"},
     {"name":"diff_is_private","jsonName":"diffIsPrivate","number":19,"type":"bool"},
     {"name":"sensitive","number":20,"type":"bool"},
     {"name":"content","number":21,"type":"message","typeName":"confetdpb.FileText"},
@@ -220,6 +228,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"deleted","number":3,"type":"bool"},
     {"name":"changed_at","jsonName":"changedAt","number":5,"type":"int64"},
     {"name":"changed_by","jsonName":"changedBy","number":6,"type":"message","typeName":"confetdpb.Author"},
+    {"name":"message","number":7,"type":"string","oneof":"_message"},
   ],
   "confetdpb.Author": [
     {"name":"user","number":1,"type":"string"},
@@ -244,6 +253,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"for_ms","jsonName":"forMs","number":2,"type":"int64"},
   ],
   "confetdpb.RenderPauseResponse": [
+    {"name":"kept_in","jsonName":"keptIn","number":160,"type":"string"},
   ],
   "confetdpb.RenderResumeRequest": [
     {"name":"dest","number":1,"type":"string"},
@@ -266,6 +276,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.RenderStatusRequest": [
     {"name":"only_sensitive_subtrees","jsonName":"onlySensitiveSubtrees","number":1,"type":"bool","oneof":"_only_sensitive_subtrees"},
     {"name":"brief","number":2,"type":"bool","oneof":"_brief"},
+    {"name":"poll","number":3,"type":"bool","oneof":"_poll"},
   ],
   "confetdpb.RenderStatusResponse": [
     {"name":"resources","number":1,"type":"message","typeName":"confetdpb.ResourceStatus","repeated":true},
@@ -298,6 +309,11 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"stale_lists","jsonName":"staleLists","number":80,"type":"message","typeName":"confetdpb.StaleList","repeated":true},
     {"name":"halts","number":92,"type":"message","typeName":"confetdpb.Reason","repeated":true},
     {"name":"problems","number":91,"type":"message","typeName":"confetdpb.Problem","repeated":true},
+    {"name":"controllable","number":96,"type":"message","typeName":"confetdpb.Controllable","oneof":"_controllable"},
+  ],
+  "confetdpb.Controllable": [
+    {"name":"all","number":1,"type":"bool"},
+    {"name":"dests","number":2,"type":"string","repeated":true},
   ],
   "confetdpb.StaleList": [
     {"name":"prefix","number":1,"type":"string"},
@@ -434,8 +450,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"files","number":1,"type":"message","typeName":"confetdpb.RenderedFile","repeated":true},
     {"name":"latency_ms","jsonName":"latencyMs","number":2,"type":"double"},
     {"name":"timed_out","jsonName":"timedOut","number":3,"type":"bool"},
-    {"name":"problems","number":6,"type":"message","typeName":"confetdpb.RenderProblem","repeated":true},
-    {"name":"notices","number":7,"type":"message","typeName":"confetdpb.RenderProblem","repeated":true},
+    {"name":"problems","number":6,"type":"message","typeName":"confetdpb.WaitProblem","repeated":true},
+    {"name":"notices","number":7,"type":"message","typeName":"confetdpb.WaitProblem","repeated":true},
     {"name":"more_notices","jsonName":"moreNotices","number":8,"type":"int64"},
     {"name":"hooks","number":10,"type":"string","repeated":true},
     {"name":"unread","number":11,"type":"bool"},
@@ -444,6 +460,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"possible_reads","jsonName":"possibleReads","number":16,"type":"message","typeName":"confetdpb.PossibleReads","oneof":"_possible_reads"},
     {"name":"verdict","number":13,"type":"message","typeName":"confetdpb.WaitVerdict","oneof":"_verdict"},
     {"name":"other_digest","jsonName":"otherDigest","number":14,"type":"string","oneof":"_other_digest"},
+    {"name":"is_all_excluded","jsonName":"isAllExcluded","number":110,"type":"bool","oneof":"_is_all_excluded"},
   ],
   "confetdpb.PossibleReads": [
     {"name":"keys","number":1,"type":"string","repeated":true},
@@ -453,18 +470,20 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"findings","number":2,"type":"string","repeated":true},
     {"name":"activation","number":3,"type":"string","oneof":"_activation"},
   ],
-  "confetdpb.RenderProblem": [
-    {"name":"dest","number":1,"type":"string"},
+  "confetdpb.WaitProblem": [
+    {"name":"subject","number":1,"type":"string"},
     {"name":"state","number":2,"type":"enum","typeName":"confetdpb.Status.State"},
     {"name":"reason","number":3,"type":"message","typeName":"confetdpb.Reason"},
     {"name":"previous_file","jsonName":"previousFile","number":4,"type":"string","oneof":"_previous_file"},
     {"name":"may_read","jsonName":"mayRead","number":5,"type":"bool","oneof":"_may_read"},
+    {"name":"more","number":6,"type":"uint32"},
   ],
   "confetdpb.RenderedFile": [
     {"name":"dest","number":1,"type":"string"},
     {"name":"revision","number":2,"type":"int64"},
     {"name":"latency_ms","jsonName":"latencyMs","number":3,"type":"double","oneof":"_latency_ms"},
     {"name":"activation","number":4,"type":"string","oneof":"_activation"},
+    {"name":"removed","number":5,"type":"bool","oneof":"_removed"},
   ],
   "confetdpb.ClusterViewRequest": [
   ],
@@ -515,6 +534,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"member_id","jsonName":"memberId","number":2,"type":"uint64"},
     {"name":"revision","number":3,"type":"int64"},
     {"name":"raft_term","jsonName":"raftTerm","number":4,"type":"uint64"},
+    {"name":"message_kept","jsonName":"messageKept","number":1000,"type":"bool","oneof":"_message_kept"},
   ],
   "etcdserverpb.RangeRequest": [
     {"name":"key","number":1,"type":"bytes"},
@@ -981,12 +1001,20 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"serializable","number":5,"type":"bool"},
     {"name":"next","number":6,"type":"message","typeName":"confetdpb.ChangeCursor"},
     {"name":"since","number":7,"type":"int64"},
+    {"name":"time_ms","jsonName":"timeMs","number":8,"type":"int64","oneof":"_time_ms"},
   ],
   "confetdpb.ChangesResponse": [
     {"name":"header","number":1,"type":"message","typeName":"etcdserverpb.ResponseHeader"},
     {"name":"changes","number":2,"type":"message","typeName":"confetdpb.KeyChange","repeated":true},
     {"name":"next","number":3,"type":"message","typeName":"confetdpb.ChangeCursor"},
     {"name":"compact_revision","jsonName":"compactRevision","number":4,"type":"int64"},
+    {"name":"time_position","jsonName":"timePosition","number":5,"type":"message","typeName":"confetdpb.TimePosition","oneof":"_time_position"},
+  ],
+  "confetdpb.TimePosition": [
+    {"name":"last_before","jsonName":"lastBefore","number":1,"type":"int64"},
+    {"name":"first_after","jsonName":"firstAfter","number":2,"type":"int64"},
+    {"name":"oldest_revision","jsonName":"oldestRevision","number":3,"type":"int64"},
+    {"name":"oldest_time_ms","jsonName":"oldestTimeMs","number":4,"type":"int64"},
   ],
   "confetdpb.ChangeCursor": [
     {"name":"revision","number":1,"type":"int64"},
@@ -1008,6 +1036,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"member_name","jsonName":"memberName","number":5,"type":"string"},
     {"name":"by_member","jsonName":"byMember","number":6,"type":"bool"},
     {"name":"account","number":7,"type":"string","oneof":"_account"},
+    {"name":"message","number":8,"type":"string","oneof":"_message"},
   ],
 };
 
@@ -1018,6 +1047,7 @@ export const ENUMS: Readonly<Record<string, Readonly<Record<string, number>>>> =
   "confetdpb.Exit.Type": {"UNSPECIFIED":0,"EXITED":1,"KILLED":2,"TIMED_OUT":3,"CANCELLED":4,"NOT_FOUND":5,"NOT_EXECUTABLE":6,"NOT_STARTED":7},
   "confetdpb.PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5,"UNCHANGED":6},
   "confetdpb.FileCheck.Result": {"UNSPECIFIED":0,"PASSED":1,"FAILED":2,"UNCHECKED":3},
+  "confetdpb.RenderWhyResponse.DiffOutcome": {"UNSPECIFIED":0,"APPLIED":1,"REJECTED":2,"WAITING":3},
   "confetdpb.FileText.Omission": {"UNSPECIFIED":0,"SENSITIVE":1,"PRIVATE":2,"UNREADABLE":3,"FOREIGN":4},
   "confetdpb.RenderReconcile.Trigger": {"UNSPECIFIED":0,"CHANGE":1,"START":2,"KEYS":3,"CONFIGURATION":4,"RETRY":5,"RESYNC":6,"PAUSE":7,"RESUME":8,"ACCEPT":9,"GROUP":10,"LOOKUP":11},
   "confetdpb.RunningCommand.Kind": {"UNSPECIFIED":0,"CHECK":1,"VERIFY":2,"RELOAD":3,"SERVICE":4},
@@ -1124,6 +1154,7 @@ export interface PageMessages {
   DeclaredResource: render.DeclaredResource;
   StaleList: render.StaleList;
   Problem: render.Problem;
+  Controllable: render.Controllable;
   RenderAcceptResponse: render.RenderAcceptResponse;
   ClusterViewResponse: cluster_view.ClusterViewResponse;
   MemberState: cluster_view.MemberState;
@@ -1131,7 +1162,7 @@ export interface PageMessages {
 
 /** The type of each of their fields in TypeScript. A list ends with `[]`, and an optional field with `?`. */
 export const PAGE_MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  RenderStatusResponse: {"resources":"ResourceStatus[]","source":"string","sourceRevision":"number","sourceError":"string","sourceAuthError":"string","configErrors":"string[]","configErrorCount":"number","sourceState":"string","sourceSince":"number","sourceWhere":"string","sourceRevisionAt":"number","filesKnown":"boolean","histograms":"RenderHistogram[]","warnings":"string[]","note":"string?","hidden":"number","sensitiveSubtrees":"string[]","reportedAs":"string","hooks":"HookStatus[]","hiddenHooks":"number","skippedKeys":"string[]","changedRevision":"number","declared":"DeclaredResource[]","configDigest":"string","resourceDirectory":"string?","servesKeys":"boolean","host":"string","staleLists":"StaleList[]","halts":"Reason[]","problems":"Problem[]"},
+  RenderStatusResponse: {"resources":"ResourceStatus[]","source":"string","sourceRevision":"number","sourceError":"string","sourceAuthError":"string","configErrors":"string[]","configErrorCount":"number","sourceState":"string","sourceSince":"number","sourceWhere":"string","sourceRevisionAt":"number","filesKnown":"boolean","histograms":"RenderHistogram[]","warnings":"string[]","note":"string?","hidden":"number","sensitiveSubtrees":"string[]","reportedAs":"string","hooks":"HookStatus[]","hiddenHooks":"number","skippedKeys":"string[]","changedRevision":"number","declared":"DeclaredResource[]","configDigest":"string","resourceDirectory":"string?","servesKeys":"boolean","host":"string","staleLists":"StaleList[]","halts":"Reason[]","problems":"Problem[]","controllable":"Controllable?"},
   ResourceStatus: {"name":"string","src":"string","dest":"string","wantedRevision":"number","check":"CommandStatus","reload":"CommandStatus","renders":"number","swaps":"number","drifts":"number","reloads":"number","failedReloads":"number","swappedAt":"number","failures":"number","succeededAt":"number","renderMs":"number","subtrees":"string[]","service":"ServiceStatus","lines":"LineCounts","cause":"RenderCause","sensitive":"boolean","status":"Status","running":"RunningCommand","reloadDue":"boolean","certificateExpiresAt":"number?","loaded":"boolean?"},
   CommandStatus: {"at":"number","ok":"boolean","outcome":"string","durationMs":"number","command":"string","revision":"number","exit":"Exit","skipped":"boolean"},
   Exit: {"type":"Exit.Type","message":"string","code":"number","signal":"string","timeoutMs":"number","program":"string"},
@@ -1139,17 +1170,18 @@ export const PAGE_MESSAGES: Readonly<Record<string, Readonly<Record<string, stri
   ServiceStep: {"ok":"boolean","text":"string","durationMs":"number","kind":"ServiceStep.Kind"},
   LineCounts: {"added":"number","removed":"number","revision":"number"},
   RenderCause: {"revision":"number","at":"number","count":"number","keys":"ChangedKey[]"},
-  ChangedKey: {"key":"string","revision":"number","deleted":"boolean","changedAt":"number","changedBy":"Author"},
+  ChangedKey: {"key":"string","revision":"number","deleted":"boolean","changedAt":"number","changedBy":"Author","message":"string?"},
   Author: {"user":"string","certificate":"string","member":"string","isInternal":"boolean","account":"string?"},
-  Status: {"state":"Status.State","reason":"Reason","warnings":"Reason[]","appliedRevision":"number","retryAt":"number","triesNewerChange":"boolean?"},
-  Reason: {"code":"string","message":"string","summary":"string","steps":"NextStep[]","caveat":"string","severity":"string","isError":"boolean","quotes":"Reason.Quotes","exit":"Exit","output":"string","rolledBack":"boolean","service":"string","by":"string","cause":"Reason","rollout":"string","host":"string","until":"number","all":"boolean","keys":"string[]","count":"number","minimum":"number","errno":"string","usesLastValid":"boolean","item":"string","isExpected":"boolean","since":"number"},
+  Status: {"state":"Status.State","reason":"Reason","warnings":"Reason[]","appliedRevision":"number","retryAt":"number","triesNewerChange":"boolean?","isPauseIdle":"boolean?"},
+  Reason: {"code":"string","message":"string","summary":"string","steps":"NextStep[]","caveat":"string","severity":"string","isError":"boolean","quotes":"Reason.Quotes","exit":"Exit","output":"string","rolledBack":"boolean","service":"string","by":"string","cause":"Reason","rollout":"string","host":"string","until":"number","all":"boolean","keys":"string[]","count":"number","minimum":"number","errno":"string","usesLastValid":"boolean","item":"string","isExpected":"boolean","isOptional":"boolean?","since":"number"},
   NextStep: {"text":"string","command":"string","operands":"string[]","revision":"number","hosts":"string","storeFlags":"string[]","isDetail":"boolean"},
   RunningCommand: {"kind":"RunningCommand.Kind","durationMs":"number"},
   RenderHistogram: {"name":"string","bounds":"number[]","counts":"number[]","sum":"number"},
   HookStatus: {"name":"string","status":"Status","subtrees":"string[]","wantedRevision":"number","backlog":"number","runs":"number","failures":"number","gaps":"number","skipped":"number","lastRun":"CommandStatus","lastOutput":"string","patterns":"string[]"},
   DeclaredResource: {"dest":"string","subtrees":"string[]","forEach":"boolean","name":"string","template":"string"},
   StaleList: {"prefix":"string","ageSeconds":"number","reason":"Reason"},
-  Problem: {"subject":"string","reason":"Reason","more":"number","scope":"string?"},
+  Problem: {"subject":"string","reason":"Reason","more":"number","scope":"string?","state":"Status.State","previousFile":"string?","mayRead":"boolean?"},
+  Controllable: {"all":"boolean","dests":"string[]"},
   RenderAcceptResponse: {"dests":"string[]","effect":"string"},
   ClusterViewResponse: {"name":"string","members":"MemberState[]","problems":"Problem[]"},
   MemberState: {"ID":"bigint","name":"string","isLearner":"boolean","isConnected":"boolean"},

@@ -38,6 +38,8 @@ export interface ResponseHeader {
   memberId: bigint;
   revision: number;
   raftTerm: number;
+  /** An extension of confetd: the request had the metadata `confetd-message`, and the store keeps that with the change. */
+  messageKept?: boolean | undefined;
 }
 
 /** Reads a key, or [key, range_end): range_end "\0" is "every key from key on"; key and range_end both "\0", all. */
@@ -618,7 +620,7 @@ export interface AuthRoleRevokePermissionResponse {
 }
 
 function createBaseResponseHeader(): ResponseHeader {
-  return { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
+  return { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0, messageKept: undefined };
 }
 
 export const ResponseHeader: MessageFns<ResponseHeader> = {
@@ -634,6 +636,9 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
     }
     if (message.raftTerm !== 0) {
       writer.uint32(32).uint64(message.raftTerm);
+    }
+    if (message.messageKept !== undefined) {
+      writer.uint32(8000).bool(message.messageKept);
     }
     return writer;
   },
@@ -675,6 +680,12 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
             message.raftTerm = reader.uint64Number();
             continue;
           }
+          case 1000: {
+            if (tag !== 8000) throw wrongWireType(tag);
+
+            message.messageKept = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -694,6 +705,7 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
     message.memberId = (object.memberId !== undefined && object.memberId !== null) ? BigInt(object.memberId) : 0n;
     message.revision = object.revision ?? 0;
     message.raftTerm = object.raftTerm ?? 0;
+    message.messageKept = object.messageKept ?? undefined;
     return message;
   },
 };

@@ -31,6 +31,8 @@ export interface ChangesRequest {
     | undefined;
   /** Only changes after this revision. It shortens the search, so send it with every page if you know one. */
   since: number;
+  /** Also find this time, in Unix milliseconds, among the revisions of all keys. It doesn't select changes. */
+  timeMs?: number | undefined;
 }
 
 export interface ChangesResponse {
@@ -45,6 +47,22 @@ export interface ChangesResponse {
     | undefined;
   /** Changes up to this revision were compacted; 0: none were. */
   compactRevision: number;
+  /** Where the request's `time_ms` lies; absent if the server can't tell, as when its keys are in etcd. */
+  timePosition?: TimePosition | undefined;
+}
+
+/**
+ * Where a time lies in the history. The revisions between `last_before` and `first_after` may be on either side of it,
+ * because they have no time, or because the clocks of the members differ.
+ */
+export interface TimePosition {
+  /** No revision up to this one is later. 0: the history may begin later. */
+  lastBefore: number;
+  /** No revision from this one on is as early. It may not exist yet, but the one before it can be read. */
+  firstAfter: number;
+  /** The revision at which the history begins, and its time; 0: it has none. */
+  oldestRevision: number;
+  oldestTimeMs: number;
 }
 
 export interface ChangeCursor {
@@ -76,7 +94,7 @@ export enum KeyChange_Kind {
   LEASE_END = 2,
 }
 
-/** The author and time of a revision. */
+/** The author, time and message of a revision. */
 export interface ChangeOrigin {
   /** When it was proposed: Unix time in milliseconds, by the clock of that member. */
   timeMs: number;
@@ -90,7 +108,11 @@ export interface ChangeOrigin {
   /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
   /** The Unix account of a client on the host of the member; absent if it isn't known, or if authentication was on. */
-  account?: string | undefined;
+  account?:
+    | string
+    | undefined;
+  /** Why the change was made, in the author's words; absent if there is no message. */
+  message?: string | undefined;
 }
 
 function createBaseChangesRequest(): ChangesRequest {
@@ -102,6 +124,7 @@ function createBaseChangesRequest(): ChangesRequest {
     serializable: false,
     next: undefined,
     since: 0,
+    timeMs: undefined,
   };
 }
 
@@ -127,6 +150,9 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
     }
     if (message.since !== 0) {
       writer.uint32(56).int64(message.since);
+    }
+    if (message.timeMs !== undefined) {
+      writer.uint32(64).int64(message.timeMs);
     }
     return writer;
   },
@@ -186,6 +212,12 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
             message.since = reader.int64Number();
             continue;
           }
+          case 8: {
+            if (tag !== 64) throw wrongWireType(tag);
+
+            message.timeMs = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -210,12 +242,13 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
       ? ChangeCursor.fromPartial(object.next)
       : undefined;
     message.since = object.since ?? 0;
+    message.timeMs = object.timeMs ?? undefined;
     return message;
   },
 };
 
 function createBaseChangesResponse(): ChangesResponse {
-  return { header: undefined, changes: [], next: undefined, compactRevision: 0 };
+  return { header: undefined, changes: [], next: undefined, compactRevision: 0, timePosition: undefined };
 }
 
 export const ChangesResponse: MessageFns<ChangesResponse> = {
@@ -231,6 +264,9 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
     }
     if (message.compactRevision !== 0) {
       writer.uint32(32).int64(message.compactRevision);
+    }
+    if (message.timePosition !== undefined) {
+      TimePosition.encode(message.timePosition, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -272,6 +308,12 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
             message.compactRevision = reader.int64Number();
             continue;
           }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.timePosition = TimePosition.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -295,6 +337,90 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
       ? ChangeCursor.fromPartial(object.next)
       : undefined;
     message.compactRevision = object.compactRevision ?? 0;
+    message.timePosition = (object.timePosition !== undefined && object.timePosition !== null)
+      ? TimePosition.fromPartial(object.timePosition)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseTimePosition(): TimePosition {
+  return { lastBefore: 0, firstAfter: 0, oldestRevision: 0, oldestTimeMs: 0 };
+}
+
+export const TimePosition: MessageFns<TimePosition> = {
+  encode(message: TimePosition, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.lastBefore !== 0) {
+      writer.uint32(8).int64(message.lastBefore);
+    }
+    if (message.firstAfter !== 0) {
+      writer.uint32(16).int64(message.firstAfter);
+    }
+    if (message.oldestRevision !== 0) {
+      writer.uint32(24).int64(message.oldestRevision);
+    }
+    if (message.oldestTimeMs !== 0) {
+      writer.uint32(32).int64(message.oldestTimeMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TimePosition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTimePosition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.lastBefore = reader.int64Number();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.firstAfter = reader.int64Number();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.oldestRevision = reader.int64Number();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.oldestTimeMs = reader.int64Number();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<TimePosition>, I>>(base?: I): TimePosition {
+    return TimePosition.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TimePosition>, I>>(object: I): TimePosition {
+    const message = createBaseTimePosition();
+    message.lastBefore = object.lastBefore ?? 0;
+    message.firstAfter = object.firstAfter ?? 0;
+    message.oldestRevision = object.oldestRevision ?? 0;
+    message.oldestTimeMs = object.oldestTimeMs ?? 0;
     return message;
   },
 };
@@ -464,7 +590,16 @@ export const KeyChange: MessageFns<KeyChange> = {
 };
 
 function createBaseChangeOrigin(): ChangeOrigin {
-  return { timeMs: 0, user: "", certificate: "", member: 0n, memberName: "", byMember: false, account: undefined };
+  return {
+    timeMs: 0,
+    user: "",
+    certificate: "",
+    member: 0n,
+    memberName: "",
+    byMember: false,
+    account: undefined,
+    message: undefined,
+  };
 }
 
 export const ChangeOrigin: MessageFns<ChangeOrigin> = {
@@ -489,6 +624,9 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
     }
     if (message.account !== undefined) {
       writer.uint32(58).string(message.account);
+    }
+    if (message.message !== undefined) {
+      writer.uint32(66).string(message.message);
     }
     return writer;
   },
@@ -548,6 +686,12 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
             message.account = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) throw wrongWireType(tag);
+
+            message.message = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -570,6 +714,7 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
     message.memberName = object.memberName ?? "";
     message.byMember = object.byMember ?? false;
     message.account = object.account ?? undefined;
+    message.message = object.message ?? undefined;
     return message;
   },
 };

@@ -71,7 +71,11 @@ export interface Origin {
   /** The member made the change without a request, as when a lease expires. */
   byMember: boolean;
   /** The Unix account of a client on the host of the member; absent if it isn't known, or if authentication was on. */
-  account?: string | undefined;
+  account?:
+    | string
+    | undefined;
+  /** The author's message. A member whose log version is below 4 applies the change without it. */
+  message?: string | undefined;
 }
 
 /** A change of users, roles or tokens. Passwords have been replaced by their hashes. */
@@ -437,7 +441,15 @@ export const Request: MessageFns<Request> = {
 };
 
 function createBaseOrigin(): Origin {
-  return { timeMs: 0, user: "", certificate: "", authRevision: 0, byMember: false, account: undefined };
+  return {
+    timeMs: 0,
+    user: "",
+    certificate: "",
+    authRevision: 0,
+    byMember: false,
+    account: undefined,
+    message: undefined,
+  };
 }
 
 export const Origin: MessageFns<Origin> = {
@@ -459,6 +471,9 @@ export const Origin: MessageFns<Origin> = {
     }
     if (message.account !== undefined) {
       writer.uint32(50).string(message.account);
+    }
+    if (message.message !== undefined) {
+      writer.uint32(58).string(message.message);
     }
     return writer;
   },
@@ -512,6 +527,12 @@ export const Origin: MessageFns<Origin> = {
             message.account = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) throw wrongWireType(tag);
+
+            message.message = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -533,6 +554,7 @@ export const Origin: MessageFns<Origin> = {
     message.authRevision = object.authRevision ?? 0;
     message.byMember = object.byMember ?? false;
     message.account = object.account ?? undefined;
+    message.message = object.message ?? undefined;
     return message;
   },
 };

@@ -73,7 +73,7 @@ export interface Hello {
   boot: number;
   /** Random for each start. Distinguishes a data directory from a copy with the same boot count. */
   bootId: bigint;
-  /** The newest version of the log that it can apply; a receiver rejects an older one than its own. */
+  /** The newest version of the log that it can apply; a receiver rejects one that would halt at its entries. */
   logVersion: number;
   /**
    * The instances of the members that it has been connected to. Only members learn instances, so they show a receiver that hasn't

@@ -25,7 +25,14 @@ export interface Status {
   /** The next attempt, in Unix milliseconds; 0: none is scheduled. */
   retryAt: number;
   /** The file or hook has failed or is blocked, but a newer change is being tried. Other hosts see it as pending. */
-  triesNewerChange?: boolean | undefined;
+  triesNewerChange?:
+    | boolean
+    | undefined;
+  /**
+   * The file is paused, but its keys and its template still give the version that was last applied and loaded. Or the
+   * hook is paused, but no change waits for it.
+   */
+  isPauseIdle?: boolean | undefined;
 }
 
 export enum Status_State {
@@ -97,8 +104,12 @@ export interface Reason {
   usesLastValid: boolean;
   /** TemplateFailed: the key of the file's `for_each` item. ListSyncFailing, ListSyncGone: the prefix. */
   item: string;
-  /** A warning that is no sign of a mistake, such as a stopped service with --demo. It is shown as a note, but --strict counts it. */
+  /** A warning that is no sign of a mistake, such as a stopped service with --demo. It is shown as a note. */
   isExpected: boolean;
+  /** The problem is about a hook with `optional = true`, and so at most a warning, whatever the hook's state. */
+  isOptional?:
+    | boolean
+    | undefined;
   /** ServiceWarning: the revision with which the service has begun to print it. */
   since: number;
 }
@@ -113,14 +124,17 @@ export enum Reason_Quotes {
   NOTHING = 3,
 }
 
-/** An entry in a daemon's list of what is wrong now. The status, the web page and the metrics all show that list. */
+/**
+ * Something that is wrong, in the answer to a wait or in a daemon's list. The status, the web page and the metrics all
+ * show that list.
+ */
 export interface Problem {
   /**
    * What it is about: the path of a file, the name of a hook or a rollout, the prefix of a list, another member, or the flag that names a
-   * certificate. Empty for the daemon or its member as a whole. Never the value of a key.
+   * certificate. Empty for conf.d, and for the daemon or its member as a whole. Never the value of a key.
    */
   subject: string;
-  /** Always has a severity and a step. */
+  /** In a daemon's list, it always has a severity and a step. */
   reason:
     | Reason
     | undefined;
@@ -130,7 +144,17 @@ export interface Problem {
    * Set for the entries of a member, which its `ClusterViewResponse` has too: `member` if the entry is about that member
    * alone, and `cluster` if the other members may report the same.
    */
-  scope?: string | undefined;
+  scope?:
+    | string
+    | undefined;
+  /** Only a wait sets the following fields. The state is UNSPECIFIED if the reason is a warning. */
+  state: Status_State;
+  /** What is known of the file's version from before the problem: "serving", "in_place", "missing" or "unconfirmed". */
+  previousFile?:
+    | string
+    | undefined;
+  /** The file's template fails, and may read one of the wait's `unread_keys` once it is repaired. */
+  mayRead?: boolean | undefined;
 }
 
 /** Something that an operator can do about a problem. */
@@ -198,6 +222,8 @@ export interface RejectedValue {
   problem: string;
   /** The key whose value lacks its type; empty for a value that would be read as syntax. */
   key: string;
+  /** No value is invalid, but the change would remove the last server of the upstream or backend that `problem` names. */
+  isLastServer?: boolean | undefined;
 }
 
 export interface RenderPreviewRequest {
@@ -228,7 +254,7 @@ export interface RenderPreviewResponse {
   errors: string[];
   /** The name of the host that has run the checks; empty for Preview. */
   host: string;
-  /** Check only: files that may change, but were neither checked nor listed, because the user may not read all their keys. */
+  /** Files that may change, but were neither rendered nor listed, because the user may not read all their keys. */
   hidden: number;
   /** Check only: how many of `more` weren't checked. */
   moreUnchecked: number;
@@ -359,11 +385,11 @@ export interface RenderWhyResponse {
     | undefined;
   /** Whether the source counts a revision for each key; without it all of theirs are 0. */
   hasRevisions: boolean;
-  /**
-   * What the last change did to the file, or would have done if it was rejected: a unified diff. Empty if there was none since
-   * the renderer's start, or if it is too large.
-   */
+  /** The change that `diff_outcome` names, as a unified diff. Empty if there is none, or if it is too large. */
   diff: string;
+  diffOutcome: RenderWhyResponse_DiffOutcome;
+  /** Of the keys that the new version in the diff was rendered from. */
+  diffRevision: number;
   /** The diff is left out for this caller. With `reveal`: the file may contain more than keys, such as variables. */
   diffIsPrivate: boolean;
   /**
@@ -376,6 +402,17 @@ export interface RenderWhyResponse {
   templates: FileText[];
   /** With `reveal`, `resource` may be the name of a hook. The response then has only its unredacted `last_output`. */
   hookOutput: string;
+}
+
+export enum RenderWhyResponse_DiffOutcome {
+  /** UNSPECIFIED - No change is known: there was none since the renderer's start, or the file's present problem has no new version. */
+  UNSPECIFIED = 0,
+  /** APPLIED - The last change that was written. Only given while no other one has failed or waits. */
+  APPLIED = 1,
+  /** REJECTED - A check or the service has rejected it, or it couldn't be written. */
+  REJECTED = 2,
+  /** WAITING - A pause, a guard or a delay keeps it from the file on disk, or from the service. */
+  WAITING = 3,
 }
 
 export interface FileText {
@@ -465,7 +502,11 @@ export interface ChangedKey {
   /** When it was changed, in Unix milliseconds; 0: the source doesn't say. */
   changedAt: number;
   /** Absent: the source doesn't say. */
-  changedBy: Author | undefined;
+  changedBy:
+    | Author
+    | undefined;
+  /** The author's message; absent if there is none. */
+  message?: string | undefined;
 }
 
 /** Who made a change. */
@@ -531,6 +572,8 @@ export interface RenderPauseRequest {
 }
 
 export interface RenderPauseResponse {
+  /** Where the pause is kept, if that is the default state directory, which a new container lacks. Otherwise empty. */
+  keptIn: string;
 }
 
 export interface RenderResumeRequest {
@@ -572,7 +615,11 @@ export interface RenderStatusRequest {
     | boolean
     | undefined;
   /** Leaves out the files that are up to date and have no warning, and relies on the last scan of the disk. */
-  brief?: boolean | undefined;
+  brief?:
+    | boolean
+    | undefined;
+  /** For a caller who asks every few seconds: leaves failed checks and probes to the daemon's own schedule. */
+  poll?: boolean | undefined;
 }
 
 export interface RenderStatusResponse {
@@ -633,6 +680,15 @@ export interface RenderStatusResponse {
   halts: Reason[];
   /** All that is wrong with the daemon now, including its member: critical entries first, then errors. */
   problems: Problem[];
+  /** What the caller may pause, resume, retry and accept. Only in the response to a poll. */
+  controllable?: Controllable | undefined;
+}
+
+export interface Controllable {
+  /** Every file and hook, also all at once. */
+  all: boolean;
+  /** Otherwise, those of the listed files and hooks that have a reason or a warning, and that the caller may control. */
+  dests: string[];
 }
 
 /** A prefix that no list sync (`confetctl apply --follow` or `--interval`) has kept equal to a source for 30 s. */
@@ -918,9 +974,9 @@ export interface RenderWaitResponse {
    * Files that the change concerns and that have failed or are blocked or paused, errors of conf.d and templates that
    * may read its keys, and KeysSkipped for each file that has left out one of its values. The most severe come first.
    */
-  problems: RenderProblem[];
+  problems: WaitProblem[];
   /** The same for other files and other errors of the configuration, and the warnings of the files that it concerns. */
-  notices: RenderProblem[];
+  notices: WaitProblem[];
   /** Further notices, which were left out because there are too many. */
   moreNotices: number;
   /** The hooks that have processed the revision. One that has failed on it is among the problems. */
@@ -943,7 +999,11 @@ export interface RenderWaitResponse {
     | WaitVerdict
     | undefined;
   /** The daemon's `config_digest`, if that wasn't the request's `digest`. */
-  otherDigest?: string | undefined;
+  otherDigest?:
+    | string
+    | undefined;
+  /** Only files that their services don't include read the change. The caller must fail if nothing on another host reads it. */
+  isAllExcluded?: boolean | undefined;
 }
 
 export interface PossibleReads {
@@ -955,26 +1015,20 @@ export interface PossibleReads {
 export interface WaitVerdict {
   /** The most severe state of the files and hooks that the wait concerns; PENDING if it has timed out. */
   state: Status_State;
-  /** Such as "failed", "skipped" or "unconfirmed". docs/reference/exit-codes.md says which of them fail a command. */
+  /** Such as "failed", "skipped" or "unconfirmed". docs/reference/states.md says which of them fail a command. */
   findings: string[];
   /** As in RenderedFile; "reloaded" if the files differ. */
   activation?: string | undefined;
 }
 
-export interface RenderProblem {
-  /** A file, or the name of a hook. Empty for conf.d and templates. */
-  dest: string;
-  /** UNSPECIFIED if the reason is a warning. */
+/** A `Problem` in the answer to a wait, where its fields have other numbers. The code uses one type for both. */
+export interface WaitProblem {
+  subject: string;
   state: Status_State;
-  reason:
-    | Reason
-    | undefined;
-  /** What is known of the file's version from before the problem: "serving", "in_place", "missing" or "unconfirmed". */
-  previousFile?:
-    | string
-    | undefined;
-  /** The file's template fails, and may read one of the wait's `unread_keys` once it is repaired. */
+  reason: Reason | undefined;
+  previousFile?: string | undefined;
   mayRead?: boolean | undefined;
+  more: number;
 }
 
 export interface RenderedFile {
@@ -985,11 +1039,23 @@ export interface RenderedFile {
     | number
     | undefined;
   /** How a service that can change without a reload got the file: "updated" or "reloaded". */
-  activation?: string | undefined;
+  activation?:
+    | string
+    | undefined;
+  /** The change is that the file no longer exists. */
+  removed?: boolean | undefined;
 }
 
 function createBaseStatus(): Status {
-  return { state: 0, reason: undefined, warnings: [], appliedRevision: 0, retryAt: 0, triesNewerChange: undefined };
+  return {
+    state: 0,
+    reason: undefined,
+    warnings: [],
+    appliedRevision: 0,
+    retryAt: 0,
+    triesNewerChange: undefined,
+    isPauseIdle: undefined,
+  };
 }
 
 export const Status: MessageFns<Status> = {
@@ -1011,6 +1077,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.triesNewerChange !== undefined) {
       writer.uint32(48).bool(message.triesNewerChange);
+    }
+    if (message.isPauseIdle !== undefined) {
+      writer.uint32(56).bool(message.isPauseIdle);
     }
     return writer;
   },
@@ -1064,6 +1133,12 @@ export const Status: MessageFns<Status> = {
             message.triesNewerChange = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) throw wrongWireType(tag);
+
+            message.isPauseIdle = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1087,6 +1162,7 @@ export const Status: MessageFns<Status> = {
     message.appliedRevision = object.appliedRevision ?? 0;
     message.retryAt = object.retryAt ?? 0;
     message.triesNewerChange = object.triesNewerChange ?? undefined;
+    message.isPauseIdle = object.isPauseIdle ?? undefined;
     return message;
   },
 };
@@ -1118,6 +1194,7 @@ function createBaseReason(): Reason {
     usesLastValid: false,
     item: "",
     isExpected: false,
+    isOptional: undefined,
     since: 0,
   };
 }
@@ -1198,6 +1275,9 @@ export const Reason: MessageFns<Reason> = {
     }
     if (message.isExpected !== false) {
       writer.uint32(576).bool(message.isExpected);
+    }
+    if (message.isOptional !== undefined) {
+      writer.uint32(584).bool(message.isOptional);
     }
     if (message.since !== 0) {
       writer.uint32(136).int64(message.since);
@@ -1368,6 +1448,12 @@ export const Reason: MessageFns<Reason> = {
             message.isExpected = reader.bool();
             continue;
           }
+          case 73: {
+            if (tag !== 584) throw wrongWireType(tag);
+
+            message.isOptional = reader.bool();
+            continue;
+          }
           case 17: {
             if (tag !== 136) throw wrongWireType(tag);
 
@@ -1416,13 +1502,22 @@ export const Reason: MessageFns<Reason> = {
     message.usesLastValid = object.usesLastValid ?? false;
     message.item = object.item ?? "";
     message.isExpected = object.isExpected ?? false;
+    message.isOptional = object.isOptional ?? undefined;
     message.since = object.since ?? 0;
     return message;
   },
 };
 
 function createBaseProblem(): Problem {
-  return { subject: "", reason: undefined, more: 0, scope: undefined };
+  return {
+    subject: "",
+    reason: undefined,
+    more: 0,
+    scope: undefined,
+    state: 0,
+    previousFile: undefined,
+    mayRead: undefined,
+  };
 }
 
 export const Problem: MessageFns<Problem> = {
@@ -1438,6 +1533,15 @@ export const Problem: MessageFns<Problem> = {
     }
     if (message.scope !== undefined) {
       writer.uint32(82).string(message.scope);
+    }
+    if (message.state !== 0) {
+      writer.uint32(32).int32(message.state);
+    }
+    if (message.previousFile !== undefined) {
+      writer.uint32(42).string(message.previousFile);
+    }
+    if (message.mayRead !== undefined) {
+      writer.uint32(48).bool(message.mayRead);
     }
     return writer;
   },
@@ -1479,6 +1583,24 @@ export const Problem: MessageFns<Problem> = {
             message.scope = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.previousFile = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.mayRead = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1500,6 +1622,9 @@ export const Problem: MessageFns<Problem> = {
       : undefined;
     message.more = object.more ?? 0;
     message.scope = object.scope ?? undefined;
+    message.state = object.state ?? 0;
+    message.previousFile = object.previousFile ?? undefined;
+    message.mayRead = object.mayRead ?? undefined;
     return message;
   },
 };
@@ -1859,7 +1984,7 @@ export const RenderValidateResponse: MessageFns<RenderValidateResponse> = {
 };
 
 function createBaseRejectedValue(): RejectedValue {
-  return { dest: "", template: "", problem: "", key: "" };
+  return { dest: "", template: "", problem: "", key: "", isLastServer: undefined };
 }
 
 export const RejectedValue: MessageFns<RejectedValue> = {
@@ -1875,6 +2000,9 @@ export const RejectedValue: MessageFns<RejectedValue> = {
     }
     if (message.key !== "") {
       writer.uint32(34).string(message.key);
+    }
+    if (message.isLastServer !== undefined) {
+      writer.uint32(880).bool(message.isLastServer);
     }
     return writer;
   },
@@ -1916,6 +2044,12 @@ export const RejectedValue: MessageFns<RejectedValue> = {
             message.key = reader.string();
             continue;
           }
+          case 110: {
+            if (tag !== 880) throw wrongWireType(tag);
+
+            message.isLastServer = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -1935,6 +2069,7 @@ export const RejectedValue: MessageFns<RejectedValue> = {
     message.template = object.template ?? "";
     message.problem = object.problem ?? "";
     message.key = object.key ?? "";
+    message.isLastServer = object.isLastServer ?? undefined;
     return message;
   },
 };
@@ -2596,6 +2731,8 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     verify: undefined,
     hasRevisions: false,
     diff: "",
+    diffOutcome: 0,
+    diffRevision: 0,
     diffIsPrivate: false,
     sensitive: false,
     content: undefined,
@@ -2659,6 +2796,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     }
     if (message.diff !== "") {
       writer.uint32(146).string(message.diff);
+    }
+    if (message.diffOutcome !== 0) {
+      writer.uint32(184).int32(message.diffOutcome);
+    }
+    if (message.diffRevision !== 0) {
+      writer.uint32(192).int64(message.diffRevision);
     }
     if (message.diffIsPrivate !== false) {
       writer.uint32(152).bool(message.diffIsPrivate);
@@ -2799,6 +2942,18 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             message.diff = reader.string();
             continue;
           }
+          case 23: {
+            if (tag !== 184) throw wrongWireType(tag);
+
+            message.diffOutcome = reader.int32() as any;
+            continue;
+          }
+          case 24: {
+            if (tag !== 192) throw wrongWireType(tag);
+
+            message.diffRevision = reader.int64Number();
+            continue;
+          }
           case 19: {
             if (tag !== 152) throw wrongWireType(tag);
 
@@ -2880,6 +3035,8 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
       : undefined;
     message.hasRevisions = object.hasRevisions ?? false;
     message.diff = object.diff ?? "";
+    message.diffOutcome = object.diffOutcome ?? 0;
+    message.diffRevision = object.diffRevision ?? 0;
     message.diffIsPrivate = object.diffIsPrivate ?? false;
     message.sensitive = object.sensitive ?? false;
     message.content = (object.content !== undefined && object.content !== null)
@@ -3582,7 +3739,7 @@ export const RenderCause: MessageFns<RenderCause> = {
 };
 
 function createBaseChangedKey(): ChangedKey {
-  return { key: "", revision: 0, deleted: false, changedAt: 0, changedBy: undefined };
+  return { key: "", revision: 0, deleted: false, changedAt: 0, changedBy: undefined, message: undefined };
 }
 
 export const ChangedKey: MessageFns<ChangedKey> = {
@@ -3601,6 +3758,9 @@ export const ChangedKey: MessageFns<ChangedKey> = {
     }
     if (message.changedBy !== undefined) {
       Author.encode(message.changedBy, writer.uint32(50).fork()).join();
+    }
+    if (message.message !== undefined) {
+      writer.uint32(58).string(message.message);
     }
     return writer;
   },
@@ -3648,6 +3808,12 @@ export const ChangedKey: MessageFns<ChangedKey> = {
             message.changedBy = Author.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 58) throw wrongWireType(tag);
+
+            message.message = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3670,6 +3836,7 @@ export const ChangedKey: MessageFns<ChangedKey> = {
     message.changedBy = (object.changedBy !== undefined && object.changedBy !== null)
       ? Author.fromPartial(object.changedBy)
       : undefined;
+    message.message = object.message ?? undefined;
     return message;
   },
 };
@@ -3972,11 +4139,14 @@ export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
 };
 
 function createBaseRenderPauseResponse(): RenderPauseResponse {
-  return {};
+  return { keptIn: "" };
 }
 
 export const RenderPauseResponse: MessageFns<RenderPauseResponse> = {
-  encode(_: RenderPauseResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
+  encode(message: RenderPauseResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.keptIn !== "") {
+      writer.uint32(1282).string(message.keptIn);
+    }
     return writer;
   },
 
@@ -3993,6 +4163,12 @@ export const RenderPauseResponse: MessageFns<RenderPauseResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 160: {
+            if (tag !== 1282) throw wrongWireType(tag);
+
+            message.keptIn = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4006,8 +4182,9 @@ export const RenderPauseResponse: MessageFns<RenderPauseResponse> = {
   create<I extends Exact<DeepPartial<RenderPauseResponse>, I>>(base?: I): RenderPauseResponse {
     return RenderPauseResponse.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<RenderPauseResponse>, I>>(_: I): RenderPauseResponse {
+  fromPartial<I extends Exact<DeepPartial<RenderPauseResponse>, I>>(object: I): RenderPauseResponse {
     const message = createBaseRenderPauseResponse();
+    message.keptIn = object.keptIn ?? "";
     return message;
   },
 };
@@ -4319,7 +4496,7 @@ export const RenderRetryResponse: MessageFns<RenderRetryResponse> = {
 };
 
 function createBaseRenderStatusRequest(): RenderStatusRequest {
-  return { onlySensitiveSubtrees: undefined, brief: undefined };
+  return { onlySensitiveSubtrees: undefined, brief: undefined, poll: undefined };
 }
 
 export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
@@ -4329,6 +4506,9 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
     }
     if (message.brief !== undefined) {
       writer.uint32(16).bool(message.brief);
+    }
+    if (message.poll !== undefined) {
+      writer.uint32(24).bool(message.poll);
     }
     return writer;
   },
@@ -4358,6 +4538,12 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
             message.brief = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.poll = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4375,6 +4561,7 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
     const message = createBaseRenderStatusRequest();
     message.onlySensitiveSubtrees = object.onlySensitiveSubtrees ?? undefined;
     message.brief = object.brief ?? undefined;
+    message.poll = object.poll ?? undefined;
     return message;
   },
 };
@@ -4411,6 +4598,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     staleLists: [],
     halts: [],
     problems: [],
+    controllable: undefined,
   };
 }
 
@@ -4505,6 +4693,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.problems) {
       Problem.encode(v!, writer.uint32(730).fork()).join();
+    }
+    if (message.controllable !== undefined) {
+      Controllable.encode(message.controllable, writer.uint32(770).fork()).join();
     }
     return writer;
   },
@@ -4702,6 +4893,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.problems.push(Problem.decode(reader, reader.uint32()));
             continue;
           }
+          case 96: {
+            if (tag !== 770) throw wrongWireType(tag);
+
+            message.controllable = Controllable.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -4747,6 +4944,70 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.staleLists = object.staleLists?.map((e) => StaleList.fromPartial(e)) || [];
     message.halts = object.halts?.map((e) => Reason.fromPartial(e)) || [];
     message.problems = object.problems?.map((e) => Problem.fromPartial(e)) || [];
+    message.controllable = (object.controllable !== undefined && object.controllable !== null)
+      ? Controllable.fromPartial(object.controllable)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseControllable(): Controllable {
+  return { all: false, dests: [] };
+}
+
+export const Controllable: MessageFns<Controllable> = {
+  encode(message: Controllable, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.all !== false) {
+      writer.uint32(8).bool(message.all);
+    }
+    for (const v of message.dests) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Controllable {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseControllable();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.all = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.dests.push(reader.string());
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Controllable>, I>>(base?: I): Controllable {
+    return Controllable.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Controllable>, I>>(object: I): Controllable {
+    const message = createBaseControllable();
+    message.all = object.all ?? false;
+    message.dests = object.dests?.map((e) => e) || [];
     return message;
   },
 };
@@ -6522,6 +6783,7 @@ function createBaseRenderWaitResponse(): RenderWaitResponse {
     possibleReads: undefined,
     verdict: undefined,
     otherDigest: undefined,
+    isAllExcluded: undefined,
   };
 }
 
@@ -6537,10 +6799,10 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
       writer.uint32(24).bool(message.timedOut);
     }
     for (const v of message.problems) {
-      RenderProblem.encode(v!, writer.uint32(50).fork()).join();
+      WaitProblem.encode(v!, writer.uint32(50).fork()).join();
     }
     for (const v of message.notices) {
-      RenderProblem.encode(v!, writer.uint32(58).fork()).join();
+      WaitProblem.encode(v!, writer.uint32(58).fork()).join();
     }
     if (message.moreNotices !== 0) {
       writer.uint32(64).int64(message.moreNotices);
@@ -6565,6 +6827,9 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     if (message.otherDigest !== undefined) {
       writer.uint32(114).string(message.otherDigest);
+    }
+    if (message.isAllExcluded !== undefined) {
+      writer.uint32(880).bool(message.isAllExcluded);
     }
     return writer;
   },
@@ -6603,13 +6868,13 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
           case 6: {
             if (tag !== 50) throw wrongWireType(tag);
 
-            message.problems.push(RenderProblem.decode(reader, reader.uint32()));
+            message.problems.push(WaitProblem.decode(reader, reader.uint32()));
             continue;
           }
           case 7: {
             if (tag !== 58) throw wrongWireType(tag);
 
-            message.notices.push(RenderProblem.decode(reader, reader.uint32()));
+            message.notices.push(WaitProblem.decode(reader, reader.uint32()));
             continue;
           }
           case 8: {
@@ -6660,6 +6925,12 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.otherDigest = reader.string();
             continue;
           }
+          case 110: {
+            if (tag !== 880) throw wrongWireType(tag);
+
+            message.isAllExcluded = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -6678,8 +6949,8 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.files = object.files?.map((e) => RenderedFile.fromPartial(e)) || [];
     message.latencyMs = object.latencyMs ?? 0;
     message.timedOut = object.timedOut ?? false;
-    message.problems = object.problems?.map((e) => RenderProblem.fromPartial(e)) || [];
-    message.notices = object.notices?.map((e) => RenderProblem.fromPartial(e)) || [];
+    message.problems = object.problems?.map((e) => WaitProblem.fromPartial(e)) || [];
+    message.notices = object.notices?.map((e) => WaitProblem.fromPartial(e)) || [];
     message.moreNotices = object.moreNotices ?? 0;
     message.hooks = object.hooks?.map((e) => e) || [];
     message.unread = object.unread ?? false;
@@ -6692,6 +6963,7 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
       ? WaitVerdict.fromPartial(object.verdict)
       : undefined;
     message.otherDigest = object.otherDigest ?? undefined;
+    message.isAllExcluded = object.isAllExcluded ?? undefined;
     return message;
   },
 };
@@ -6818,14 +7090,14 @@ export const WaitVerdict: MessageFns<WaitVerdict> = {
   },
 };
 
-function createBaseRenderProblem(): RenderProblem {
-  return { dest: "", state: 0, reason: undefined, previousFile: undefined, mayRead: undefined };
+function createBaseWaitProblem(): WaitProblem {
+  return { subject: "", state: 0, reason: undefined, previousFile: undefined, mayRead: undefined, more: 0 };
 }
 
-export const RenderProblem: MessageFns<RenderProblem> = {
-  encode(message: RenderProblem, writer: BinaryWriter = takeWriter()): BinaryWriter {
-    if (message.dest !== "") {
-      writer.uint32(10).string(message.dest);
+export const WaitProblem: MessageFns<WaitProblem> = {
+  encode(message: WaitProblem, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.subject !== "") {
+      writer.uint32(10).string(message.subject);
     }
     if (message.state !== 0) {
       writer.uint32(16).int32(message.state);
@@ -6839,10 +7111,13 @@ export const RenderProblem: MessageFns<RenderProblem> = {
     if (message.mayRead !== undefined) {
       writer.uint32(40).bool(message.mayRead);
     }
+    if (message.more !== 0) {
+      writer.uint32(48).uint32(message.more);
+    }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): RenderProblem {
+  decode(input: BinaryReader | Uint8Array, length?: number): WaitProblem {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -6851,14 +7126,14 @@ export const RenderProblem: MessageFns<RenderProblem> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRenderProblem();
+      const message = createBaseWaitProblem();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
             if (tag !== 10) throw wrongWireType(tag);
 
-            message.dest = reader.string();
+            message.subject = reader.string();
             continue;
           }
           case 2: {
@@ -6885,6 +7160,12 @@ export const RenderProblem: MessageFns<RenderProblem> = {
             message.mayRead = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.more = reader.uint32();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -6895,24 +7176,25 @@ export const RenderProblem: MessageFns<RenderProblem> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RenderProblem>, I>>(base?: I): RenderProblem {
-    return RenderProblem.fromPartial(base ?? ({} as any));
+  create<I extends Exact<DeepPartial<WaitProblem>, I>>(base?: I): WaitProblem {
+    return WaitProblem.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<RenderProblem>, I>>(object: I): RenderProblem {
-    const message = createBaseRenderProblem();
-    message.dest = object.dest ?? "";
+  fromPartial<I extends Exact<DeepPartial<WaitProblem>, I>>(object: I): WaitProblem {
+    const message = createBaseWaitProblem();
+    message.subject = object.subject ?? "";
     message.state = object.state ?? 0;
     message.reason = (object.reason !== undefined && object.reason !== null)
       ? Reason.fromPartial(object.reason)
       : undefined;
     message.previousFile = object.previousFile ?? undefined;
     message.mayRead = object.mayRead ?? undefined;
+    message.more = object.more ?? 0;
     return message;
   },
 };
 
 function createBaseRenderedFile(): RenderedFile {
-  return { dest: "", revision: 0, latencyMs: undefined, activation: undefined };
+  return { dest: "", revision: 0, latencyMs: undefined, activation: undefined, removed: undefined };
 }
 
 export const RenderedFile: MessageFns<RenderedFile> = {
@@ -6928,6 +7210,9 @@ export const RenderedFile: MessageFns<RenderedFile> = {
     }
     if (message.activation !== undefined) {
       writer.uint32(34).string(message.activation);
+    }
+    if (message.removed !== undefined) {
+      writer.uint32(40).bool(message.removed);
     }
     return writer;
   },
@@ -6969,6 +7254,12 @@ export const RenderedFile: MessageFns<RenderedFile> = {
             message.activation = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.removed = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -6988,6 +7279,7 @@ export const RenderedFile: MessageFns<RenderedFile> = {
     message.revision = object.revision ?? 0;
     message.latencyMs = object.latencyMs ?? undefined;
     message.activation = object.activation ?? undefined;
+    message.removed = object.removed ?? undefined;
     return message;
   },
 };

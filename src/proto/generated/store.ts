@@ -29,6 +29,8 @@ export interface StoredEvent {
    */
   timeMs: number;
   author: number;
+  /** On the first event of a revision, if its author gave a message. */
+  message?: string | undefined;
 }
 
 export enum StoredEvent_Kind {
@@ -105,7 +107,7 @@ export interface StoredMember {
 }
 
 function createBaseStoredEvent(): StoredEvent {
-  return { kind: 0, key: EMPTY, previous: 0, v2: undefined, timeMs: 0, author: 0 };
+  return { kind: 0, key: EMPTY, previous: 0, v2: undefined, timeMs: 0, author: 0, message: undefined };
 }
 
 export const StoredEvent: MessageFns<StoredEvent> = {
@@ -127,6 +129,9 @@ export const StoredEvent: MessageFns<StoredEvent> = {
     }
     if (message.author !== 0) {
       writer.uint32(48).uint32(message.author);
+    }
+    if (message.message !== undefined) {
+      writer.uint32(58).string(message.message);
     }
     return writer;
   },
@@ -180,6 +185,12 @@ export const StoredEvent: MessageFns<StoredEvent> = {
             message.author = reader.uint32();
             continue;
           }
+          case 7: {
+            if (tag !== 58) throw wrongWireType(tag);
+
+            message.message = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -201,6 +212,7 @@ export const StoredEvent: MessageFns<StoredEvent> = {
     message.v2 = (object.v2 !== undefined && object.v2 !== null) ? V2Record.fromPartial(object.v2) : undefined;
     message.timeMs = object.timeMs ?? 0;
     message.author = object.author ?? 0;
+    message.message = object.message ?? undefined;
     return message;
   },
 };

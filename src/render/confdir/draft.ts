@@ -6,7 +6,7 @@ import { readForEach, watchedSubtrees } from './for-each.js';
 import { readHookKeys, readSubtrees } from './keys.js';
 import type { Problem } from './problem.js';
 import type { FileContext } from './resource.js';
-import { FILE, GROUP, ROOT } from './settings/declarations.js';
+import { FILE, GROUP, HOOK, ROOT } from './settings/declarations.js';
 import { type Fields, openDocument } from './toml/fields.js';
 import type { Draft, Hook, Resource } from './types.js';
 
@@ -25,8 +25,15 @@ export function draftOfResource({ position, prefix, subtrees, forEach, dest }: R
   };
 }
 
-export function draftOfHook({ position, subtrees, patterns }: Hook): Draft {
-  return { file: position.file, isHook: true, subtrees, patterns, declaresKeys: true };
+export function draftOfHook({ position, subtrees, patterns, optional }: Hook): Draft {
+  return {
+    file: position.file,
+    isHook: true,
+    ...(optional && { isOptional: true }),
+    subtrees,
+    patterns,
+    declaresKeys: true,
+  };
 }
 
 /** Reads only the keys and destinations of a file, and ignores the errors in all other settings. */
@@ -61,9 +68,11 @@ export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[
 
   function ofHook(fields: Fields): Draft {
     const { subtrees, patterns } = ifValid(() => readHookKeys(fields, context)) ?? {};
-    return subtrees === undefined
-      ? unknownDraft(file, true)
-      : { file, isHook: true, subtrees, patterns, declaresKeys: fields.has('keys') };
+    const draft =
+      subtrees === undefined
+        ? unknownDraft(file, true)
+        : { file, isHook: true, subtrees, patterns, declaresKeys: fields.has('keys') };
+    return HOOK.optional.read(fields) ? { ...draft, isOptional: true } : draft;
   }
 
   const { root } = document;

@@ -1,5 +1,5 @@
 import { givenEnvironment } from '../../lib/index.js';
-import { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from '../service/index.js';
+import { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from '../../services/index.js';
 import { environmentReader, readProbe } from './recipes/probe.js';
 import type { Fields } from './toml/fields.js';
 import type { Configuration } from './types.js';

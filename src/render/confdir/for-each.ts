@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { doubleStarMistake } from '../../lib/index.js';
-import type { Probe } from '../service/index.js';
+import type { Probe } from '../../services/index.js';
 import { type Environment, readExpanded } from './environment.js';
 import { directoryOf, joinKey, WILDCARD } from './keys.js';
 import { FILE } from './settings/declarations.js';

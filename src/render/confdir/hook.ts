@@ -13,11 +13,14 @@ import type { Header, Hook, Webhook } from './types.js';
 const HEADER = /^([\w!#$%&'*+.^`|~-]+):([\t -~]*)$/;
 const FRAMING_HEADERS = ['content-length', 'transfer-encoding', 'connection', 'upgrade', 'expect'];
 /** The environment variables that describe a single change, which a command with `batch = true` doesn't get. */
-const CHANGE_VARIABLES = [
+export const CHANGE_VARIABLES = [
   'CONFETD_KEY',
   'CONFETD_VALUE',
   'CONFETD_CHANGE',
   'CONFETD_PREVIOUS',
+  'CONFETD_AUTHOR',
+  'CONFETD_TIME',
+  'CONFETD_MESSAGE',
   'ETCD_WATCH_KEY',
   'ETCD_WATCH_VALUE',
   'ETCD_WATCH_ACTION',
@@ -107,9 +110,13 @@ export function parseHeader(line: string): Header | string {
 
 /** The URL and the headers may contain secrets, so no problem quotes them. */
 function readWebhook(fields: Fields, { env, cwd }: FileContext): Webhook | undefined {
-  const url = readExpanded(fields, HOOK.url, env);
+  const written = HOOK.url.read(fields);
+  const url = rejectTemplate(fields, 'url', 'url', written)
+    ? undefined
+    : expandVariables(fields, 'url', written, env);
   const lines = HOOK.headers.read(fields) ?? [];
   const headers = lines.flatMap((line, index) => {
+    if (rejectTemplate(fields, 'headers', `headers[${index}]`, line)) return [];
     const expanded = expandVariables(fields, 'headers', line, env);
     const header = expanded === undefined ? undefined : parseHeader(expanded);
     if (typeof header === 'string') fields.error('headers', `headers[${index}] ${header}`);
@@ -126,6 +133,17 @@ function readWebhook(fields: Fields, { env, cwd }: FileContext): Webhook | undef
       'url is not valid: expected http://HOST/PATH or https://HOST/PATH, with special characters of a password percent-encoded',
     );
   return { url, headers, headersFile: file === undefined ? undefined : resolve(cwd, file) };
+}
+
+/** Reports a text that looks like a template, since its braces would be sent as they are. Returns whether it does. */
+function rejectTemplate(fields: Fields, key: string, name: string, text = ''): boolean {
+  const isTemplate = text.includes('{{');
+  if (isTemplate)
+    fields.error(
+      key,
+      `${name} contains {{, but isn't a template: have the receiver read the change from the body, or use a command, such as curl with $CONFETD_KEY`,
+    );
+  return isTemplate;
 }
 
 function isHttpUrl(text: string): boolean {

@@ -20,7 +20,7 @@ export { draftOfResource, unknownDraft } from './draft.js';
 export { readExec } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
 export { isHelperFile } from './helper-files.js';
-export { type ChangeVariable, isWebhook, parseHeader } from './hook.js';
+export { CHANGE_VARIABLES, type ChangeVariable, isWebhook, parseHeader } from './hook.js';
 export { assumedConfigOf } from './instances.js';
 export { type KeyMatching, PREFIX_MODES } from './keys.js';
 export {
@@ -45,7 +45,7 @@ export { checkUserOf, inRole, withUsedRole } from './roles.js';
 export { confdSchema } from './schema.js';
 export { MAX_OUTPUT_BYTES } from './settings/declarations.js';
 export { areDelimiters } from './settings/value-types.js';
-export { describeSkippedFiles } from './skipped-files.js';
+export { describeMisnamedFiles, describeSkippedFiles } from './skipped-files.js';
 export { needsServiceForSyntax, syntaxOf, syntaxOfTemplate } from './syntax.js';
 export {
   envsubstPlaceholder,
@@ -71,4 +71,5 @@ export {
   type Wait,
   type Webhook,
 } from './types.js';
+export { unloadedHookPrefixes } from './unloaded-hooks.js';
 export { type PathWatcher, watchPaths } from './watch.js';

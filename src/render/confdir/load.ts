@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { givenEnvironment, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import type { ExecSettings } from '../service/index.js';
+import type { ExecSettings } from '../../services/index.js';
 import { findTomlFiles, readConfigFile, TOML_EXTENSION } from './directory.js';
 import { readDrafts } from './draft.js';
 import { type Environment, recordingEnvironment } from './environment.js';

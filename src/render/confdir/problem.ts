@@ -15,6 +15,8 @@ export interface Position {
 export interface Problem extends Position {
   readonly severity: 'error' | 'warning';
   readonly message: string;
+  /** Marks a warning that is only a note, which --strict accepts. */
+  readonly isExpected?: true;
   /** For a problem in CONFDIR/services: the service whose recipe has it. */
   readonly service?: string;
 }

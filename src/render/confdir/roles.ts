@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { compileGlob } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { findMatches } from '../service/index.js';
+import { findMatches } from '../../services/index.js';
 import { FRAGMENT_ROLE } from './recipes/types.js';
 import type { Resource } from './types.js';
 

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import type { Probe, ServiceSpec } from '../service/index.js';
+import type { Probe, ServiceSpec } from '../../services/index.js';
 import type { Position, Problem } from './problem.js';
 import type { RoleChecks, ServiceDeclaration } from './recipes/types.js';
 import type { OUTPUT_FORMATS, PLAIN_FILE, PLAIN_HOOK } from './settings/declarations.js';
@@ -253,6 +253,8 @@ export interface Draft extends Pick<Hook, 'subtrees' | 'patterns'> {
   /** The file of conf.d. */
   readonly file: string;
   readonly isHook: boolean;
+  /** Set for a hook with `optional = true`. */
+  readonly isOptional?: boolean;
   /** If false, `subtrees` has all keys of the prefix. */
   readonly declaresKeys: boolean;
   /** Undefined if it is missing or invalid, or stands for the files of a `for_each`. */

@@ -1,5 +1,6 @@
 import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
-import { type ManagedFile, refusedContent } from '../desired/index.js';
+import type { RenderPauseResponse } from '../../proto/generated/render.js';
+import { type ManagedFile, refusedContent, scan } from '../desired/index.js';
 import { describeReason, stateOf } from '../model/index.js';
 import { editOf, type ReloadGroup } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
@@ -20,27 +21,37 @@ export class FileControls {
     this.#isHook = isHook;
   }
 
-  /** Pauses for `forMs` milliseconds; 0 means until it is resumed. Survives restarts. If this fails with `data_dir`, nothing is paused. */
-  async pause(dest: string | undefined, forMs: number, by = ''): Promise<void> {
-    const { controller, pauses } = this.#parts;
+  /** Pauses for `forMs` milliseconds; 0 means until it is resumed. Survives restarts. If this fails, nothing is paused. */
+  async pause(dest: string | undefined, forMs: number, by = ''): Promise<RenderPauseResponse> {
+    const { controller, pauses, directory, options } = this.#parts;
     const files = this.#pausable(dest);
     await pauses.pause(dest, forMs, by);
     this.scheduleEndOfPause();
     controller.markDirty(files, { trigger: 'pause' });
+    return { keptIn: (options.stateKind === 'default' && directory.path) || '' };
   }
 
   /**
-   * Ends a pause, and catches up. Fails with `not_found` if there is none, with `failed_precondition` if the pause of
-   * everything still covers `dest`, or with `data_dir`.
+   * Ends a pause, and the emergency edit of a file that is named, and catches up. Fails with `not_found` if there is
+   * neither, with `failed_precondition` if the pause of everything still covers `dest`, or with `data_dir`.
    */
   async resume(dest: string | undefined): Promise<void> {
-    const { pauses } = this.#parts;
-    this.#pausable(dest);
+    const { pauses, controller } = this.#parts;
+    const [file] = this.#pausable(dest);
     if (dest !== undefined && pauses.reason(dest)?.all)
       throw new ConfetdError(
         'failed_precondition',
         `${dest} stays paused, because the whole host is: repeat the command without the file or hook`,
       );
+    if (
+      dest !== undefined &&
+      file?.emergencyEdit.isPossible &&
+      (await controller.groupOf(file)?.endEdit(file))
+    ) {
+      this.#tryAgain([file], 'accept');
+      await file.record.save();
+      if (!pauses.has(dest)) return;
+    }
     if (!pauses.has(dest))
       throw new ConfetdError('not_found', `${dest === undefined ? 'nothing is' : `${dest} is not`} paused`);
     await pauses.resume(dest);
@@ -64,6 +75,7 @@ export class FileControls {
         `${dest} stays blocked, because the whole host is: ${describeReason(block, dest)}. Check the keys, then run \`confetctl accept --all\``,
       );
     }
+    if (isNamed) await scan(this.#filesOf(dest), this.#parts);
     const retaining = retention.dests;
     const isGuarded = (file: ManagedFile): boolean =>
       block !== undefined ||
@@ -78,9 +90,11 @@ export class FileControls {
     };
     const files = this.#filesOf(dest).filter(isAcceptable);
     const guarded = files.filter(isGuarded).map((file) => file.dest);
-    await mapConcurrently(files, CONCURRENCY, async (file) =>
-      controller.groupOf(file)?.accept(file, isNamed),
-    );
+    await mapConcurrently(files, CONCURRENCY, async (file) => {
+      const group = controller.groupOf(file);
+      if (isNamed && file.emergencyEdit.isPossible) await group?.endEdit(file);
+      await group?.accept(file, isNamed);
+    });
     retention.accept(isNamed ? new Set(guarded) : retaining);
     const accepted = block && sourceGuard.accept();
     this.#tryAgain(files, 'accept');

@@ -1,4 +1,4 @@
-import type { Mirror } from '../backends/index.js';
+import type { Mirror } from '../../backends/index.js';
 import type { KeyFeed, KeyRetention, Loader, Range } from '../desired/index.js';
 import type { Policy } from '../model/index.js';
 import type { Controller } from '../reconcile/index.js';

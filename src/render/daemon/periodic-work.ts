@@ -1,8 +1,6 @@
-import { mapConcurrently } from '../../lib/index.js';
 import { isMissingOrReverted, LookupPoller, type ManagedFile, scan, usesDns } from '../desired/index.js';
 import { editOf } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
-import type { ServiceChecks } from './service-checks.js';
 
 /**
  * How often services are asked whether they run or were reloaded, and files with `on_drift = "report"` whether they were edited. There is
@@ -18,23 +16,21 @@ const DNS_INTERVAL_MS = 30_000;
 /** A resync is early by up to this part of the interval, so that hosts that started together don't resync together. */
 const JITTER = 0.1;
 
-type Task = 'scan' | 'dns' | 'poll' | 'recheck' | 'outage';
+type Task = 'scan' | 'dns' | 'poll' | 'outage' | `return ${number}`;
 
 /** Looks for the changes that nothing reports: edits by hand, crashes of services, and new results of lookups. */
 export class PeriodicWork {
   readonly #parts: DaemonParts;
-  readonly #services: ServiceChecks;
   readonly #resyncIntervalMs: number;
   readonly #lookups: LookupPoller;
   readonly #running = new Map<Task, Promise<unknown>>();
-  /** The files that are blocked by an edit from an outage. They are polled like those with `on_drift = "report"`. */
-  readonly #outageEdits = new Set<ManagedFile>();
+  /** The files with an emergency edit. They are polled like those with `on_drift = "report"`. */
+  readonly #keptEdits = new Set<ManagedFile>();
   #lookupsChangedAt = 0;
 
   /** A `resyncIntervalMs` of 0 disables resyncs, and the scans between them. */
-  constructor(parts: DaemonParts, services: ServiceChecks, resyncIntervalMs: number) {
+  constructor(parts: DaemonParts, resyncIntervalMs: number) {
     this.#parts = parts;
-    this.#services = services;
     this.#resyncIntervalMs = resyncIntervalMs;
     this.#lookups = new LookupPoller({
       ...parts,
@@ -49,26 +45,37 @@ export class PeriodicWork {
   }
 
   get running(): readonly Promise<unknown>[] {
-    return [...this.#running.values()];
+    const repeating = [...this.#parts.controller.serviceGroups].flatMap(({ observer }) => [
+      ...observer.repeating,
+    ]);
+    return [...this.#running.values(), ...repeating];
   }
 
   start(): void {
     this.#scheduleResync();
     this.#scheduleScan();
-    this.closeOutage();
   }
 
-  /** Closes an outage of the source as soon as that is back, and the files are known. See `SourceOutage`. */
-  closeOutage(): void {
-    const { feed, loader, outage, timers } = this.#parts;
-    if (!outage.isOpen) return;
-    timers.set('outage', POLL_INTERVAL_MS, () => this.closeOutage());
-    if (feed.state.fields.sourceState === 'connected' && feed.loaded && loader.isCurrent)
-      this.#runUnlessRunning('outage', () => outage.closeAfter(() => this.#keepOutageEdits()));
+  /** Looks for emergency edits for as long as the source is lost, so that a restart finds them recorded. */
+  onSourceLost(): void {
+    const { editWindow, mirror, timers } = this.#parts;
+    editWindow.onLost(mirror.clone());
+    timers.set('outage', POLL_INTERVAL_MS, () => {
+      this.onSourceLost();
+      this.#runUnlessRunning('outage', () => this.#findEmergencyEdits());
+    });
+  }
+
+  /** Looks for emergency edits once more. Later edits are repaired. */
+  onSourceBack(): void {
+    const { editWindow, timers } = this.#parts;
+    editWindow.onBack();
+    timers.cancel('outage');
+    this.#runUnlessRunning(`return ${editWindow.epoch}`, () => this.#findEmergencyEdits());
   }
 
   onReconciled(files: readonly ManagedFile[]): void {
-    for (const file of files) if (isBlockedByOutageEdit(file)) this.#outageEdits.add(file);
+    for (const file of files) if (hasKeptEdit(file)) this.#keptEdits.add(file);
     this.#scheduleDns(files);
     this.schedulePoll();
   }
@@ -100,19 +107,14 @@ export class PeriodicWork {
     const { controller, timers } = this.#parts;
     const { files, polledGroups } = controller;
     if (timers.isSet('poll')) return;
-    for (const file of this.#outageEdits)
-      if (!files.has(file) || !isBlockedByOutageEdit(file)) this.#outageEdits.delete(file);
-    if (files.reportingDrift.size + this.#outageEdits.size + polledGroups.size === 0) return;
+    for (const file of this.#keptEdits)
+      if (!files.has(file) || !hasKeptEdit(file)) this.#keptEdits.delete(file);
+    if (files.reportingDrift.size + this.#keptEdits.size + polledGroups.size === 0) return;
     timers.set('poll', POLL_INTERVAL_MS, () => {
       this.schedulePoll();
       this.#runUnlessRunning('poll', () =>
-        Promise.all([
-          this.#pollEdits([...files.reportingDrift, ...this.#outageEdits]),
-          this.#services.checkHealth().then(() => controller.poll()),
-        ]),
+        Promise.all([this.#pollEdits([...files.reportingDrift, ...this.#keptEdits]), controller.poll()]),
       );
-      // A check or a probe that hangs must not delay the next look at the services.
-      this.#runUnlessRunning('recheck', () => this.#services.pollRechecks());
     });
   }
 
@@ -151,15 +153,18 @@ export class PeriodicWork {
     this.#parts.progress.onPending();
   }
 
-  async #keepOutageEdits(): Promise<void> {
-    const { controller } = this.#parts;
-    const files = [...controller.files];
-    // The first reconcile of a file reports a record that can't be read.
-    await mapConcurrently(files, SCAN_SLICE, ({ record }) => record.load().catch(() => undefined));
+  async #findEmergencyEdits(): Promise<void> {
+    const { controller, mirror } = this.#parts;
+    // The first reconcile of the other files looks at them anyway.
+    const files = [...controller.files].filter(({ emergencyEdit }) => !emergencyEdit.isAtStart);
+    const looks = files.map((file) => ({ file, onLooked: file.emergencyEdit.beginLook() }));
     await scan(files, this.#parts);
-    const edited = files.filter(({ hasOutageEdit }) => hasOutageEdit);
-    await mapConcurrently(edited, SCAN_SLICE, async (file) => controller.groupOf(file)?.keepOutageEdit(file));
-    await this.#pollEdits(edited);
+    const edited: ManagedFile[] = [];
+    for (const { file, onLooked } of looks) {
+      if (file.emergencyEdit.isKept && !hasKeptEdit(file)) edited.push(file);
+      else if (!file.destination.isOverdue) onLooked();
+    }
+    controller.markDirty(edited, { trigger: 'resync', range: currentRange(mirror) });
   }
 
   /** Scans files for edits, and reconciles those that call for it. */
@@ -176,15 +181,20 @@ export class PeriodicWork {
 
   /** Logs a new edit, and returns whether the file has to be reconciled now. */
   #onScanned(file: ManagedFile): boolean {
-    const { reporter } = this.#parts;
+    const { reporter, controller } = this.#parts;
     const [result, edit] = [file.reason, editOf(file)];
+    const { destination, emergencyEdit } = file;
+    // The reconcile checks each new content, notices an edit that was undone, and repairs one that keeps a service down.
+    if (!destination.isOverdue && (hasKeptEdit(file) || emergencyEdit.isKept)) {
+      const { failedCheck, health } = controller.scheduleOf(file).condition ?? {};
+      const isDown =
+        failedCheck !== undefined && (health?.status === 'stopped' || health?.status === 'crashed');
+      return file.drift.onScanned(destination.disk?.stat) || isDown;
+    }
     // Such a reconcile writes nothing. It logs the edit, and makes the file's result say what is on disk.
     if (file.resource.onDrift === 'report')
       return result === undefined ? edit !== undefined : result.code === 'Modified' && edit === undefined;
     if (file.destination.isOverdue) return false;
-    // The reconcile runs the service's check with each new content, and notices an edit that was undone.
-    if (isBlockedByOutageEdit(file) || (result === undefined && file.hasOutageEdit))
-      return file.drift.onScanned(file.destination.disk?.stat) || result === undefined || !file.hasOutageEdit;
     // A file that is paused, blocked or failed has no content that may be written.
     const isRepaired = result === undefined && edit !== undefined && isMissingOrReverted(file);
     reporter.onScanned(file, edit, isRepaired);
@@ -192,6 +202,6 @@ export class PeriodicWork {
   }
 }
 
-function isBlockedByOutageEdit({ reason }: ManagedFile): boolean {
-  return reason?.code === 'Modified' && reason.isOfOutage === true;
+function hasKeptEdit({ record }: ManagedFile): boolean {
+  return record.value.keptEdit !== undefined;
 }

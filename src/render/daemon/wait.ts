@@ -1,7 +1,7 @@
+import { cleanKey } from '../../backends/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../proto/generated/render.js';
-import { cleanKey } from '../backends/index.js';
-import { type ManagedFile, scan } from '../desired/index.js';
+import type { ManagedFile } from '../desired/index.js';
 import { awaitBackends } from '../reconcile/index.js';
 import {
   awaitServers,
@@ -12,13 +12,11 @@ import {
 } from '../status/index.js';
 import type { DaemonParts } from './parts.js';
 import type { PeriodicWork } from './periodic-work.js';
-import type { ServiceChecks } from './service-checks.js';
 
 /** How long a wait looks whether the causes of its failures have ended. A group can be busy with later changes for longer. */
 const RECHECK_TIMEOUT_MS = 10_000;
 
 interface WaitParts extends DaemonParts {
-  readonly serviceChecks: ServiceChecks;
   readonly periodicWork: PeriodicWork;
 }
 
@@ -35,7 +33,7 @@ export async function waitForFiles(
   parts: WaitParts,
   otherWork?: Promise<unknown>,
 ): Promise<RenderWaitResponse> {
-  const { clock, controller, feed, mirror, periodicWork, progress, serviceChecks, stopping } = parts;
+  const { clock, controller, feed, mirror, periodicWork, progress, stopping } = parts;
   const done = new AbortController();
   void feed.catchUp(revision, done.signal);
   const beganAtMs = clock.monotonicMs();
@@ -47,18 +45,14 @@ export async function waitForFiles(
   const examine = async (files: readonly ManagedFile[]): Promise<boolean> => {
     for (const file of files) examined.add(file);
     if (options.isForDrain) controller.expedite(files, last, done.signal);
-    const [, haveAnswered] = await Promise.all([
-      scan(files, parts),
-      serviceChecks.checkServicesOf(files, deadlineMs),
-    ]);
-    return haveAnswered;
+    return await controller.look(files, 'cheap', { deadlineMs });
   };
   // A drain examines every load balancer of the host.
   const mentions = ({ resource: { service } }: ManagedFile): boolean =>
     options.isForDrain === true &&
     service !== undefined &&
     parts.services(service).loadBalancer !== undefined;
-  const { since = revision, keys = [], serversTimeoutMs } = options;
+  const { since = revision, keys = [], serversTimeoutMs, backendsTimeoutMs = timeoutMs } = options;
   const storedAt = keys.reduce(
     (newest, key) => Math.max(newest, mirror.valueRevision(cleanKey(key)) ?? since),
     0,
@@ -81,23 +75,29 @@ export async function waitForFiles(
       clock,
       Math.min(remainingMs(), RECHECK_TIMEOUT_MS),
       stopping,
-      (signal) => unlessAborted(lookAgain(files, request, beganAtMs, parts), signal),
+      (signal) => unlessAborted(renewFindings(files, request, { beganAtMs, deadlineMs }, parts), signal),
     );
     await otherWork;
     if (stopping.aborted || (mayDiffer === false && !options.includesEarlier)) return first;
     return await progress.wait({ ...request, timeoutMs: remainingMs() });
   };
   const applied = await awaitFiles().finally(() => done.abort());
-  if (serversTimeoutMs === undefined || !parts.policy.runsCommands || applied.timedOut) return applied;
-  const endMs = Math.min(deadlineMs, clock.monotonicMs() + serversTimeoutMs);
+  if (!parts.policy.runsCommands || applied.timedOut) return applied;
+  const appliedAtMs = clock.monotonicMs();
+  const endAfter = (ms: number): number => Math.min(deadlineMs, appliedAtMs + ms);
   const files = [...examined].filter((file) => controller.groupOf(file)?.health?.unprovenBackends);
-  const notUp = options.includesEarlier
-    ? []
-    : await awaitServers({ since, revision, keys }, applied, endMs, { ...parts, files: controller.files });
+  const notUp =
+    options.includesEarlier || serversTimeoutMs === undefined
+      ? []
+      : await awaitServers({ since, revision, keys }, applied, endAfter(serversTimeoutMs), {
+          ...parts,
+          files: controller.files,
+        });
   if (files.length === 0) return { ...applied, notices: [...notUp, ...applied.notices] };
+  const endMs = endAfter(backendsTimeoutMs);
   // The answer is taken from the same look as what is still awaited.
-  await serviceChecks.checkServicesOf(files, endMs);
-  const awaited = await awaitBackends(files, questionOf(request), endMs, parts);
+  await controller.look(files, 'cached', { deadlineMs: endMs });
+  const awaited = await awaitBackends(files, questionOf(request, new Set(keys.map(cleanKey))), endMs, parts);
   const judged = await progress.wait({ ...request, timeoutMs: remainingMs(), examine: async () => true });
   return { ...judged, notices: [...notUp, ...awaited.map(encodeAwaited), ...judged.notices] };
 }
@@ -108,11 +108,11 @@ export async function waitForFiles(
  * change: failures, failed checks and probes, and whether the services include the files. Resolves with whether the
  * answer may have changed.
  */
-async function lookAgain(
+async function renewFindings(
   files: readonly ManagedFile[],
   { revision, since = revision, includesEarlier }: WaitRequest,
-  beganAtMs: number,
-  { controller, mirror, serviceChecks }: WaitParts,
+  { beganAtMs, deadlineMs }: Record<'beganAtMs' | 'deadlineMs', number>,
+  { controller, mirror }: WaitParts,
 ): Promise<boolean> {
   const failed = files.filter(({ finished, matchedRevision }) => {
     if (finished?.result.type !== 'failed' && finished?.result.type !== 'failedInBatch') return false;
@@ -121,10 +121,9 @@ async function lookAgain(
     const wasTried = triedFor >= since && (result.type === 'failed' || result.wasTried);
     return includesEarlier || (matchedRevision < revision && !wasTried);
   });
-  // A change that has written a file has just read the configuration, which among many sites is costly.
-  const unwritten = files.filter(({ written }) => includesEarlier || (written?.revision ?? 0) < since);
-  const reread = unwritten.length === files.length ? files : unwritten.filter(({ isExcluded }) => isExcluded);
-
+  const range = { from: Math.min(revision, mirror.revision), to: mirror.revision };
+  // A wait for all files has no change of its own, so no earlier reading of the configuration counts for it.
+  const after = { since: includesEarlier ? Number.POSITIVE_INFINITY : since, beganAtMs, range };
   const findings = (): readonly unknown[] =>
     files.flatMap((file) => [
       file.isExcluded,
@@ -133,9 +132,8 @@ async function lookAgain(
     ]);
   const before = findings();
   await Promise.all([
-    serviceChecks.refreshInclusion(reread),
-    serviceChecks.recheckServicesOf(files, beganAtMs, revision),
-    controller.recheckFailures(failed, { from: revision, to: mirror.revision }),
+    controller.look(files, 'all', { deadlineMs, after }),
+    controller.retryFailures(failed, { ...range, from: revision }),
   ]);
   return failed.length > 0 || findings().some((finding, index) => finding !== before[index]);
 }

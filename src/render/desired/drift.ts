@@ -32,8 +32,8 @@ export class DriftTracker {
   #swappedSha256: string | undefined;
 
   /**
-   * The digest of the content that this process has last put in place. The record has it only after the reload, so
-   * until then confetd's own write would look like an edit.
+   * The digest of the content that this process, or the journal that it has taken over, has last put in place. The
+   * record has it only after the reload, so until then confetd's own write would look like an edit.
    */
   get swappedSha256(): string | undefined {
     return this.#swappedSha256;

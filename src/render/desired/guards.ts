@@ -3,8 +3,8 @@
  * objection. They are listed in the order in which they apply.
  */
 
+import { inSubtree, type SourcePosition } from '../../backends/index.js';
 import type { PauseOrigin } from '../../lib/text/index.js';
-import { inSubtree, type SourcePosition } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { hasHistory } from '../guards/index.js';
 import type { GuardReason } from '../model/index.js';

@@ -1,8 +1,8 @@
 import { ConfetdError, messageOf } from '../../lib/index.js';
+import { describeUnanswered, type Unanswered } from '../../templates/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type FileNow, sha256 } from '../disk/index.js';
 import type { FileVersion, Reason, Warning } from '../model/index.js';
-import { describeUnanswered, type Unanswered } from '../template/index.js';
 import type { Sensitivity } from './sensitive/sensitivity.js';
 
 export interface LookupGuardDeps {

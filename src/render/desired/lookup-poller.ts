@@ -1,7 +1,7 @@
+import { REREAD_GAP_MS } from '../../backends/index.js';
 import { coalesced, mapConcurrently } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
-import { REREAD_GAP_MS } from '../backends/index.js';
-import { asksDns, fetchLookup, isSameOutcome, type Lookup } from '../template/index.js';
+import { asksDns, fetchLookup, isSameOutcome, type Lookup } from '../../templates/index.js';
 import { type FileRendererDeps, LOOKUP_TIMEOUT_MS } from './file/file-renderer.js';
 import type { ManagedFile } from './file/managed-file.js';
 

@@ -2,9 +2,12 @@
  * A *near miss* is a key that nothing reads, although something looks for almost that: their paths differ in one similar
  * name, or the key is below a listed directory. Without one, an unread key or an empty list is no sign of a mistake.
  */
+
+import type { Mirror } from '../../backends/index.js';
 import { closestMatch } from '../../lib/text/index.js';
+import type { Dependencies, MisspelledField } from '../../templates/index.js';
 import type { Resource } from '../confdir/index.js';
-import type { Misspelling, ReadSet } from '../model/index.js';
+import type { Misspelling, ReadSet, Warning } from '../model/index.js';
 import { MirrorView } from './keys/view.js';
 import type { KeyLookups } from './lists.js';
 
@@ -48,6 +51,51 @@ export function nearlyMissedList({ resource, keys, dependencies }: KeyLookups): 
     }
   }
   return undefined;
+}
+
+/** The name that was found is a part of a value, so the warning of a sensitive file lacks it. */
+export function fieldWarning(
+  { found, declared, key }: MisspelledField,
+  { prefix, item }: Resource,
+  isSensitive: boolean,
+): Warning {
+  const holder = key === undefined ? '' : prefix + key;
+  const place = holder === '' && item !== undefined ? { item: prefix + item.key } : {};
+  return {
+    code: 'KeyMisspelled',
+    key: holder,
+    intended: declared,
+    field: isSensitive ? '' : found,
+    ...place,
+  };
+}
+
+/**
+ * What a change of the keys `names` is told in place of a file's warning: of misspelled fields, only one in its own values.
+ * A computed value has no key, so it counts as that of a changed key which the render has read, and which spells the field.
+ */
+export function warningOfChange(
+  warning: Warning,
+  names: ReadonlySet<string> | undefined,
+  resource: Resource,
+  dependencies: Dependencies | undefined,
+  keys: Pick<Mirror, 'get'>,
+): Warning | undefined {
+  if (!isFieldWarning(warning) || names === undefined || dependencies === undefined) return warning;
+  let texts: readonly string[] | undefined;
+  const own = dependencies.misspelledFields.find(({ key, found }) => {
+    if (key !== undefined) return names.has(resource.prefix + key);
+    texts ??= [...names].flatMap((name) => {
+      const value = keys.get(name)?.value;
+      return value !== undefined && dependencies.reads(name) ? [name, value] : [];
+    });
+    return texts.some((text) => text.includes(found));
+  });
+  return own && fieldWarning(own, resource, warning.field === '');
+}
+
+export function isFieldWarning(warning: Warning): warning is Warning & { readonly field: string } {
+  return warning.code === 'KeyMisspelled' && warning.field !== undefined;
 }
 
 /** Replaces the first name of a path that doesn't exist with each similar one that does. */

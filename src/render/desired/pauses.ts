@@ -23,6 +23,7 @@ export interface PausesDeps {
   readonly directory: StateDirectory;
   readonly clock: Clock;
   readonly log: Log;
+  readonly isDryRun?: boolean;
 }
 
 /** The files and hooks that an operator has paused. Pauses survive restarts, since an incident may outlast one. */
@@ -37,18 +38,18 @@ export class Pauses {
     this.#deps = deps;
   }
 
-  /** Loads the pauses of earlier processes, and warns about whatever can't be read. */
+  /** Loads the pauses of earlier processes. Whatever can't be read is paused, since an operator may have edited it by hand. */
   async load(): Promise<void> {
-    const { directory, log } = this.#deps;
+    const { directory, log, isDryRun } = this.#deps;
     const path = directory.pathOf(STATE_FILE);
+    let text: string | undefined;
     try {
-      const saved = parseJson((await directory.readText(STATE_FILE)) ?? '{}');
+      text = await directory.readText(STATE_FILE, 'fail');
+      const saved = parseJson(text ?? '{}');
       if (!isRecord(saved)) throw new Error('it is damaged');
       for (const [key, pause] of Object.entries(saved).slice(0, MAX_PAUSES)) {
         const dest = key === SAVED_ALL ? undefined : key;
         const isValid = v.is(PauseSchema, pause);
-        // A damaged entry becomes a pause without an end. Dropping it could overwrite what the operator has edited by
-        // hand.
         this.#pauses.set(dest, isValid ? pause : { author: '', at: 0, until: 0 });
         if (!isValid)
           log.warn(
@@ -57,9 +58,14 @@ export class Pauses {
           );
       }
     } catch (error) {
+      const problem = `${path} can't be read`;
+      // A preview may run under another account than the daemon, which can read the file.
+      if (isDryRun && text === undefined)
+        return log.warn({ path }, `${problem}, so pauses aren't shown: ${messageOf(error)}`);
+      this.#pauses.set(undefined, { author: `confetd, because ${problem}`, at: 0, until: 0 });
       log.warn(
         { path },
-        `${path} can't be read, so nothing is paused: ${messageOf(error)}; repeat \`confetctl pause\`, or remove the file`,
+        `${problem}, so all files and hooks are paused: ${messageOf(error)}; run \`confetctl resume\`, or without a daemon, remove the file`,
       );
     }
   }
@@ -78,11 +84,19 @@ export class Pauses {
     });
   }
 
-  /** Pauses `dest`, or all destinations if it is undefined. With `forMs` 0, the pause lasts until it is resumed. Fails with `data_dir`. */
-  pause(dest: string | undefined, forMs: number, author: string): Promise<void> {
+  /**
+   * Pauses `dest`, or all destinations if it is undefined. With `forMs` 0, the pause lasts until it is resumed. Fails with
+   * `data_dir`, or without a state directory, with `failed_precondition`.
+   */
+  async pause(dest: string | undefined, forMs: number, author: string): Promise<void> {
+    if (this.#deps.directory.path === undefined)
+      throw new ConfetdError(
+        'failed_precondition',
+        'nothing was paused, because confetd has no state directory, so that a restart would end the pause: start it with --state-dir and a writable directory, or stop it while you edit',
+      );
     const at = this.#deps.clock.wallMs();
     const until = forMs === 0 ? 0 : Math.min(at + forMs, LATEST_END_MS);
-    return this.#change('paused', (pauses) => pauses.set(dest, { author, at, until }));
+    await this.#change('paused', (pauses) => pauses.set(dest, { author, at, until }));
   }
 
   /** Whether `dest` has a pause of its own, or for undefined, whether there is any. */

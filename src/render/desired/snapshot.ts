@@ -1,4 +1,4 @@
-import { inSubtree, type KeyUpdate, type Mirror } from '../backends/index.js';
+import { inSubtree, type KeyUpdate, type Mirror } from '../../backends/index.js';
 import type { Outage } from '../guards/index.js';
 import type { KeyLookups } from './lists.js';
 

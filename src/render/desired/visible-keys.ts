@@ -1,4 +1,10 @@
-import { isRestoredSince, type Mirror, outermostSubtrees, type Pair, textPrefix } from '../backends/index.js';
+import {
+  isRestoredSince,
+  type Mirror,
+  outermostSubtrees,
+  type Pair,
+  textPrefix,
+} from '../../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { hasHistory } from '../guards/index.js';
 import type { FileVersion } from '../model/index.js';

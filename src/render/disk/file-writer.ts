@@ -34,6 +34,10 @@ type Previous = Pick<FileNow, 'content' | 'mode' | 'uid' | 'gid'>;
 /** A copy that has no previous version to hold. It only shows that a change is unfinished, and a service may have to read it. */
 const EMPTY_COPY = { content: Buffer.alloc(0), mode: 0o644, uid: undefined, gid: undefined };
 
+/** The mark of a due reload is named like a copy. The content is a comment, for services that load hidden files. */
+const MARK_ENDING = '00000000~';
+const MARK = Buffer.from('# confetd removes this file when a reload has succeeded.\n');
+
 interface SecuredTarget extends WriteTarget {
   /** The path that {@link FileWriter.secure} has returned. */
   readonly copy: string | undefined;
@@ -66,6 +70,8 @@ export interface FileWriterDeps {
 export class FileWriter {
   readonly #deps: FileWriterDeps;
   readonly #stale: StaleFiles;
+  /** By destination: the marks of due reloads that {@link recover} has found. */
+  readonly #reloadMarks = new Map<string, string>();
 
   constructor(deps: FileWriterDeps) {
     this.#deps = deps;
@@ -224,6 +230,27 @@ export class FileWriter {
     await this.sync(path).catch(unlessMissing);
   }
 
+  /** Leaves a mark that makes the next process reload the file, whatever state directory that process has. */
+  async markReloadDue({ dest, stageDir }: Resource): Promise<void> {
+    if (this.#reloadMarks.has(dest)) return;
+    const { files, random } = this.#deps;
+    const { directory, beginning } = placeOf(await files.resolve(dest), stageDir);
+    const mark = join(directory, `${beginning}${hex(random.uint32()).slice(1)}${MARK_ENDING}`);
+    await files.create(mark, EMPTY_COPY, MARK);
+    await this.sync(mark);
+  }
+
+  /** The destinations that an earlier process has marked with {@link markReloadDue}. */
+  get reloadMarks(): Pick<ReadonlyMap<string, string>, 'has' | 'keys'> {
+    return this.#reloadMarks;
+  }
+
+  /** Never fails: a mark that remains costs a reload. */
+  async removeReloadMark(dest: string): Promise<void> {
+    await this.discard({ temporary: this.#reloadMarks.get(dest) });
+    this.#reloadMarks.delete(dest);
+  }
+
   /** Whether an earlier process has marked the file as rendered. Never fails. */
   async isMarked(dest: string): Promise<boolean> {
     const { files, marksFiles = false } = this.#deps;
@@ -277,6 +304,10 @@ export class FileWriter {
     const saved = isEncoded(copy, entry) ? { ...found, content: decodeCopy(found.content) } : found;
     // In a directory like /tmp, any account can create a file of that name.
     const isGenuine = saved.uid === 0 || saved.uid === file?.uid;
+    if (isGenuine && copy.endsWith(MARK_ENDING) && !this.#reloadMarks.has(dest)) {
+      this.#reloadMarks.set(dest, copy);
+      return false;
+    }
     // The record of a deleted item is removed with its file, so having neither also shows that a change has ended.
     const recorded = stateDirectory === undefined ? applied : (applied ?? sha256(undefined));
     const isUnfinished = isGenuine && recorded !== sha256(file?.content);

@@ -7,6 +7,8 @@ export interface FileNow {
   readonly gid: number;
   /** Unix milliseconds of its last change (ctime). Unlike the modification time, a copy doesn't keep it. */
   readonly changedAtMs: number;
+  /** Unix milliseconds of its modification time, which an image or a package keeps. */
+  readonly modifiedAtMs: number;
   /** Set if this process is root, and the file is another account's in a directory like /tmp, where anyone creates files. */
   readonly mayBePlanted?: true;
 }

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { ConfetdError, codeOf } from '../../lib/index.js';
 import { type Clock, type Log, type Random, sleep } from '../../lib/io/index.js';
 
@@ -43,11 +44,7 @@ export class Locks {
   /** Fails with `data_dir_in_use`. */
   async lockStateDirectory(path: string): Promise<void> {
     const holder = await this.#deps.host?.lockDirectory(path);
-    if (holder === undefined) return;
-    throw new ConfetdError(
-      'data_dir_in_use',
-      `the state directory ${path} is in use by ${describe(holder)}: stop it, or set --state-dir to another directory`,
-    );
+    if (holder !== undefined) throw inUse(path, holder);
   }
 
   /** Must precede each change of a destination, since its path may lead elsewhere by then. Fails with `disk`. */
@@ -87,6 +84,21 @@ export class Locks {
     await this.whileInUse(attempt, deadlineMs, signal).catch(() => undefined);
   }
 
+  /**
+   * Waits for the other one-shot runs with this state directory. Each of them ends, so unlike the wait for a daemon,
+   * this one needs no deadline. Returns whether there was one.
+   */
+  async awaitTurn(stateDirectory: string, deadlineMs: number, signal: AbortSignal): Promise<boolean> {
+    let attempts = 0;
+    const attempt = async (): Promise<void> => {
+      attempts++;
+      const holder = await this.#deps.host?.lock(join(stateDirectory, 'turn')).catch(() => undefined);
+      if (holder !== undefined) throw inUse(stateDirectory, holder);
+    };
+    await this.whileInUse(attempt, deadlineMs, signal);
+    return attempts > 1;
+  }
+
   /** Repeats an attempt while it fails with `data_dir_in_use`, until the deadline. Fails with its last error. */
   async whileInUse(attempt: () => Promise<void>, deadlineMs: number, signal: AbortSignal): Promise<void> {
     const { clock, random, log } = this.#deps;
@@ -99,12 +111,21 @@ export class Locks {
         if (attempts === 0)
           log.warn(
             {},
-            `waiting up to ${Math.ceil(remainingMs / 1000)} s (--timeout) for another confetd to end`,
+            Number.isFinite(remainingMs)
+              ? `waiting up to ${Math.ceil(remainingMs / 1000)} s (--timeout) for another confetd to end`
+              : 'waiting for another one-shot to end',
           );
         await sleep(clock, Math.min(remainingMs, RETRY_DELAY_MS * (0.5 + random.float())), signal);
       }
     }
   }
+}
+
+function inUse(stateDirectory: string, holder: Holder): ConfetdError {
+  return new ConfetdError(
+    'data_dir_in_use',
+    `the state directory ${stateDirectory} is in use by ${describe(holder)}: stop it, or set --state-dir to another directory`,
+  );
 }
 
 function describe({ pid }: Holder): string {

@@ -96,8 +96,15 @@ export class NodeRenderFiles implements RenderFiles {
     if (opened === undefined) return undefined;
     const { file, stats, mayBePlanted } = opened;
     try {
-      const { mode, uid, gid, ctimeMs: changedAtMs } = stats;
-      const now = { content: contentOf(file, stats, path), mode: mode & 0o7777, uid, gid, changedAtMs };
+      const { mode, uid, gid, ctimeMs: changedAtMs, mtimeMs: modifiedAtMs } = stats;
+      const now = {
+        content: contentOf(file, stats, path),
+        mode: mode & 0o7777,
+        uid,
+        gid,
+        changedAtMs,
+        modifiedAtMs,
+      };
       return mayBePlanted && this.isRoot ? { ...now, mayBePlanted } : now;
     } finally {
       closeSync(file);

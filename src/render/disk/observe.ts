@@ -175,7 +175,7 @@ export function sha256(content: Buffer | undefined): string {
 }
 
 /** Identifies the content, mode and owner of a file. */
-export function fingerprintOf(file: Omit<FileNow, 'changedAtMs'> | undefined): string {
+export function fingerprintOf(file: Omit<FileNow, 'changedAtMs' | 'modifiedAtMs'> | undefined): string {
   return file === undefined ? '' : [sha256(file.content), file.mode, file.uid, file.gid].join(':');
 }
 

@@ -7,7 +7,7 @@ import { EMPTY_RECORD, parseRecord, SAVED_FIELDS, unreadableFields } from './rec
 import { isNameOfId, nameOf, type StateDirectory } from './state-directory.js';
 
 const FORMAT = 4;
-/** Version 3 only lacks optional fields: `secrecy`, `isCreated` and `unfilteredCount`. */
+/** Version 3 is migrated by `parseRecord`, and lacks optional fields such as `secrecy`, `isCreated`, `unfilteredCount` and `unprovenBackends`. */
 const READABLE: readonly unknown[] = [3, FORMAT];
 const EXTENSION = '.json';
 /** Number of records that are read in one turn of the event loop. */

@@ -68,21 +68,20 @@ export class StateDirectory {
   }
 
   /** The state names files to replace and commands to run, so root takes it from no other account. */
-  async read(name: string): Promise<FileNow | undefined> {
+  async read(name: string, ifForeign: 'ignore' | 'fail' = 'ignore'): Promise<FileNow | undefined> {
     if (this.path === undefined) return undefined;
     const path = this.pathOf(name);
     const file = await this.#files.read(path);
     if (file === undefined || !this.#files.isRoot || file.uid === 0) return file;
-    this.#log.warn(
-      { path },
-      `${path} is ignored, because it belongs to user ${file.uid}: if you trust it, give it to root with chown`,
-    );
+    const why = `it belongs to user ${file.uid}: if you trust it, give it to root with chown`;
+    if (ifForeign === 'fail') throw new ConfetdError('data_dir', why);
+    this.#log.warn({ path }, `${path} is ignored, because ${why}`);
     return undefined;
   }
 
   /** Reads a text; undefined if there is none. */
-  async readText(name: string): Promise<string | undefined> {
-    return (await this.read(name))?.content.toString('utf8');
+  async readText(name: string, ifForeign?: 'ignore' | 'fail'): Promise<string | undefined> {
+    return (await this.read(name, ifForeign))?.content.toString('utf8');
   }
 
   saveText(name: string, text: string): Promise<void> {

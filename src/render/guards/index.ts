@@ -24,7 +24,9 @@ export {
   filteringOf,
   hasHistory,
   hasKeys,
+  isLocal,
   isVault,
   populatedIn,
+  sourceOf,
   wasPopulated,
 } from './lost-keys.js';

@@ -1,4 +1,3 @@
-import { compileGlob, groupBy } from '../../lib/index.js';
 import {
   type ChangeBatch,
   cleanKey,
@@ -9,7 +8,8 @@ import {
   type Pair,
   type PairLease,
   type Snapshot,
-} from '../backends/index.js';
+} from '../../backends/index.js';
+import { compileGlob, groupBy } from '../../lib/index.js';
 
 /** All leased keys of a directory have expired within one TTL. The files in `dests` still see `pairs`. */
 export interface Outage {

@@ -5,7 +5,7 @@ import {
   type Mirror,
   outermostSubtrees,
   textPrefix,
-} from '../backends/index.js';
+} from '../../backends/index.js';
 
 /** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
 export function hasHistory(origin: string): boolean {
@@ -16,6 +16,18 @@ export function hasHistory(origin: string): boolean {
 /** The name of a source's backend; undefined for a store with a history. */
 export function backendOf(origin: string): string | undefined {
   return hasHistory(origin) ? undefined : origin.split(':')[0];
+}
+
+/** Whether a layer's keys are variables or local files, which each run may be given anew. */
+export function isLocal({ origin }: { readonly origin: string }): boolean {
+  return [ENVIRONMENT, 'file', 'directory'].includes(backendOf(origin) ?? '');
+}
+
+/** The origin of a layer that has keys in the subtree. The environment counts only if no other layer has any. */
+export function sourceOf({ layers }: Mirror, subtree: string): string {
+  return (
+    layers.find((layer) => layer.origin !== ENVIRONMENT && hasKeys(layer, subtree))?.origin ?? ENVIRONMENT
+  );
 }
 
 export function isVault({ origin }: { readonly origin: string }): boolean {

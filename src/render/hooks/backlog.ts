@@ -1,3 +1,4 @@
+import { type BatchSize, divideDelivery, fittingCount, sizeAfter } from './batch.js';
 import type { Checkpoint } from './checkpoints.js';
 import { DEFAULT_LIMITS, EventQueue } from './event-queue.js';
 import {
@@ -9,19 +10,14 @@ import {
   inputAfter,
   lacksRevision,
 } from './input.js';
-
-/** The input of a run, and the checkpoint that its success establishes, if it does. */
-export interface Delivery {
-  readonly input: HookInput;
-  readonly checkpoint: Checkpoint | undefined;
-}
+import type { Delivery } from './split.js';
 
 /**
  * The events that a hook has yet to process. The events of the first run that failed are kept apart from later ones, so
  * that an operator can skip them alone.
  */
 export class Backlog {
-  /** The events of the first run since the last success. */
+  /** The events of the first run since the last success, or what {@link shrink} has left of them. */
   #oldest: Delivery | undefined;
   /**
    * Later events that the current retry of a batch includes. They return to the queue if it fails, so `#oldest` doesn't
@@ -30,10 +26,14 @@ export class Backlog {
   #included: (HookInput & { readonly bytes: number }) | undefined;
   /** The rest of a delivery that was split, the next one last. */
   #parts: Delivery[] = [];
+  /** The number of changes in `#parts`, which may be too many to add up for each run. */
+  #partsCount = 0;
   readonly #queue: EventQueue;
+  readonly #canResume: boolean;
 
   /** If the source can resume, no event is dropped, and the caller has to limit {@link queued}. */
   constructor(canResume: boolean) {
+    this.#canResume = canResume;
     this.#queue = new EventQueue(DEFAULT_LIMITS, canResume ? 'keep' : 'drop');
   }
 
@@ -49,9 +49,9 @@ export class Backlog {
 
   /** The number of changes. */
   get count(): number {
-    // The part that only reports a gap is no change. It is delivered last, so it is first in `#parts`.
-    const parts = this.#parts.length - (this.#parts[0]?.input.count === 0 ? 1 : 0);
-    return (this.#oldest?.input.count ?? 0) + parts + (this.#included?.count ?? 0) + this.#queue.count;
+    return (
+      (this.#oldest?.input.count ?? 0) + this.#partsCount + (this.#included?.count ?? 0) + this.#queue.count
+    );
   }
 
   /** The gap among the events that no run has begun with. */
@@ -84,26 +84,52 @@ export class Backlog {
   }
 
   /**
-   * Begins a run with all events, which `checkpoint` must cover, or with the first part that `split` returns for them.
-   * The caller ends the run with `commit` or `rollBack`.
+   * Begins a run with the first part that `split` returns. `checkpoint` must cover all events. The caller ends the run
+   * with `commit`, `rollBack` or `shrink`.
    */
-  begin(checkpoint: Checkpoint, split?: (delivery: Delivery) => readonly Delivery[]): Delivery | undefined {
+  beginSingle(
+    checkpoint: Checkpoint,
+    split: (delivery: Delivery) => readonly Delivery[],
+  ): Delivery | undefined {
+    // A retry or a part is split too: its events may be those of a batch from before `batch` was turned off.
+    const next = this.#next(checkpoint);
+    const [first, ...rest] = next === undefined ? [] : split(next);
+    for (const part of rest.reverse()) this.#pushPart(part);
+    this.#oldest = first;
+    return first;
+  }
+
+  /** Like {@link beginSingle}, but with all events that fit into `size`. */
+  beginBatch(checkpoint: Checkpoint, size: BatchSize): Delivery | undefined {
     const isRetry = this.wasAttempted;
-    this.#oldest ??= this.#parts.pop() ?? this.#drain(checkpoint);
-    if (this.#oldest === undefined || this.#parts.length > 0) return this.#oldest;
-    // A retry is split too: its events may be those of a batch that failed before `batch` was turned off.
-    if (split !== undefined) {
-      this.#parts = split(this.#oldest).toReversed();
-      this.#oldest = this.#parts.pop();
-      return this.#oldest;
+    const next = this.#next(checkpoint);
+    if (next === undefined) return undefined;
+    const [first, rest] = this.#divide(next, size);
+    this.#oldest = first;
+    if (rest === undefined)
+      return isRetry && this.#parts.length === 0 ? this.#includeLater(first, checkpoint, size) : first;
+    // In the queue, the rest makes one batch with later events. But a revision that has been begun is finished first.
+    const isBetweenRevisions = (first.checkpoint?.revision ?? -1) >= first.input.revision;
+    if (isBetweenRevisions && this.#parts.length === 0) this.#queue.requeue(rest.input);
+    else this.#pushPart(rest);
+    return first;
+  }
+
+  /**
+   * Ends the run of a batch that was too large, so that the next one gets less: a retry loses the later events that it
+   * has included, and any other batch is halved. The batch must have two events, or an event and a gap.
+   */
+  shrink({ checkpoint }: Delivery): void {
+    const [oldest, included] = [this.#oldest, this.#included];
+    this.#included = undefined;
+    if (included !== undefined) this.#pushPart({ input: included, checkpoint });
+    else if (oldest !== undefined) {
+      const { events } = oldest.input;
+      const half = { count: Math.ceil(events.length / 2), bytes: Number.POSITIVE_INFINITY };
+      const [first, rest] = divideDelivery(oldest, fittingCount(events, half), this.#canResume);
+      this.#oldest = first;
+      this.#pushPart(rest);
     }
-    if (!isRetry) return this.#oldest;
-    // The retry of a batch includes all later events, since one of them may correct what the command has failed on.
-    const { input } = this.#oldest;
-    const { bytes } = this.#queue;
-    const later = this.#queue.drain();
-    this.#included = later && { ...later, bytes };
-    return { input: this.#included === undefined ? input : concatInputs(input, this.#included), checkpoint };
   }
 
   commit(): void {
@@ -127,10 +153,47 @@ export class Backlog {
     const oldest = this.#oldest;
     const remaining = oldest && inputAfter(oldest.input, revision);
     this.#oldest = oldest && remaining && { ...oldest, input: remaining };
-    this.#parts = this.#parts.filter(({ input }) => inputAfter(input, revision) !== undefined);
+    this.#partsCount = 0;
+    for (const part of this.#parts.splice(0)) {
+      const input = inputAfter(part.input, revision);
+      if (input !== undefined) this.#pushPart({ ...part, input });
+    }
     const queued = this.#queue.drain();
     const later = queued && inputAfter(queued, revision);
     if (later !== undefined) this.#queue.requeue(later);
+  }
+
+  /** Returns the first batch of a delivery, and the rest if there is one. */
+  #divide(delivery: Delivery, size: BatchSize): readonly [Delivery, Delivery?] {
+    const { events } = delivery.input;
+    const count = fittingCount(events, size);
+    return count === events.length ? [delivery] : divideDelivery(delivery, count, this.#canResume);
+  }
+
+  /** The retry of a batch includes the later events that fit, since one of them may correct what the command has failed on. */
+  #includeLater(oldest: Delivery, checkpoint: Checkpoint, size: BatchSize): Delivery {
+    const { bytes } = this.#queue;
+    const free = sizeAfter(size, oldest.input);
+    if (free.count <= 0 || free.bytes <= 0) return oldest;
+    const queued = this.#drain(checkpoint);
+    if (queued === undefined) return { ...oldest, checkpoint };
+    const [later, rest] = this.#divide(queued, free);
+    if (rest !== undefined) this.#queue.requeue(rest.input);
+    this.#included = { ...later.input, bytes: bytes - this.#queue.bytes };
+    return { input: concatInputs(oldest.input, later.input), checkpoint: later.checkpoint };
+  }
+
+  #pushPart(part: Delivery): void {
+    this.#parts.push(part);
+    this.#partsCount += part.input.count;
+  }
+
+  /** Removes the next delivery: that of the last run if it has failed, else a part, else all of the queue. */
+  #next(checkpoint: Checkpoint): Delivery | undefined {
+    if (this.#oldest !== undefined) return this.#oldest;
+    const part = this.#parts.pop();
+    this.#partsCount -= part?.input.count ?? 0;
+    return part ?? this.#drain(checkpoint);
   }
 
   #drain(checkpoint: Checkpoint): Delivery | undefined {

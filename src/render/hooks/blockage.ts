@@ -1,4 +1,4 @@
-import type { SourcePosition } from '../backends/index.js';
+import type { SourcePosition } from '../../backends/index.js';
 import type { Loss, SavedBlockage } from './checkpoints.js';
 import { coalesceEvents, type HookEvent } from './event.js';
 import type { Gap } from './input.js';

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
+import type { SourcePosition, StateFiles } from '../../backends/index.js';
 import { HOOKS_FILE, Mutex, messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
-import type { SourcePosition, StateFiles } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { GAP_CAUSES } from './input.js';
 
@@ -67,6 +67,12 @@ export interface GuardState {
   readonly isAccepted?: boolean;
 }
 
+/** Where hooks start if the file of checkpoints is lost. No store has this origin, so they are notified of a gap. */
+export const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
+
+/** Stands in for the lost records of all hooks, until all of conf.d has been loaded. It matches no hook. */
+export const LOST_RECORD: HookRecord = { name: '', command: '', keys: '', checkpoint: LOST_CHECKPOINT };
+
 /** Returns a checkpoint from which a hook starts even if its keys seem lost. */
 export function accepted(checkpoint: Checkpoint): Checkpoint {
   return { ...checkpoint, guard: checkpoint.guard && { ...checkpoint.guard, isAccepted: true } };
@@ -106,17 +112,25 @@ const MATCHES: readonly (readonly (keyof HookIdentity)[])[] = [
   ['name'],
 ];
 
-/** Finds the predecessor of each hook that was kept, renamed or redefined. New hooks have none. */
+/**
+ * Finds the predecessor of each hook that was kept, renamed or redefined. New hooks have none. A predecessor whose file
+ * can't be loaded may yet return, so it isn't given to a hook that has only one field in common with it.
+ */
 export function matchHooks<Previous extends HookIdentity>(
   hooks: readonly Hook[],
   previous: readonly Previous[],
+  isUnloaded: (previous: Previous) => boolean,
 ): ReadonlyMap<Hook, Previous> {
   const identities = new Map(hooks.map((hook) => [hook, identityOf(hook)]));
   const unmatched = new Set(previous);
   const matched = new Map<Hook, Previous>();
   for (const fields of MATCHES) {
     for (const [hook, identity] of identities) {
-      const found = [...unmatched].find((other) => fields.every((field) => other[field] === identity[field]));
+      const found = [...unmatched].find(
+        (other) =>
+          fields.every((field) => other[field] === identity[field]) &&
+          (fields.length > 1 || !isUnloaded(other)),
+      );
       if (found === undefined) continue;
       matched.set(hook, found);
       unmatched.delete(found);
@@ -159,20 +173,28 @@ export class CheckpointFile {
     this.#log = log;
   }
 
-  /** Resolves with `damaged` if there is a file that can't be used. `isAccepted`: `--accept-source`. */
-  async load(isAccepted = false): Promise<readonly HookRecord[] | 'damaged'> {
+  /** Resolves with `lost` if the file can't be used, or is missing and may have existed. For the settings, see `HookSetDeps`. */
+  async load({
+    acceptsSource,
+    mayLoseState,
+  }: {
+    readonly acceptsSource?: boolean | undefined;
+    readonly mayLoseState?: boolean | undefined;
+  }): Promise<readonly HookRecord[] | 'lost'> {
     // A file that can't be read counts as damaged, not as missing: hooks then get a gap, instead of starting like new
     // ones.
     const text = await this.#stateFiles.readText(HOOKS_FILE).catch(() => '');
-    if (text === undefined) return [];
-    this.#saved = text;
+    if (text === undefined && !mayLoseState) return [];
+    // A lost file is written even without hooks, so that the next process doesn't take its state for lost too.
+    this.#saved = text ?? '';
+    if (text === undefined) return 'lost';
     const parsed = v.safeParse(FileSchema, parseJson(text));
     if (parsed.success)
       return parsed.output.hooks.map((hook) =>
-        isAccepted ? { ...hook, checkpoint: accepted(hook.checkpoint) } : hook,
+        acceptsSource ? { ...hook, checkpoint: accepted(hook.checkpoint) } : hook,
       );
     this.#log.warn({}, `${HOOKS_FILE} in the state directory can't be read: hooks may have missed changes`);
-    return 'damaged';
+    return 'lost';
   }
 
   /** Never rejects: with an outdated checkpoint, a hook only gets some events twice. */

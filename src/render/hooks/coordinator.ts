@@ -1,5 +1,5 @@
+import type { SourcePosition } from '../../backends/index.js';
 import { ConfetdError } from '../../lib/index.js';
-import type { SourcePosition } from '../backends/index.js';
 
 export interface SharedPosition extends SourcePosition {
   /** Whether the position is of another cluster or from before a restore, and so says nothing about this store's events. */

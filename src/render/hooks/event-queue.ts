@@ -150,6 +150,7 @@ export function estimateBytes({
   key,
   value,
   previous = '',
-}: Pick<HookEvent, 'key' | 'value' | 'previous'>): number {
-  return 2 * (key.length + value.length + previous.length) + 100;
+  origin,
+}: Pick<HookEvent, 'key' | 'value' | 'previous' | 'origin'>): number {
+  return 2 * (key.length + value.length + previous.length + (origin?.message?.length ?? 0)) + 100;
 }

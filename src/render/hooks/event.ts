@@ -1,4 +1,5 @@
-import { bytesOf, hasLoneBytes } from '../../lib/text/index.js';
+import type { ChangeOrigin } from '../../backends/index.js';
+import { authorName, bytesOf, hasLoneBytes } from '../../lib/text/index.js';
 import type { Hook } from '../confdir/index.js';
 
 /** One change of one key, as hooks see it. Keys and values are exact: see lib/text/byte-text.ts. */
@@ -17,6 +18,8 @@ export interface HookEvent {
   /** 0 if the source has no revisions per key. */
   readonly modRevision: number;
   readonly createRevision?: number;
+  /** Who has made the change, when and why; undefined if the source doesn't say. */
+  readonly origin?: ChangeOrigin | undefined;
   /**
    * Set if the event stands for several changes of its key: the first of them. Its revision holds the checkpoint back,
    * and its `change` shows whether the key existed before all of them.
@@ -61,6 +64,18 @@ export function eventJson(event: HookEvent): object {
     ...textField('previous', previous),
     modRevision,
     createRevision,
+    ...originFields(event),
+  };
+}
+
+/** The origin as a hook gets it. What the source doesn't know is undefined. */
+export function originFields({
+  origin,
+}: HookEvent): Readonly<Record<'author' | 'time' | 'message', string | undefined>> {
+  return {
+    author: origin?.changedBy && authorName(origin.changedBy),
+    time: origin?.changedAt ? new Date(origin.changedAt).toISOString() : undefined,
+    message: origin?.message,
   };
 }
 

@@ -3,7 +3,7 @@ import { messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
 import { hasPrivateKey, isSecretPair, shellOperand } from '../../lib/text/index.js';
-import { type Hook, isWebhook } from '../confdir/index.js';
+import { CHANGE_VARIABLES, type Hook, isWebhook } from '../confdir/index.js';
 import { explain } from '../model/index.js';
 import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.js';
 import { mayShareKeys } from './keys.js';
@@ -13,6 +13,9 @@ import { WebhookClient, type WebhookDeps } from './webhook.js';
 
 /** The error is usually at the end of a command's output. */
 const MAX_OUTPUT_LENGTH = 2_000;
+
+/** A variable that the daemon has inherited must not pass for a fact about the change. */
+const UNSET = Object.fromEntries([...CHANGE_VARIABLES, 'CONFETD_GAP'].map((name) => [name, undefined]));
 
 export interface ExecutorDeps extends WebhookDeps {
   readonly run: RunCommand;
@@ -80,7 +83,7 @@ export class Executor {
     };
     this.#last = { run, output };
     this.#totals.runs++;
-    if (result.is !== 'succeeded') this.#totals.failures++;
+    if (result.is === 'failed' || result.is === 'refused') this.#totals.failures++;
     this.#log(hook, run);
     return run;
   }
@@ -102,7 +105,7 @@ export class Executor {
   ): Promise<RunResult> {
     try {
       const env = batch ? batchEnvironment(input) : hookEnvironment(input);
-      const options = { timeoutMs, env, input: toJsonLines(input), signal };
+      const options = { timeoutMs, env: { ...UNSET, ...env }, input: toJsonLines(input), signal };
       const { ok, exit, output, durationMs } = await this.#deps.run(command, options);
       const isComplete = batch || (env.CONFETD_KEY !== undefined && env.CONFETD_VALUE !== undefined);
       const omitted = isComplete ? undefined : input.events[0]?.key;
@@ -110,6 +113,7 @@ export class Executor {
         is: ok ? 'succeeded' : 'failed',
         outcome: describeExit(exit),
         exit,
+        isUnfinished: exit.type === 'timedOut',
         output,
         durationMs,
         omitted,
@@ -130,6 +134,8 @@ export class Executor {
         { hook: name, revision },
         explain({ code: 'HookValueOmitted', keys: [shownKey(omitted)] }, situationOf(name)),
       );
+    if (is === 'tooLarge')
+      log.info(logFieldsOf(name, run), 'a batch is too large for its receiver, and is divided');
     if (is === 'succeeded')
       log.info({ ...logFieldsOf(name, run), ...(output !== '' && { output }) }, 'hook ran');
   }

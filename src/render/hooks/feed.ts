@@ -1,4 +1,3 @@
-import { compareBytes } from '../../lib/text/index.js';
 import {
   type ChangeBatch,
   inSubtrees,
@@ -8,9 +7,10 @@ import {
   type Pair,
   type Snapshot,
   type SourcePosition,
-} from '../backends/index.js';
+} from '../../backends/index.js';
+import { compareBytes } from '../../lib/text/index.js';
 import { hasHistory } from '../guards/index.js';
-import type { Checkpoint } from './checkpoints.js';
+import { type Checkpoint, LOST_CHECKPOINT } from './checkpoints.js';
 import { changeOfPut, type HookEvent } from './event.js';
 import type { Gap, HookBatch } from './input.js';
 import { type HookKeys, isHookKey } from './keys.js';
@@ -87,9 +87,13 @@ export class HookFeed {
 
   resumeFrom(): Checkpoint | undefined {
     const { declaredAt, canResume, keys } = this.#options;
-    return (
-      this.#checkpoint ?? (canResume && declaredAt ? { ...declaredAt, subtrees: keys.subtrees } : undefined)
-    );
+    const isNew = this.#checkpoint === undefined || this.#isLost;
+    return isNew && canResume && declaredAt ? { ...declaredAt, subtrees: keys.subtrees } : this.#checkpoint;
+  }
+
+  /** A hook whose checkpoint is lost starts like a new one, but with a gap. */
+  get #isLost(): boolean {
+    return this.#checkpoint?.origin === LOST_CHECKPOINT.origin;
   }
 
   clone(): HookFeed {
@@ -105,6 +109,7 @@ export class HookFeed {
 
   snapshot(snapshot: Snapshot): HookBatch {
     const { origin, revision, pairs, layers } = snapshot;
+    const gap = this.#isLost ? 'replaced' : undefined;
     // This host has replaced its unused store, as by joining a cluster. The hook starts like a new one, without a gap.
     if (this.#checkpoint?.origin === snapshot.abandoned) this.#checkpoint = undefined;
     // A position in another store means nothing to a new hook, and is no reason for a gap.
@@ -145,7 +150,7 @@ export class HookFeed {
     // The source has resumed at the checkpoint, or is behind it. Any differences are those of a layer beside the store.
     this.#unconfirmed = previous.revision;
     const withoutRevisions = rewritten.map((event) => ({ ...event, modRevision: 0 }));
-    return this.#advance(previous, previous.revision, withoutRevisions);
+    return this.#advance(previous, previous.revision, withoutRevisions, gap);
   }
 
   /** Returns a gap if the store turns out to be behind the checkpoint. */
@@ -160,7 +165,7 @@ export class HookFeed {
   changes(batch: ChangeBatch): HookBatch | undefined {
     const [known, previous] = [this.#known, this.#checkpoint];
     if (known === undefined || previous === undefined) return undefined;
-    const events = batch.changes.map((change) => {
+    const eventOf = (change: KeyUpdate): HookEvent => {
       const before = known.get(keyOfChange(change));
       if (change.type === 'put') {
         known.set(change.pair.key, change.pair);
@@ -171,6 +176,10 @@ export class HookFeed {
         ...deleteEvent(change, before),
         change: causeOfDeletion(change, before, batch, previous.origin),
       };
+    };
+    const events = batch.changes.map(eventOf).map((event) => {
+      const origin = batch.origins?.get(event.modRevision);
+      return origin === undefined ? event : { ...event, origin };
     });
     this.#sourceRevision = batch.revision;
     // The changes of a lagging member mustn't move the checkpoint back.

@@ -1,5 +1,3 @@
-import type { Log } from '../../lib/io/index.js';
-import { isSecretPair } from '../../lib/text/index.js';
 import {
   type ChangeBatch,
   cleanKey,
@@ -11,7 +9,9 @@ import {
   type Source,
   type SourceListener,
   type SourcePosition,
-} from '../backends/index.js';
+} from '../../backends/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { isSecretPair } from '../../lib/text/index.js';
 import type { Hook } from '../confdir/index.js';
 import { countKeys, entryIn, hasHistory, populatedIn, wasPopulated } from '../guards/index.js';
 import { explain } from '../model/index.js';

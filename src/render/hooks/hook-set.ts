@@ -1,14 +1,16 @@
 import { setMaxListeners } from 'node:events';
+import type { SourcePosition, StateFiles } from '../../backends/index.js';
 import { Mutex } from '../../lib/index.js';
-import type { SourcePosition, StateFiles } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { HookChanges } from '../model/index.js';
 import {
   accepted,
   type Checkpoint,
   CheckpointFile,
+  type HookIdentity,
   type HookRecord,
   identityOf,
+  LOST_RECORD,
   matchHooks,
 } from './checkpoints.js';
 import { isHookKey } from './keys.js';
@@ -21,6 +23,8 @@ export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
   readonly stateFiles: StateFiles;
   /** `--accept-source` */
   readonly acceptsSource?: boolean | undefined;
+  /** Whether an earlier process may have run the hooks although no checkpoints are there, as in a new container. */
+  readonly mayLoseState?: boolean | undefined;
 }
 
 /** See `RenderWaitRequest`. */
@@ -30,16 +34,19 @@ interface AwaitedChange {
   readonly includesEarlier?: boolean;
 }
 
-/** Where hooks start if the file of checkpoints is damaged. No store has this origin, so they are notified of a gap. */
-const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
+/** A hook before an edit of conf.d. It either has a worker, or is stopped at a checkpoint. */
+interface PreviousHook extends HookIdentity {
+  readonly worker?: HookWorker;
+  readonly checkpoint?: Checkpoint | undefined;
+}
 
 /** What a caller that waits for a revision learns about a hook that it concerns. */
 export interface HookOutcome {
   /**
    * `deliveredEarlier`: the hook reads the keys, but they already had their values. `missed`: the hook has started after
-   * the change, and never gets it.
+   * the change, and never gets it. `optional`: the hook may read the change, and nobody waits for it.
    */
-  readonly outcome: WaitOutcome | 'deliveredEarlier' | 'missed';
+  readonly outcome: WaitOutcome | 'deliveredEarlier' | 'missed' | 'optional';
   readonly report: HookReport;
 }
 
@@ -50,8 +57,11 @@ export class HookSet {
   readonly #mutex = new Mutex();
   /** Undefined until the first hooks are set, and after {@link suspend}. */
   #workers: readonly HookWorker[] | undefined;
-  /** Where the hooks were when they were last suspended. There may be no state directory to read that from. */
-  #suspended: readonly HookRecord[] | undefined;
+  /**
+   * The records of hooks without a worker: all hooks are suspended, or their file has an error. Undefined until the
+   * first hooks are set.
+   */
+  #stopped: readonly HookRecord[] | undefined;
 
   constructor(deps: HookSetDeps) {
     this.#deps = deps;
@@ -63,14 +73,17 @@ export class HookSet {
 
   /**
    * Replaces the hooks. One that was renamed or redefined continues where it was. New hooks, and keys that were added to a
-   * hook, start at `declaredAt`, or if that is undefined, at the present.
+   * hook, start at `declaredAt`, or if that is undefined, at the present. A hook that is missing is forgotten, unless its
+   * name begins with one of `unloaded`: see `unloadedHookPrefixes`.
    */
-  setHooks(hooks: readonly Hook[], declaredAt?: Promise<SourcePosition | undefined>): Promise<void> {
+  setHooks(
+    hooks: readonly Hook[],
+    declaredAt?: Promise<SourcePosition | undefined>,
+    unloaded: readonly string[] = [],
+  ): Promise<void> {
     return this.#mutex.run(async () => {
       const position = hooks.length === 0 ? undefined : await declaredAt;
-      this.#workers = await (this.#workers === undefined
-        ? this.#restore(hooks, position)
-        : this.#replace(this.#workers, hooks, position));
+      await this.#replace(hooks, position, unloaded);
       await this.#save();
     });
   }
@@ -79,7 +92,7 @@ export class HookSet {
   suspend(): Promise<void> {
     return this.#mutex.run(async () => {
       await this.#stop(0);
-      this.#suspended = this.#records();
+      this.#stopped = this.#records();
       this.#workers = undefined;
     });
   }
@@ -154,6 +167,11 @@ export class HookSet {
     const from = keys.length > 0 || includesEarlier ? undefined : since;
     const outcomesOf = async (worker: HookWorker): Promise<readonly HookOutcome[]> => {
       const reads = keys.length === 0 || keys.some((key) => isHookKey(worker.hook, key));
+      if (worker.hook.optional) {
+        const isConcerned =
+          reads && (from === undefined || (await worker.mayHaveEventsIn(from, revision, signal)));
+        return isConcerned ? [{ outcome: 'optional', report: worker.report() }] : [];
+      }
       const outcome = reads ? await worker.wait(revision, signal, from) : undefined;
       const report = worker.report();
       if (outcome === undefined) return isStuck(report.state) ? [{ outcome: 'failedEarlier', report }] : [];
@@ -188,38 +206,43 @@ export class HookSet {
     return this.#workers?.find(({ hook }) => hook.name === name);
   }
 
-  async #restore(
-    hooks: readonly Hook[],
-    declaredAt: SourcePosition | undefined,
-  ): Promise<readonly HookWorker[]> {
-    const records = this.#suspended ?? (await this.#file.load(this.#deps.acceptsSource));
-    if (records === 'damaged') return hooks.map((hook) => this.#start(hook, LOST_CHECKPOINT, declaredAt));
-    const matched = matchHooks(hooks, records);
-    return hooks.map((hook) =>
-      this.#start(hook, resumePoint(hook, matched.get(hook), declaredAt), declaredAt),
-    );
+  async #load(): Promise<readonly HookRecord[]> {
+    const records = await this.#file.load(this.#deps);
+    return records === 'lost' ? [LOST_RECORD] : records;
   }
 
   async #replace(
-    workers: readonly HookWorker[],
     hooks: readonly Hook[],
     declaredAt: SourcePosition | undefined,
-  ): Promise<readonly HookWorker[]> {
-    const matched = matchHooks(
-      hooks,
-      workers.map((worker) => ({ ...identityOf(worker.hook), worker })),
-    );
+    unloaded: readonly string[],
+  ): Promise<void> {
+    const workers = this.#workers ?? [];
+    const stopped = this.#stopped ?? (await this.#load());
+    const isUnloaded = ({ name }: HookIdentity): boolean =>
+      unloaded.some((prefix) => name.startsWith(prefix));
+    const previous: readonly PreviousHook[] = [
+      ...workers.map((worker) => ({ ...identityOf(worker.hook), worker })),
+      ...stopped,
+    ];
+    const matched = matchHooks(hooks, previous, isUnloaded);
     // A worker's subscription and shared position are fixed, so other keys or another `sharedId` need a new worker.
     const kept = new Set<HookWorker>();
     for (const [hook, { keys, worker }] of matched)
-      if (keys === identityOf(hook).keys && sharedId(hook) === sharedId(worker.hook)) kept.add(worker);
+      if (worker !== undefined && keys === identityOf(hook).keys && sharedId(hook) === sharedId(worker.hook))
+        kept.add(worker);
     await Promise.all(workers.filter((worker) => !kept.has(worker)).map((worker) => worker.close()));
-    return hooks.map((hook) => {
+
+    const lost = stopped.find(({ name }) => name === LOST_RECORD.name);
+    const continued = new Set(matched.values());
+    this.#stopped = [
+      ...previous.filter((one) => one !== lost && isUnloaded(one) && !continued.has(one)).flatMap(recordOf),
+      ...(lost !== undefined && unloaded.length > 0 ? [lost] : []),
+    ];
+    this.#workers = hooks.map((hook) => {
+      const before = matched.get(hook) ?? lost;
       const worker = matched.get(hook)?.worker;
-      if (worker === undefined || !kept.has(worker)) {
-        const previous = worker && { ...identityOf(worker.hook), checkpoint: worker.checkpoint };
-        return this.#start(hook, resumePoint(hook, previous, declaredAt), declaredAt);
-      }
+      if (worker === undefined || !kept.has(worker))
+        return this.#start(hook, resumePoint(hook, before && recordOf(before)[0], declaredAt), declaredAt);
       worker.update(hook);
       return worker;
     });
@@ -235,11 +258,20 @@ export class HookSet {
   }
 
   #records(): readonly HookRecord[] | undefined {
-    const records = this.#workers?.flatMap(({ hook, checkpoint }) =>
-      checkpoint === undefined ? [] : { ...identityOf(hook), checkpoint },
+    const running = (this.#workers ?? []).flatMap((worker) =>
+      recordOf({ ...identityOf(worker.hook), worker }),
     );
-    return records ?? this.#suspended;
+    return this.#stopped && [...running, ...this.#stopped];
   }
+}
+
+/** Empty if the hook is new, and has yet to see the source. */
+function recordOf({
+  worker,
+  checkpoint = worker?.checkpoint,
+  ...identity
+}: PreviousHook): readonly HookRecord[] {
+  return checkpoint === undefined ? [] : [{ ...identity, checkpoint }];
 }
 
 /**
@@ -248,7 +280,7 @@ export class HookSet {
  */
 function resumePoint(
   hook: Hook,
-  previous: { readonly keys: string; readonly checkpoint: Checkpoint | undefined } | undefined,
+  previous: HookRecord | undefined,
   declaredAt: SourcePosition | undefined,
 ): Checkpoint | undefined {
   const checkpoint = previous?.checkpoint;

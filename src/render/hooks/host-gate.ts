@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { SourcePosition } from '../../backends/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import type { SourcePosition } from '../backends/index.js';
 import type { AwaitedHosts, HookCoordinator } from './coordinator.js';
 import type { HookInput } from './input.js';
 

@@ -13,8 +13,8 @@
  * Start with `worker.ts`, the loop that delivers the events of one hook, which has the model and an example.
  * `intake.ts` and `feed.ts` get them from a source, `guarded-feed.ts` blocks the hook while its keys seem lost, and
  * `file-gate.ts` holds changes until files are applied, with `host-gate.ts` on all hosts. `pacer.ts` says when to run,
- * `split.ts` divides a batch into single changes, and `executor.ts` runs the command or `webhook.ts`. `hook-set.ts`
- * keeps one worker for each hook, and `input.ts` defines what a command gets.
+ * `batch.ts` and `split.ts` divide a backlog into batches or single changes, and `executor.ts` runs the command or
+ * `webhook.ts`. `hook-set.ts` keeps one worker for each hook, and `input.ts` defines what a command gets.
  */
 
 export {

@@ -1,7 +1,7 @@
 import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
 import { hasLoneBytes } from '../../lib/text/index.js';
 import type { ChangeVariable } from '../confdir/index.js';
-import { eventJson, type HookEvent, v2Action } from './event.js';
+import { eventJson, type HookEvent, originFields, v2Action } from './event.js';
 
 export const GAP_CAUSES = ['compacted', 'no_history', 'replaced', 'blocked', 'dropped'] as const;
 
@@ -9,8 +9,8 @@ export const GAP_CAUSES = ['compacted', 'no_history', 'replaced', 'blocked', 'dr
 export interface Gap {
   /**
    * `compacted`: the store has discarded that part of its history. `no_history`: the backend keeps none. `replaced`: the
-   * store is another one, or was restored from a backup. `blocked`: the hook was blocked while its keys seemed lost.
-   * `dropped`: too many changes were waiting for the hook, and the backend has no history.
+   * store is another one or was restored from a backup, or the checkpoint is lost. `blocked`: the hook was blocked while
+   * its keys seemed lost. `dropped`: too many changes were waiting for the hook, and the backend has no history.
    */
   readonly cause: (typeof GAP_CAUSES)[number];
   readonly revision: number;
@@ -92,13 +92,17 @@ export function hookEnvironment(input: HookInput): Record<string, string> {
   if (fitsVariable(event.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = event.key;
   if (fitsVariable(event.value)) env.ETCD_WATCH_VALUE = env.CONFETD_VALUE = event.value;
   if (event.change !== undefined) env.CONFETD_CHANGE = event.change;
-  if (event.previous !== undefined && fitsVariable(event.previous)) env.CONFETD_PREVIOUS = event.previous;
+  if (fitsVariable(event.previous)) env.CONFETD_PREVIOUS = event.previous;
+  const { author, time, message } = originFields(event);
+  if (fitsVariable(author)) env.CONFETD_AUTHOR = author;
+  if (time !== undefined) env.CONFETD_TIME = time;
+  if (fitsVariable(message)) env.CONFETD_MESSAGE = message;
   return { ...batchEnvironment(input), ...env };
 }
 
 /** Node.js passes variables as UTF-8, which would replace any other byte. */
-function fitsVariable(text: string): boolean {
-  return fitsEnvironmentVariable(text) && !hasLoneBytes(text);
+function fitsVariable(text: string | undefined): text is string {
+  return text !== undefined && fitsEnvironmentVariable(text) && !hasLoneBytes(text);
 }
 
 /**

@@ -1,14 +1,15 @@
-import type { Clock, Log } from '../../lib/io/index.js';
 import {
   type ChangeBatch,
   revisionOfChange,
   type Source,
   type SourcePosition,
   type SourceSubscription,
-} from '../backends/index.js';
+} from '../../backends/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
 import { hasHistory } from '../guards/index.js';
 import type { Backlog } from './backlog.js';
+import { maxBatchOf } from './batch.js';
 import type { Checkpoint } from './checkpoints.js';
 import { DEFAULT_LIMITS, estimateBytes } from './event-queue.js';
 import { GuardedFeed } from './guarded-feed.js';
@@ -39,6 +40,8 @@ interface Reader {
   readonly closed: AbortController;
   subscription?: SourceSubscription;
   hasSnapshot?: boolean;
+  /** See `Snapshot.currentRevision`. */
+  currentRevision?: number | undefined;
   /** Set during an outage. */
   error?: string | undefined;
 }
@@ -47,7 +50,7 @@ interface Reader {
  * Reads the changes of one hook, and tracks how far the source has been read, and which revisions had events.
  *
  * When the hook's queue is full and the source can resume, the hook is *behind*: its feed stays at its position, and the
- * live subscription goes to a {@link Lookahead}. Whenever the hook has emptied its queue, a second subscription replays
+ * live subscription goes to a {@link Lookahead}. Whenever the hook needs more events, a second subscription replays
  * the history until the queue is full again. The replay that reaches the newest event becomes the live subscription.
  */
 export class Intake {
@@ -101,6 +104,13 @@ export class Intake {
   /** Whether changes have been left in the store's history. */
   get isBehind(): boolean {
     return this.#lookahead !== undefined;
+  }
+
+  /** Whether the history has further changes that can be read into the queue now, as after a pause or a restart. */
+  get canReadMore(): boolean {
+    const position = this.#feed?.resumeFrom()?.revision ?? 0;
+    const isCatchingUp = this.isBehind || position < (this.#live?.currentRevision ?? 0);
+    return this.canResume && isCatchingUp && this.#outage === undefined && !this.#isFull();
   }
 
   /** The number of changes that have been left in the store's history. */
@@ -219,6 +229,7 @@ export class Intake {
       resumeFrom: () => target().resumeFrom(),
       snapshot: (snapshot) => {
         this.#snapshotBytes = snapshot.pairs.reduce((sum, pair) => sum + estimateBytes(pair), 0);
+        reader.currentRevision = snapshot.currentRevision;
         reader.hasSnapshot = true;
         receive(true, () => target().snapshot(snapshot));
       },
@@ -239,10 +250,11 @@ export class Intake {
   }
 
   #isFull(): boolean {
-    const { queued, maxQueuedEvents = DEFAULT_LIMITS.maxEvents } = this.#deps;
+    const batch = maxBatchOf(this.#deps.hook());
+    const { queued, maxQueuedEvents = Math.max(DEFAULT_LIMITS.maxEvents, batch?.count ?? 0) } = this.#deps;
     const { count, bytes } = queued();
     // Each replay begins with a snapshot, so reading much less than that would take quadratic time for large values.
-    const maxBytes = Math.max(DEFAULT_LIMITS.maxBytes, this.#snapshotBytes);
+    const maxBytes = Math.max(DEFAULT_LIMITS.maxBytes, batch?.bytes ?? 0, this.#snapshotBytes);
     return this.canResume && (count >= maxQueuedEvents || bytes >= maxBytes);
   }
 

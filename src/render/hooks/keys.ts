@@ -1,5 +1,5 @@
+import { cleanKey, containsSubtree, inSubtrees, textPrefix } from '../../backends/index.js';
 import { compileGlob, RESERVED_DIRECTORY } from '../../lib/index.js';
-import { cleanKey, containsSubtree, inSubtrees, textPrefix } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 
 export type HookKeys = Pick<Hook, 'subtrees' | 'patterns'>;

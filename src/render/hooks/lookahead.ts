@@ -1,4 +1,4 @@
-import type { ChangeBatch, Snapshot } from '../backends/index.js';
+import type { ChangeBatch, Snapshot } from '../../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { eventsToRun } from './event.js';

@@ -1,4 +1,4 @@
-import { type History, inSubtrees } from '../backends/index.js';
+import { type History, inSubtrees } from '../../backends/index.js';
 import { type HookKeys, isHookKey } from './keys.js';
 
 /** A hook that is new, or has new keys, gets no change up to `revision`, except in the `subtrees` that it had before. */

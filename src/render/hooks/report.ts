@@ -7,8 +7,15 @@ import type { Gap } from './input.js';
 
 /** How a command or a request has ended. */
 export interface RunResult {
-  /** `refused`: the receiver has answered in such a way that a repetition wouldn't help. */
-  readonly is: 'succeeded' | 'failed' | 'refused';
+  /**
+   * `refused`: the receiver has answered in such a way that a repetition wouldn't help. `tooLarge`: it has refused a
+   * batch for its size, which is no failure, because the batch can be divided.
+   */
+  readonly is: 'succeeded' | 'failed' | 'refused' | 'tooLarge';
+  /** Whether the run has timed out or the receiver has cut it off, as may happen because a batch is too large. */
+  readonly isUnfinished?: boolean;
+  /** How long the receiver wants to be left alone. */
+  readonly retryAfterMs?: number;
   /** The result in words, such as `exit 1` or `HTTP 400 from https://example.com`. */
   readonly outcome: string;
   /** Undefined for a request. */
@@ -47,7 +54,8 @@ export type HookState =
   | HookActivity
   /** The source can't be reached. `since` is in Unix milliseconds. */
   | { readonly is: 'Disconnected'; readonly error: string; readonly since: number }
-  | { readonly is: 'Paused'; readonly reason: Reason }
+  /** `isIdle`: the pause keeps no change from the hook, and hides no other state. */
+  | { readonly is: 'Paused'; readonly reason: Reason; readonly isIdle: boolean }
   /** The next run waits until the keys are quiet, or because each run has caused the next. */
   | { readonly is: 'Debouncing' | 'Looping' }
   /** `after_files`: the files that read the changes are being applied. */

@@ -1,5 +1,5 @@
+import type { SourcePosition } from '../../backends/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
-import type { SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator, SharedPosition } from './coordinator.js';

@@ -1,7 +1,13 @@
 import { crc32c } from '../../lib/index.js';
-import type { Delivery } from './backlog.js';
 import type { Checkpoint, PartialRevision } from './checkpoints.js';
+import type { HookEvent } from './event.js';
 import type { HookInput } from './input.js';
+
+/** The input of a run, and the checkpoint that its success establishes, if it does. */
+export interface Delivery {
+  readonly input: HookInput;
+  readonly checkpoint: Checkpoint | undefined;
+}
 
 /**
  * Splits a delivery into one for each change. If changes may be missing, a last one without events says so. Each
@@ -13,7 +19,6 @@ export function splitDelivery(
   delivered: PartialRevision | undefined,
 ): readonly Delivery[] {
   const { events, gap } = input;
-  const isComplete = gap === undefined;
   const inputs = events.map(
     (event): HookInput => ({
       revision: event.modRevision || input.revision,
@@ -21,8 +26,8 @@ export function splitDelivery(
       count: 1,
     }),
   );
-  if (!isComplete) inputs.push({ ...input, events: [], count: 0 });
-  const canResume = hasHistory && isComplete && checkpoint !== undefined && isReplayable(input, checkpoint);
+  if (gap !== undefined) inputs.push({ ...input, events: [], count: 0 });
+  const canResume = hasHistory && checkpoint !== undefined && isReplayable(input, checkpoint);
   const between = canResume ? checkpointsBetween(input, checkpoint) : [];
   // After a restart in the middle of a revision, the source repeats the whole revision. Find the last change that the
   // hook has had. If the keys come in another order, no digest matches, and the hook gets all of them again.
@@ -42,20 +47,23 @@ export function splitDelivery(
 }
 
 /** Whether the source would repeat the events after a restart. A blocked hook resumes reading after them. */
-function isReplayable({ events }: HookInput, { guard }: Checkpoint): boolean {
+export function isReplayable({ events, gap }: HookInput, { guard }: Checkpoint): boolean {
   return (
+    gap === undefined &&
     guard?.blockage === undefined &&
     events.every(({ modRevision, change }) => modRevision > 0 || change === 'existing')
   );
 }
 
+/** The revision that a restart has to read again for an event. Existing keys need none, because each start repeats them. */
+export function replayRevisionOf(event: HookEvent): number {
+  return event.change === 'existing' ? Number.POSITIVE_INFINITY : (event.first ?? event).modRevision;
+}
+
 /** The checkpoint after each event but the last. */
 function checkpointsBetween({ events }: HookInput, last: Checkpoint): readonly Checkpoint[] {
   // No checkpoint may pass an undelivered event, and events aren't always in the order of revisions: see `ChangeBatch`.
-  // Existing keys hold back no checkpoint, because each start repeats them.
-  const oldestFrom = events.map((event) =>
-    event.change === 'existing' ? last.revision + 1 : (event.first ?? event).modRevision,
-  );
+  const oldestFrom = events.map((event) => Math.min(replayRevisionOf(event), last.revision + 1));
   for (let index = events.length - 2; index >= 0; index--)
     oldestFrom[index] = Math.min(oldestFrom[index] ?? 0, oldestFrom[index + 1] ?? 0);
   let partial: PartialRevision | undefined;

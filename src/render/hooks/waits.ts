@@ -55,9 +55,22 @@ export class HookWaits {
     void this.#deps.intake.catchUp(revision, signal);
     // The caller may just have resumed or repaired a file, and mustn't fail on the verdict from before that.
     this.#deps.gate.recheck();
+    return this.#until(() => this.outcome(revision, since), signal);
+  }
+
+  /** Resolves with true when the source has reported a revision, and with false if the signal aborts first. */
+  async arrival(revision: number, signal: AbortSignal): Promise<boolean> {
+    const { intake } = this.#deps;
+    void intake.catchUp(revision, signal);
+    const hasArrived = () =>
+      intake.received !== undefined && (!intake.hasHistory || intake.received.revision >= revision);
+    return (await this.#until(() => hasArrived() || undefined, signal)) === true;
+  }
+
+  #until<Outcome>(outcomeNow: () => Outcome | undefined, signal: AbortSignal): Promise<Outcome | 'aborted'> {
     return new Promise((resolve) => {
       const check = (): void => {
-        const outcome = this.outcome(revision, since) ?? (signal.aborted ? 'aborted' : undefined);
+        const outcome = outcomeNow() ?? (signal.aborted ? 'aborted' : undefined);
         if (outcome === undefined) return;
         this.#waiters.delete(check);
         signal.removeEventListener('abort', check);

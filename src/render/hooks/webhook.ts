@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { messageOf } from '../../lib/index.js';
-import type { Clock, SendHttp } from '../../lib/io/index.js';
+import { messageOf, systemCode } from '../../lib/index.js';
+import type { Clock, HttpResponse, SendHttp } from '../../lib/io/index.js';
 import { decodeText } from '../../lib/text/index.js';
 import { type Header, type Hook, parseHeader, type Webhook } from '../confdir/index.js';
 import { eventJson } from './event.js';
@@ -12,6 +12,9 @@ import type { RunResult } from './report.js';
 const EXCERPT_BYTES = 1_024;
 /** Shorter texts are no secrets, and would be found in any response. */
 const MIN_SECRET_LENGTH = 4;
+/** How long status 409 is taken to mean that the receiver is still busy with an earlier request for the same change. */
+const MAX_CONFLICT_MS = 300_000;
+const MAX_RETRY_AFTER_MS = 900_000;
 
 export interface WebhookDeps {
   readonly send: SendHttp;
@@ -19,6 +22,8 @@ export interface WebhookDeps {
   readonly readFile: (path: string) => Promise<Buffer | undefined>;
   readonly clock: Clock;
   readonly env: Environment;
+  /** Distinguishes the store from others with the same origin. Undefined if other hosts may have to arrive at the same IDs. */
+  readonly installationId?: string | undefined;
 }
 
 /** Posts the changes of one hook to its URL. */
@@ -27,6 +32,8 @@ export class WebhookClient {
   /** The IDs of the events and gaps that have been sent, so that a repetition has the same ID. */
   readonly #ids = new WeakMap<object, string>();
   #sequence = 0;
+  /** Set while the responses have status 409: the first change of their requests, and Clock.monotonicMs() at the first. */
+  #conflict: { readonly id: string; readonly sinceMs: number } | undefined;
 
   constructor(deps: WebhookDeps) {
     this.#deps = deps;
@@ -76,14 +83,37 @@ export class WebhookClient {
       } as const;
       const response = await send(request, signal);
       if (response === undefined)
-        return result('failed', `no response from ${route} within ${timeoutMs / 1_000}s`);
+        return {
+          ...result('failed', `no response from ${route} within ${timeoutMs / 1_000}s`),
+          isUnfinished: true,
+        };
       const { status, text } = response;
       const redirect = status >= 300 && status < 400 ? ', a redirect, which is never followed' : '';
       const outcome = `HTTP ${status} from ${route}${redirect}`;
-      return result(meaningOf(status), outcome, withoutSecrets(text, url, own));
+      const is = this.#meaningOf(status, changes);
+      return {
+        ...result(is, outcome, withoutSecrets(text, url, own)),
+        retryAfterMs: retryAfterMs(response, clock),
+      };
     } catch (error) {
-      return result('failed', `can't post to ${route}: ${messageOf(error)}`);
+      // A receiver that closes the connection without reading the body can't get its status 413 across.
+      const isUnfinished = systemCode(error) === 'EPIPE' || systemCode(error) === 'ECONNRESET';
+      return { ...result('failed', `can't post to ${route}: ${messageOf(error)}`), isUnfinished };
     }
+  }
+
+  /**
+   * A redirect or a client error would recur with the same request, except for a timeout (408), a rate limit (429),
+   * and for a while a conflict (409).
+   */
+  #meaningOf(status: number, changes: readonly { readonly id: string }[]): RunResult['is'] {
+    const [id = '', nowMs] = [changes[0]?.id, this.#deps.clock.monotonicMs()];
+    const sinceMs = this.#conflict?.id === id ? this.#conflict.sinceMs : nowMs;
+    this.#conflict = status === 409 && nowMs - sinceMs < MAX_CONFLICT_MS ? { id, sinceMs } : undefined;
+    if (status >= 200 && status < 300) return 'succeeded';
+    if (status === 413 && changes.length > 1) return 'tooLarge';
+    const isTemporary = status === 408 || status === 429 || this.#conflict !== undefined;
+    return status >= 300 && status < 500 && !isTemporary ? 'refused' : 'failed';
   }
 
   /** The file is read for each request, so that a token can be replaced. */
@@ -102,7 +132,7 @@ export class WebhookClient {
   }
 
   /**
-   * Installations with default settings have the same origin, so an ID also depends on the value that was written or
+   * Installations with the same settings have the same origin, so an ID also depends on the value that was written or
    * deleted. The ID of a gap depends on the hook's `keys`, because several hooks may share a receiver.
    */
   #changesOf(
@@ -132,22 +162,22 @@ export class WebhookClient {
   #idOf(subject: object, origin: string | undefined, revision: number, parts: readonly string[]): string {
     const known = this.#ids.get(subject);
     if (known !== undefined) return known;
+    const { clock, installationId = '' } = this.#deps;
     const place =
       origin !== undefined && revision > 0
-        ? [origin, revision]
-        : [this.#deps.clock.wallMs(), this.#sequence++];
+        ? [origin + installationId, revision]
+        : [clock.wallMs(), this.#sequence++];
     const id = hash('sha256', JSON.stringify([place, parts])).slice(0, 32);
     this.#ids.set(subject, id);
     return id;
   }
 }
 
-/**
- * A redirect or a client error would recur with the same request, except for a timeout (408) and a rate limit (429).
- */
-function meaningOf(status: number): RunResult['is'] {
-  if (status >= 200 && status < 300) return 'succeeded';
-  return status >= 300 && status < 500 && status !== 408 && status !== 429 ? 'refused' : 'failed';
+/** The header `Retry-After` has a number of seconds or a date. Returns 0 if it is missing or invalid. */
+function retryAfterMs({ headers }: HttpResponse, clock: Clock): number {
+  const text = String(headers['retry-after'] ?? '');
+  const ms = Number.isNaN(Number(text)) ? Date.parse(text) - clock.wallMs() : Number(text) * 1_000;
+  return ms > 0 ? Math.min(ms, MAX_RETRY_AFTER_MS) : 0;
 }
 
 /** A response may quote its request, and any part of the URL but its origin may be a secret. */

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isRestoredSince, type Source, type SourcePosition } from '../../backends/index.js';
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
-import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
-import { isRestoredSince, type Source, type SourcePosition } from '../backends/index.js';
+import { sleep, type Timer, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
 import { changesText, explain, type HookChanges, type Reason } from '../model/index.js';
-import { Backlog, type Delivery } from './backlog.js';
+import { Backlog } from './backlog.js';
+import { maxBatchOf } from './batch.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator } from './coordinator.js';
 import { Executor, type ExecutorDeps, logFieldsOf } from './executor.js';
@@ -17,7 +18,7 @@ import { Pacer } from './pacer.js';
 import { changesOf, failureOf, loopOf, situationOf } from './reasons.js';
 import type { HookActivity, HookReport, HookRun, HookState } from './report.js';
 import { SharedHook, sharedId } from './shared-hook.js';
-import { splitDelivery } from './split.js';
+import { type Delivery, splitDelivery } from './split.js';
 import { HookWaits, type WaitOutcome } from './waits.js';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
@@ -25,6 +26,10 @@ const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 const STORE_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 /** How often a checkpoint is saved that has moved without a run, so that compaction doesn't overtake it. */
 const IDLE_SAVE_MS = 30_000;
+/** How long a wait gives the source of an optional hook to show whether a change concerns the hook. */
+const ARRIVAL_MS = 500;
+/** A batch of at most this many changes is unlikely to have timed out because of its size. */
+const SMALL_BATCH = 100;
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** What keeps hooks from running on this host: an operator's pause, or a store that was restored or replaced. */
@@ -52,6 +57,8 @@ interface FailedRuns {
   readonly through: number;
   /** Clock.monotonicMs(). */
   readonly retryAtMs: number;
+  /** How early a wait may cause the retry: not before the time that the receiver has asked for. */
+  readonly earliestRetryAtMs: number;
 }
 
 /**
@@ -73,7 +80,8 @@ interface FailedRuns {
  *
  * - `Starting` lasts until the source's first snapshot has arrived, and the checkpoint has been saved.
  * - `Idle` becomes `Running` when the backlog has events, the hook isn't paused, and the delay is over: the backoff
- *   after a failure, or else that of the `Pacer`. Each run ends in `Idle`, whatever its result.
+ *   after a failure, or else that of the `Pacer`. A batch is first filled from the store's history. Each run ends in
+ *   `Idle`, whatever its result.
  * - `RunningElsewhere`, only with `once = "cluster"`: a run is due, but another host has the lock. This host then
  *   either gets the lock, or sees the shared position move and discards the events that the other has delivered.
  * - `Uncoordinated`, only with `once = "cluster"`: a request for the lock or the shared position has failed. The loop
@@ -138,6 +146,8 @@ export class HookWorker {
   #activity: HookActivity = { is: 'Starting' };
   #failure: FailedRuns | undefined;
   #pause: Reason | undefined;
+  /** Set while a batch is due, and the main loop sleeps until more of it has been read from the history. */
+  #isFilling = false;
   /**
    * Set while a checkpoint that has moved without a run waits to be saved. Saving each would cost a write per revision.
    */
@@ -165,6 +175,10 @@ export class HookWorker {
       queued: () => this.#backlog.queued,
       onBatch: (batch) => this.#onReceived(batch),
       onLookahead: () => this.#waits.update(),
+      onChange: () => {
+        if (this.#isFilling) this.#wakeUp.abort();
+        this.#notify();
+      },
     });
     this.#backlog = new Backlog(intake.canResume);
     this.#intake = intake;
@@ -177,7 +191,7 @@ export class HookWorker {
     this.#waits = new HookWaits({
       intake,
       gate: this.#gate,
-      retry: () => this.retry(),
+      retry: () => this.#retryForWait(),
       hook: () => ({
         checkpoint: this.#checkpoint,
         activity: this.#activity,
@@ -264,6 +278,15 @@ export class HookWorker {
     return true;
   }
 
+  /** Like {@link retry}, but respects the receiver's `Retry-After`. Each wait calls this repeatedly. */
+  #retryForWait(): void {
+    const failure = this.#failure;
+    if (failure === undefined) return;
+    const retryAtMs = Math.min(failure.retryAtMs, failure.earliestRetryAtMs);
+    this.#failure = { ...failure, retryAtMs, through: -1 };
+    if (retryAtMs < failure.retryAtMs) this.#wakeUp.abort();
+  }
+
   /**
    * Gives up the events of the first run that failed, and returns them; later ones are tried at once. Returns undefined
    * if no run has failed. Rejects if the other hosts can't be informed.
@@ -303,6 +326,14 @@ export class HookWorker {
   /** Whether the hook may have received an event of one of these revisions. */
   hasEventsIn(from: number, to: number): boolean {
     return this.#intake.hasEventsIn(from, to);
+  }
+
+  /** Like `hasEventsIn`, once the revisions have arrived. True if they don't arrive soon. Waits for no run. */
+  async mayHaveEventsIn(from: number, to: number, signal: AbortSignal): Promise<boolean> {
+    const hasArrived = await withDeadline(this.#deps.clock, ARRIVAL_MS, signal, (end) =>
+      this.#waits.arrival(to, end),
+    );
+    return !hasArrived || this.hasEventsIn(from, to);
   }
 
   /** Whether the hook has started too late for a change. A gap, or the keys of `on_start`, stand for all earlier ones. */
@@ -363,10 +394,14 @@ export class HookWorker {
 
   /** Several conditions may hold at once, such as a pause and a failure. The first one below is reported. */
   #state(): HookState {
+    const state = this.#stateWithoutPause();
+    return this.#pause ? { is: 'Paused', reason: this.#pause, isIdle: state.is === 'Idle' } : state;
+  }
+
+  #stateWithoutPause(): HookState {
     const { clock } = this.#deps;
     const [activity, failure, gate] = [this.#activity, this.#failure, this.#gate.state];
     const dueInMs = this.#dueAtMs() - clock.monotonicMs();
-    if (this.#pause !== undefined) return { is: 'Paused', reason: this.#pause };
     if (failure !== undefined) {
       const stuck = this.#attempted ?? failure.run.changes;
       if (failure.run.result.is === 'refused') return { is: 'Refused', run: failure.run, stuck };
@@ -432,9 +467,11 @@ export class HookWorker {
     // yet, and this host has to create it. After an error, the checkpoint of the last run may not have been published.
     const needsPosition = is === 'Starting' || is === 'Uncoordinated' || !this.#backlog.isEmpty;
     const delivered = { origin, revision: shared && needsPosition ? await this.#synchronize(shared) : 0 };
-    if (this.#dueAtMs() <= this.#deps.clock.monotonicMs())
+    const isDue = this.#dueAtMs() <= this.#deps.clock.monotonicMs();
+    this.#isFilling = isDue && this.#canFillBatch();
+    if (isDue && !this.#isFilling)
       return await (shared === undefined ? this.#run() : this.#runExclusively(shared, delivered));
-    if (this.#backlog.isEmpty) this.#intake.replay();
+    if (this.#backlog.isEmpty || this.#isFilling) this.#intake.replay();
     this.#advanceIfIdle();
     this.#setActivity({ is: 'Idle' });
     if (shared === undefined || this.#backlog.isEmpty) return await this.#sleep();
@@ -443,11 +480,18 @@ export class HookWorker {
     await shared.awaitOthers(delivered, this.#sleep()).finally(() => this.#wakeUp.abort());
   }
 
+  /** Whether the next batch has space for changes that are waiting in the store's history. */
+  #canFillBatch(): boolean {
+    const [size, { queued, hasBegun }] = [maxBatchOf(this.#hook), this.#backlog];
+    if (size === undefined || hasBegun) return false;
+    return queued.count < size.count && queued.bytes < size.bytes && this.#intake.canReadMore;
+  }
+
   /** Resolves when the next run is due, or may have become so. */
   #sleep(): Promise<void> {
     const { clock } = this.#deps;
     const { signal } = this.#wakeUp;
-    const delayMs = this.#dueAtMs() - clock.monotonicMs();
+    const delayMs = this.#isFilling ? NEVER : this.#dueAtMs() - clock.monotonicMs();
     return delayMs === NEVER
       ? unlessAborted(new Promise<void>(() => {}), signal)
       : sleep(clock, delayMs, signal);
@@ -461,7 +505,7 @@ export class HookWorker {
     if (this.#failure?.through === batch.revision && lacksRevision(batch))
       this.#failure = { ...this.#failure, through: -1 };
     this.#gate.add(batch);
-    if (this.#activity.is === 'Starting') this.#wakeUp.abort();
+    if (this.#activity.is === 'Starting' || this.#isFilling) this.#wakeUp.abort();
     // The reason of a failure says how many changes wait.
     if (this.#failure !== undefined && hasWork(batch)) this.#notify();
     else this.#waits.update();
@@ -564,12 +608,16 @@ export class HookWorker {
     return !this.#closing.signal.aborted && this.#pause === undefined && lockLost?.aborted !== true;
   }
 
-  /** Runs the hook once: with the whole backlog, or with its first change. */
+  /** Runs the hook once: with a batch, or with the first change of the backlog. */
   async #run(lockLost?: AbortSignal): Promise<void> {
     const { checkpoint } = this.#gate;
     if (checkpoint === undefined || this.#backlog.isEmpty || !this.#mayRun(lockLost)) return;
     if (!this.#backlog.hasBegun) this.#beginRound();
-    const delivery = this.#backlog.begin(checkpoint, this.#hook.batch ? undefined : this.#split);
+    const size = maxBatchOf(this.#hook);
+    const delivery =
+      size === undefined
+        ? this.#backlog.beginSingle(checkpoint, this.#split)
+        : this.#backlog.beginBatch(checkpoint, size);
     if (delivery === undefined) return;
     this.#cancelRun = new AbortController();
     const { signal } = this.#cancelRun;
@@ -587,13 +635,17 @@ export class HookWorker {
         this.#backlog.commit();
         this.#failure = undefined;
         await this.#advance(delivery.checkpoint);
+      } else if (run?.result.is === 'tooLarge') {
+        this.#backlog.shrink(delivery);
       } else {
-        this.#backlog.rollBack();
+        const mayBeTooLarge = run?.result.isUnfinished === true && delivery.input.events.length > SMALL_BATCH;
+        if (mayBeTooLarge) this.#backlog.shrink(delivery);
+        else this.#backlog.rollBack();
         if (run !== undefined) this.#fail(run, through.revision);
       }
     } finally {
       this.#activity = { is: 'Idle' };
-      this.#notify(run);
+      this.#notify(run?.result.is === 'tooLarge' ? undefined : run);
     }
   }
 
@@ -607,10 +659,12 @@ export class HookWorker {
 
   #fail(run: HookRun, through: number): void {
     const count = this.#failure?.count ?? 0;
-    const retryAtMs = this.#deps.clock.monotonicMs() + backoffMs(count, RETRY_BACKOFF);
+    const nowMs = this.#deps.clock.monotonicMs();
+    const earliestRetryAtMs = nowMs + (run.result.retryAfterMs ?? 0);
+    const retryAtMs = Math.max(earliestRetryAtMs, nowMs + backoffMs(count, RETRY_BACKOFF));
     // A receiver that has refused a request would refuse it again, so neither a timer nor a wait repeats it.
     const next = run.result.is === 'refused' ? { through: NEVER, retryAtMs: NEVER } : { through, retryAtMs };
-    this.#failure = { run, count: count + 1, ...next };
+    this.#failure = { run, count: count + 1, earliestRetryAtMs, ...next };
     const [{ name }, stuck] = [this.#hook, this.#attempted ?? run.changes];
     this.#deps.log.error(logFieldsOf(name, run), explain(failureOf(run, stuck), situationOf(name)));
   }

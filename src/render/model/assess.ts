@@ -3,7 +3,7 @@
  * call {@link assess}, and only filter and print its result. That result is never stored, so it can't outlast its cause.
  */
 import type { PreviousFile } from '../../proto/index.js';
-import type { Health, UnprovenBackend } from '../service/index.js';
+import type { BackendCause, DownBackend, Health } from '../../services/index.js';
 import type { FailedCheck } from './reasons/failed.js';
 import {
   APPLYING,
@@ -20,42 +20,71 @@ import {
   backendWarning,
   crashOf,
   notRunning,
+  outageWarning,
 } from './service-reasons.js';
-import { mayHaveCaused } from './service-warnings.js';
+import { isOfName, mayHaveCaused, reasonOfWarning } from './service-warnings.js';
 
-/** What is known about a file: its history, and what the latest render and the latest look at the disk have found. */
+/**
+ * What is known about a file. The four states are independent: each follows one step on the way from the keys to the
+ * service, and a later step may still be about an earlier version.
+ */
 export interface FileFacts {
   readonly dest: string;
   readonly record: FileRecord;
-  /** Why the last reconcile that has finished has left the file behind its keys; undefined if none has. */
-  readonly result: Reason | undefined;
-  /** The revision of the change with which `result` began; 0 if no change of keys has caused it. */
-  readonly causeRevision: number;
-  /** The newest revision that the file on disk is known to have matched. */
+  readonly result: ResultState;
+  readonly work: WorkState;
+  readonly disk: DiskFacts;
+  readonly load: LoadState;
+  /** The newest revision that the file on disk is known to have matched. A result of `Behind` doesn't lower it. */
   readonly matchedRevision: number;
-  /** Whether a pause keeps an edit of its template or resource from the file. Such an edit has no revision. */
-  readonly hasPausedEdit: boolean;
-  /** Set while the file waits for a reconcile, or is in one, that callers wait for too. */
-  readonly pending: Reason | undefined;
-  /** True while a reconcile is about to replace `result`. The file then counts as pending. */
-  readonly isSuperseded: boolean;
-  /** Whether an unfinished reconcile has written the file on disk. Until that is recorded, the file looks edited. */
-  readonly isJustSwapped: boolean;
-  /** Digest of the content on disk; '' if there is no file, and undefined if it couldn't be looked at. */
-  readonly sha256: string | undefined;
-  /** Set if the file on disk was seen to differ from the applied one, or couldn't be read. */
-  readonly edit: Reason | undefined;
   /** Whether only a `reload_cmd` loads the file. As in confd, that command may move or rewrite it. */
   readonly hasReloadCmd: boolean;
   /** The revision for which this process has last written the file, if the service has loaded that content. */
   readonly loadedRevision: number | undefined;
-  /** Why the service doesn't run with the applied content: its reload has failed, or it has to be restarted. */
-  readonly reloadFailure: Reason | undefined;
-  /** Set if `isReloadDue` in `loaded.ts` holds. */
-  readonly dueReload: Reason | undefined;
+  /** Set for all files of a reload group that is in a loop, but only those that wait for it report it. */
   readonly loop: ReloadLoop | undefined;
   /** The warnings that don't depend on the file's service. */
   readonly warnings: readonly Warning[];
+}
+
+/** How the last reconcile has ended. One that has only deferred the file doesn't count. */
+type ResultState =
+  /** Also before the first reconcile has ended, but then `work` isn't `Idle`. */
+  | { readonly is: 'Matched' }
+  | {
+      readonly is: 'Behind';
+      readonly reason: Reason;
+      /** The revision of the change with which `reason` began; 0 if no change of keys has caused it. */
+      readonly causeRevision: number;
+      /** Whether a pause keeps an edit of its template or resource from the file. Such an edit has no revision. */
+      readonly hasPausedEdit: boolean;
+    };
+
+/** The reconcile that callers wait for, whether it is running or still to come. */
+type WorkState =
+  | { readonly is: 'Idle' }
+  /** With `Queued`, a result of `Behind` stays visible, as during a retry. `Superseding` hides it. */
+  | { readonly is: 'Queued' | 'Superseding'; readonly reason: Reason };
+
+/** What the latest look has found at the destination. `sha256` is '' if there is no file. */
+type DiskFacts =
+  | { readonly is: 'Unobserved' }
+  | { readonly is: 'Unreadable'; readonly edit: Reason }
+  /** The file is the applied version, or none has been applied, or it is to be removed. */
+  | { readonly is: 'Unedited'; readonly sha256: string }
+  /** `Swapped`: an unfinished reconcile has written the file, which looks edited until that is recorded. */
+  | { readonly is: 'Edited' | 'Swapped'; readonly sha256: string; readonly edit: Reason };
+
+/** Whether the service has the applied version. `due` is set if `isReloadDue` in `loaded.ts` holds. */
+type LoadState =
+  | { readonly is: 'Settled'; readonly failure?: never; readonly due?: never }
+  | { readonly is: 'Due'; readonly failure?: never; readonly due: Reason }
+  /** The reload has failed, and is due again; or the service has to be restarted, and no reload need be. */
+  | { readonly is: 'Failed'; readonly failure: Reason; readonly due: Reason | undefined };
+
+export function loadState(failure: Reason | undefined, due: Reason | undefined): LoadState {
+  if (failure !== undefined) return { is: 'Failed', failure, due };
+  return due === undefined ? { is: 'Settled' } : { is: 'Due', due };
 }
 
 /** What the latest looks at a service have found. */
@@ -66,6 +95,8 @@ export interface ServiceCondition {
   readonly isReloading: boolean;
   /** Set while the files in place fail the service's check. */
   readonly failedCheck: FailedCheck | undefined;
+  /** By the file that reports them, the backends that have no server up, whatever the cause. */
+  readonly downBackends?: ReadonlyMap<string | undefined, readonly DownBackend[]> | undefined;
 }
 
 export interface ServiceFacts extends ServiceCondition, AbsenceHints {
@@ -102,7 +133,9 @@ export interface Assessment {
   /** Why its service doesn't run, whatever the state of the file is. A service that was stopped is only a warning. */
   readonly ofService: Reason | undefined;
   readonly warnings: readonly Warning[];
-  /** Set while health checks have yet to judge a reload. A caller who stops waiting for them reports this warning. */
+  /** The file's emergency edit, if `ofFile` is another reason. */
+  readonly keptEdit?: Reason | undefined;
+  /** Set while health checks have yet to judge a change. A caller who stops waiting for them reports this warning. */
   readonly awaited: Warning | undefined;
   /** What is known of the version on disk, which is the previous one if a change has failed. */
   readonly onDisk: PreviousFile;
@@ -127,14 +160,16 @@ export interface Status {
 
 /** `service` is undefined if the file has none, or if confetd may not look at it, as with `--sync-only`. */
 export function assess(file: FileFacts, service: ServiceFacts | undefined, question: Question): Assessment {
-  const { record, edit, reloadFailure, dueReload } = file;
+  const { record, disk, load } = file;
   const ofService =
     service?.health === undefined || service.isReloading ? undefined : crashOf(service.name, service.health);
   // A service without a process has nothing to restart.
-  const failure = ofService !== undefined && isNotInEffect(reloadFailure) ? undefined : reloadFailure;
-  const ofFile = reasonOfFile({ ...file, reloadFailure: failure }, question);
+  const isMoot = ofService !== undefined && isNotInEffect(load.failure);
+  const ofFile = reasonOfFile(isMoot ? { ...file, load: loadState(undefined, load.due) } : file, question);
   const doubt = service && doubtAboutLoad(record, service, stateOf(ofFile) === 'Pending');
-  const backends = (service?.health?.unprovenBackends ?? []).filter((one) => concerns(one, file, question));
+  const backends = (service?.health?.unprovenBackends ?? []).filter(({ causes }) =>
+    causes.some((cause) => concerns(cause, file, question)),
+  );
   const ofBackends = (isPending: boolean): Warning | undefined =>
     backendWarning(
       service?.name ?? '',
@@ -142,21 +177,26 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
     );
   const warnings = [
     ...file.warnings,
-    dueReload !== undefined || stateOf(ofFile) === 'Pending' ? file.loop : undefined,
+    load.due !== undefined || stateOf(ofFile) === 'Pending' ? file.loop : undefined,
     doubt,
     ofBackends(false),
+    question.about === 'present' && service?.health?.status === 'running'
+      ? outageWarning(service.name, service.health, service.downBackends?.get(file.dest) ?? [])
+      : undefined,
     ...(service === undefined ? [] : warningsOfService(record, service, question)),
   ].filter((warning) => warning !== undefined);
 
-  const isUnloaded = (reloadFailure ?? ofService ?? dueReload) !== undefined;
+  const isEmergency = disk.is === 'Edited' && disk.edit.code === 'Modified' && disk.edit.isEmergency === true;
+  const isUnloaded = load.is !== 'Settled' || ofService !== undefined;
   const lastLoad = (record.service?.restored ?? record.service)?.status;
   return {
     ofFile,
     ofService,
     warnings,
+    keptEdit: isEmergency && ofFile?.code !== 'Modified' ? disk.edit : undefined,
     awaited: ofBackends(true),
     onDisk: isUnloaded ? 'unconfirmed' : onDisk(file, service !== undefined && doubt === undefined),
-    mayRunOtherVersion: isUnloaded || edit !== undefined || (record.loaded?.is ?? 'Known') !== 'Known',
+    mayRunOtherVersion: isUnloaded || 'edit' in disk || (record.loaded?.is ?? 'Known') !== 'Known',
     isLoaded:
       ofFile === undefined &&
       service?.health?.status === 'running' &&
@@ -171,9 +211,10 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
  * service goes first, unless the file has failed too, or is being replaced, which also starts a service that has crashed.
  */
 export function statusFrom(
-  { ofFile, ofService, warnings }: Assessment,
+  { ofFile, ofService, keptEdit, warnings: others }: Assessment,
   isBeingReplaced: boolean,
 ): Pick<Status, 'reason' | 'warnings'> {
+  const warnings = keptEdit === undefined ? others : [keptEdit, ...others];
   if (ofFile === undefined || ofService === undefined) return { reason: ofFile ?? ofService, warnings };
   if (isBeingReplaced || stateOf(ofFile) === 'Failed')
     return { reason: ofFile, warnings: [ofService, ...warnings] };
@@ -185,29 +226,44 @@ export function isNotInEffect(reason: Reason | Warning | undefined): reason is N
   return reason?.code === 'RestartRequired' || reason?.code === 'NotInEffect';
 }
 
+/** Whether a file is paused, but its keys and its template still give the version that was last applied. */
+export function isIdlePause(reason: Reason | undefined): boolean {
+  return reason?.code === 'Paused' && reason.isIdle === true;
+}
+
 function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
-  const { result, reloadFailure, hasReloadCmd } = file;
-  const edit = file.isJustSwapped ? undefined : file.edit;
-  const editBeforeLoad = hasReloadCmd || isKeptEditAfterLoad(file, question) ? undefined : edit;
-  if (question.about === 'present') return presentReason(file);
-  if (question.about === 'run') return presentReason(result ? file : { ...file, edit: editBeforeLoad });
+  const { result, disk, load, hasReloadCmd } = file;
+  const difference = 'edit' in disk ? disk.edit : undefined;
+  const edit = disk.is === 'Swapped' ? undefined : difference;
+  const editBeforeLoad = hasReloadCmd || isKeptEditAfterLoad(edit, file, question) ? undefined : edit;
+  if (question.about === 'present') return presentReason(file, difference);
+  if (question.about === 'run')
+    return presentReason(file, result.is === 'Behind' ? difference : editBeforeLoad);
 
   const { about, revision } = question;
-  if (file.matchedRevision < revision)
-    return result === undefined ? (reloadFailure ?? edit) : withCause(result, reloadFailure);
+  // Changes of other keys don't reach a paused file, so its `matchedRevision` stays behind.
+  const hasMatched =
+    file.matchedRevision >= revision ||
+    (about === 'revision' && result.is === 'Behind' && isIdlePause(result.reason));
+  if (!hasMatched)
+    return result.is === 'Behind' ? withCause(result.reason, load.failure) : (load.failure ?? edit);
   // The file has matched the revision. A later one may have failed or be pending, but hides no edit.
-  if (about === 'change') return reloadFailure ?? editBeforeLoad;
-  const present = presentReason(file);
+  if (about === 'change') return load.failure ?? editBeforeLoad;
+  const present = presentReason(file, difference);
   const isOfLaterChange =
     stateOf(present) === 'Paused'
-      ? !file.hasPausedEdit
-      : result !== undefined && file.causeRevision > revision;
-  const isCounted = stateOf(present) !== 'Pending' && (!isOfLaterChange || file.dueReload !== undefined);
-  return isCounted ? present : (reloadFailure ?? edit);
+      ? result.is === 'Matched' || !result.hasPausedEdit
+      : result.is === 'Behind' && result.causeRevision > revision;
+  const isCounted = stateOf(present) !== 'Pending' && (!isOfLaterChange || load.due !== undefined);
+  return isCounted ? present : (load.failure ?? edit);
 }
 
 /** Whether an edit stays, and has come after the service had loaded the caller's own change. */
-function isKeptEditAfterLoad({ edit, loadedRevision }: FileFacts, question: Question): boolean {
+function isKeptEditAfterLoad(
+  edit: Reason | undefined,
+  { loadedRevision }: FileFacts,
+  question: Question,
+): boolean {
   if (edit?.code !== 'Modified' || edit.awaitsRepair === true || loadedRevision === undefined) return false;
   if (question.about !== 'change') return question.about === 'run';
   // A command that has changed nothing asks about no revision, or about all of them if it can't name its keys.
@@ -216,13 +272,13 @@ function isKeptEditAfterLoad({ edit, loadedRevision }: FileFacts, question: Ques
 }
 
 /** Undefined only if the file is as desired, on disk, and known to be loaded. */
-function presentReason(file: FileFacts): Reason | undefined {
-  const { result, pending, isSuperseded, edit, reloadFailure, dueReload } = file;
-  if (isSuperseded) return pending ?? APPLYING;
+function presentReason({ result, work, load }: FileFacts, edit: Reason | undefined): Reason | undefined {
+  if (work.is === 'Superseding') return work.reason;
+  const pending = work.is === 'Queued' ? work.reason : undefined;
+  if (result.is === 'Matched') return load.failure ?? pending ?? edit ?? load.due;
   // The edit has been undone, which the next poll finds.
-  if (result?.code === 'Modified' && edit === undefined) return pending ?? APPLYING;
-  if (result !== undefined) return withCause(result, reloadFailure);
-  return reloadFailure ?? pending ?? edit ?? dueReload;
+  if (result.reason.code === 'Modified' && edit === undefined) return pending ?? APPLYING;
+  return withCause(result.reason, load.failure);
 }
 
 /** Adds that the service doesn't run with the restored file either, for as long as that is so. */
@@ -267,14 +323,18 @@ function doubtAboutLoad(record: FileRecord, facts: ServiceFacts, isPending: bool
 
 /** A change answers only for the backends that it has put at risk. A repeated change answers for those of the original. */
 function concerns(
-  { dests, since, revision }: UnprovenBackend,
+  { dests, keys, since, revision }: BackendCause,
   { dest }: FileFacts,
   question: Question,
 ): boolean {
   if (!dests.has(dest) || question.about !== 'change') return dests.has(dest);
   const overlaps = (from: number, to: number): boolean => from <= revision && since <= to;
   const { storedAt = question.since } = question;
-  return overlaps(question.since, question.revision) || overlaps(storedAt, storedAt);
+  if (overlaps(question.since, question.revision) || overlaps(storedAt, storedAt)) return true;
+  // A deleted key has no revision, and after a restart, that of a value is the one of its last repetition.
+  const isRepetition = storedAt < question.since || question.since > question.revision;
+  // The keys aren't known if the change was made while confetd was stopped, or if a crash has interrupted it.
+  return isRepetition && (keys.length === 0 || keys.some((key) => question.keys?.has(key)));
 }
 
 /** What the service's check says: about the files in place, and about the changes of this file. */
@@ -283,25 +343,31 @@ function warningsOfService(
   { id, name: service, failedCheck }: ServiceFacts,
   question: Question,
 ): readonly Warning[] {
+  // Unless the file is the certificate itself, a later version hasn't caused the warning of a name whose keys are unknown.
+  const isOfEarlierChange = (warning: FileRecord['warnings'][number]): boolean =>
+    isOfName(warning) &&
+    warning.keys.length === 0 &&
+    warning.sha256 !== record.applied?.sha256 &&
+    record.applied?.expiresAtMs === undefined;
   const caused = record.warnings.filter(
     (warning) =>
       // conf.d may have given the file another service since.
       warning.service === id &&
       (question.about !== 'change' ||
-        mayHaveCaused(warning, question.keys, question.since <= question.revision)),
+        (!isOfEarlierChange(warning) &&
+          mayHaveCaused(warning, question.keys, question.since <= question.revision))),
   );
   return [
     ...(failedCheck === undefined ? [] : [{ code: 'StartWouldFail', service, ...failedCheck } as const]),
-    ...caused.map(
-      ({ text, revision }) => ({ code: 'ServiceWarning', service, output: text, since: revision }) as const,
-    ),
+    ...caused.map((warning) => reasonOfWarning(warning, service)),
   ];
 }
 
-function onDisk({ record, result, sha256 }: FileFacts, isServed: boolean): PreviousFile {
+function onDisk({ record, result, disk }: FileFacts, isServed: boolean): PreviousFile {
   // The record is saved last, so the file and the record in memory may both be the new ones.
-  if (result?.code === 'StateFailed' || sha256 === undefined) return 'unconfirmed';
-  if (sha256 === '') return 'missing';
-  if (sha256 !== record.applied?.sha256) return 'unconfirmed';
+  if ((result.is === 'Behind' && result.reason.code === 'StateFailed') || !('sha256' in disk))
+    return 'unconfirmed';
+  if (disk.sha256 === '') return 'missing';
+  if (disk.sha256 !== record.applied?.sha256) return 'unconfirmed';
   return isServed ? 'serving' : 'in_place';
 }

@@ -1,4 +1,4 @@
-import type { GracefulStop, Health, ServiceResult } from '../service/index.js';
+import type { GracefulStop, Health, ServiceResult } from '../../services/index.js';
 import type { CommandKind } from './record.js';
 
 /** What is being done at the moment, to show progress. */

@@ -1,3 +1,9 @@
+/**
+ * Where the state directory comes from. `named`: from --state-dir, a data directory or systemd. `default`: confetd has
+ * chosen it, so a new container starts without it. `none`: the user has opted out. `unavailable`: no place is writable.
+ */
+export type StateKind = 'named' | 'default' | 'none' | 'unavailable';
+
 /** Settings from the command line that apply to all files. */
 export interface RenderOptions {
   /** Runs no check, verify or reload commands. */
@@ -15,10 +21,14 @@ export interface RenderOptions {
   readonly acceptSource: boolean;
   /** A command starts once the files are there. Until then, it is no surprise that a service isn't running. */
   readonly startsCommand: boolean;
+  /** Undefined in a preview, and in the library. */
+  readonly stateKind?: StateKind;
   /** The host comes and goes, and its services start after confetd and stop before it. The log doesn't warn about that. */
   readonly isEphemeral?: boolean;
   /** For the commands that are suggested to an operator: see `Situation`. */
   readonly storeFlags?: readonly string[] | undefined;
+  /** See `WebhookDeps.installationId`. */
+  readonly installationId?: string | undefined;
   /** Set by a daemon, whose advice says when it overwrites an edit by hand. */
   readonly resyncIntervalMs?: number;
 }

@@ -12,6 +12,11 @@ export interface Policy {
   readonly joinsRollouts: boolean;
   /** Whether an existing file stays while the store has none of its keys, unless its record shows that it never had any. */
   readonly distrustsEmptyStore: boolean;
+  /**
+   * Set in a one-shot run with the default state directory, which its script hasn't asked for. The run may have other
+   * variables or files of keys than the last one, is the script's only way to retry, and may become part of an image.
+   */
+  readonly isStateImplicit?: boolean;
   /** Whether files are only evaluated: nothing is locked or created, and a paused file is rendered like any other. */
   readonly isDryRun: boolean;
   /** Whether the log is the result of the run, as in confd: it shows how each file differs, and every problem is an error. */

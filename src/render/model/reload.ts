@@ -1,5 +1,5 @@
 /** A reload that has ended, and what its result means for the files. */
-import type { ServiceResult } from '../service/index.js';
+import type { ServiceResult } from '../../services/index.js';
 import type { Failure } from './failure.js';
 import type { Reason } from './reasons/table.js';
 import type { FoundWarning } from './service-warnings.js';

@@ -1,7 +1,10 @@
-import type { Health, Master, UnprovenBackend } from '../service/index.js';
+import { truncatedList } from '../../lib/text/index.js';
+import type { DownBackend, Health, Master, UnprovenBackend } from '../../services/index.js';
 import type { Reason, Warning } from './reasons/table.js';
 import type { FileRecord, ServiceAnswer } from './record.js';
 import type { ChangeFacts } from './types.js';
+
+const MAX_NAMED_BACKENDS = 3;
 
 type Outcome = Pick<ServiceAnswer, 'status' | 'reason'>;
 
@@ -27,9 +30,28 @@ export function activationWarning(
 /** Names the worst of the backends that have yet to pass a health check; undefined if there is none. */
 export function backendWarning(service: string, backends: readonly UnprovenBackend[]): Warning | undefined {
   const worst = backends.find(({ state }) => state === 'failed') ?? backends[0];
-  return (
-    worst && { code: worst.state === 'failed' ? 'BackendDown' : 'Unverified', service, detail: worst.detail }
-  );
+  if (worst === undefined) return undefined;
+  const { state, detail } = worst;
+  return state === 'failed'
+    ? { code: 'BackendDown', service, detail, isError: true }
+    : { code: 'Unverified', service, detail };
+}
+
+/** Names those of the backends that are `down` for which no change answers; undefined if there is none. */
+export function outageWarning(
+  service: string,
+  { unprovenBackends = [] }: Health,
+  down: readonly DownBackend[],
+): Warning | undefined {
+  const names = down
+    .filter(({ name }) => !unprovenBackends.some((one) => one.name === name))
+    .map(({ name }) => `backend ${name}`);
+  if (names.length === 0) return undefined;
+  return {
+    code: 'BackendDown',
+    service,
+    detail: `no server is up in ${truncatedList(names, MAX_NAMED_BACKENDS)}`,
+  };
 }
 
 /** How the absence of a service is to be understood. */

@@ -3,19 +3,24 @@
  * change has brought, and the files that have caused them.
  */
 import { basename } from 'node:path';
-import type { WarningSource } from '../service/index.js';
+import type { WarningSource } from '../../services/index.js';
+import type { Warning } from './reasons/table.js';
 
 /** A warning in the output of a check or of a reload. */
 export interface FoundWarning {
-  /** A digest that doesn't depend on the warning's line, and the number of times that the service prints the warning. */
+  /**
+   * The `ServiceWarning.kind`, if any, with a digest that doesn't depend on the warning's line; and the number of times
+   * that the service prints the warning.
+   */
   readonly id: string;
   readonly count: number;
   readonly text: string;
   /** The file that the warning names, if any, and the words that it quotes. */
   readonly path: string | undefined;
   readonly quoted: readonly string[];
-  /** See `ServiceWarning.isOwn`. */
+  /** See `ServiceWarning`. */
   readonly isOwn: boolean;
+  readonly dests?: readonly string[];
 }
 
 /** A warning that a change of a file has brought. Its text is redacted. */
@@ -31,6 +36,25 @@ export interface ShownWarning extends Pick<FoundWarning, 'id' | 'count' | 'text'
   readonly keys: readonly CausingKey[];
 }
 
+/** Begins the `id` of a warning with `ServiceWarning.isEmptyBackend`. */
+export const EMPTY_BACKEND = 'empty:';
+
+export function isEmptyBackend({ id }: Pick<FoundWarning, 'id'>): boolean {
+  return id.startsWith(EMPTY_BACKEND);
+}
+
+export function reasonOfWarning(
+  warning: Pick<ShownWarning, 'id' | 'text' | 'revision'>,
+  service: string,
+): Warning {
+  const { id, text: output, revision: since } = warning;
+  if (id.startsWith('lostName ')) return { code: 'ServedNameLost', detail: output };
+  if (id.startsWith('newName ')) return { code: 'ServedNameUncovered', detail: output };
+  return isEmptyBackend(warning)
+    ? { code: 'LastServerRemoved', service, detail: output }
+    : { code: 'ServiceWarning', service, output, since };
+}
+
 export interface CausingKey {
   readonly name: string;
   /** Digest of the value; '' if the change has deleted the key. */
@@ -44,6 +68,11 @@ export type WarningCounts = ReadonlyMap<string, number>;
 
 export function countsOf(warnings: readonly WarningCount[]): WarningCounts {
   return new Map(warnings.map(({ id, count }) => [id, count]));
+}
+
+/** Whether a warning is about a served name that a certificate lacks. */
+export function isOfName({ id }: Pick<FoundWarning, 'id'>): boolean {
+  return id.startsWith('lostName ') || id.startsWith('newName ');
 }
 
 export interface ChangedFile {
@@ -75,7 +104,8 @@ export function newWarnings(
 /**
  * The warnings that a file keeps when it gets the content with the digest `sha256`. A warning ends with its cause: the
  * values of its keys, or if those aren't known, the whole content. `digestOf` returns the current digest of a key.
- * If the service has `printed` the warning for the new content too, the new values of its keys become the cause.
+ * If the service has `printed` the warning for the new content too, the new values of its keys become the cause. A name
+ * that a certificate lacks stays for as long as it does, also without keys.
  */
 export function remainingWarnings(
   warnings: readonly ShownWarning[],
@@ -85,10 +115,11 @@ export function remainingWarnings(
 ): readonly ShownWarning[] {
   return warnings.flatMap((warning) => {
     if (warning.sha256 === sha256) return warning;
-    const keys = printed.some(({ id }) => id === warning.id)
+    const isPrinted = printed.some(({ id }) => id === warning.id);
+    const keys = isPrinted
       ? warning.keys.map(({ name }) => ({ name, sha256: digestOf(name) }))
       : warning.keys.filter((key) => key.sha256 === digestOf(key.name));
-    return keys.length === 0 ? [] : { ...warning, keys };
+    return keys.length === 0 && !(isPrinted && isOfName(warning)) ? [] : { ...warning, keys };
   });
 }
 
@@ -110,7 +141,8 @@ export function causesOf<File extends ChangedFile>(
   warning: FoundWarning,
   changed: readonly File[],
 ): readonly File[] {
-  const named = filesNamedBy(warning, changed);
+  const { dests } = warning;
+  const named = dests ? changed.filter(({ dest }) => dests.includes(dest)) : filesNamedBy(warning, changed);
   const candidates = named.length > 0 ? named : changed;
   const quoted = candidates.filter(({ content }) => warning.quoted.some((word) => content?.includes(word)));
   return (quoted.length > 0 ? quoted : candidates).slice(0, MAX_FILES);

@@ -2,8 +2,8 @@
 // treats such files as the daemon does (see `reconcile/rules/retries.ts`): they stay as they are, unless the change only
 // works together with them. Finding such files takes a render of each, so only a change that doesn't pass alone pays for it.
 
-import { changesetOf, groupKeyOf } from '../reconcile/index.js';
-import { type CheckRequest, type Verdict, without } from './checks.js';
+import { type CheckResult, changesetOf, groupKeyOf } from '../reconcile/index.js';
+import { type CheckRequest, without } from './checks.js';
 import type { Previewer, PreviewFile } from './previewer.js';
 
 export interface ChangeCheck extends Omit<CheckRequest, 'files' | 'previous' | 'isChecked'> {
@@ -15,12 +15,12 @@ export interface ChangeCheck extends Omit<CheckRequest, 'files' | 'previous' | '
   readonly renderUntouched: () => Promise<readonly PreviewFile[]>;
 }
 
-/** Returns a verdict for each changed file that has a check. */
+/** Returns a result for each changed file that has a check. */
 export async function checkChange(
   previewer: Previewer,
   { files, changed, renderUntouched, ...request }: ChangeCheck,
-): Promise<ReadonlyMap<string, Verdict>> {
-  const check = async (batch: readonly PreviewFile[]) => {
+): Promise<ReadonlyMap<string, CheckResult>> {
+  const run = async (batch: readonly PreviewFile[]) => {
     const previous = [...new Set([...files, ...batch])].map(asOnDisk);
     const dests = new Set(batch.map(({ resource }) => resource.dest));
     const others = previous.filter(({ resource, content }) => content && !dests.has(resource.dest));
@@ -38,36 +38,36 @@ export async function checkChange(
   const changesets = new Set(changed.map(({ resource }) => changesetOf(resource)));
   const isInseparable = ({ resource }: PreviewFile) => changesets.has(changesetOf(resource));
   const alone = [...changed, ...laggingNearby.filter(isInseparable)];
-  const verdictsAlone = await check(alone);
-  if ([...verdictsAlone.values()].every(({ result }) => result === 'passed')) return verdictsAlone;
+  const checksAlone = await run(alone);
+  if ([...checksAlone.values()].every(({ result }) => result === 'passed')) return checksAlone;
 
   const lagging = [...laggingNearby, ...(await renderUntouched()).filter(isLagging)];
   for (const { resource } of await previewer.otherHalves(changed, lagging))
     changesets.add(changesetOf(resource));
   const batch = [...changed, ...lagging.filter(isInseparable)];
-  const verdicts = batch.length === alone.length ? verdictsAlone : await check(batch);
+  const checks = batch.length === alone.length ? checksAlone : await run(batch);
 
   const unpassed = batch.filter(
-    ({ resource }) => (verdicts.get(resource.dest)?.result ?? 'passed') !== 'passed',
+    ({ resource }) => (checks.get(resource.dest)?.result ?? 'passed') !== 'passed',
   );
   for (const group of new Set(unpassed.map(({ resource }) => groupKeyOf(resource)))) {
     const isMember = ({ resource }: PreviewFile) => groupKeyOf(resource) === group;
     if (lagging.filter(isMember).every(isInseparable)) continue;
-    const combined = await check([...changed, ...lagging].filter(isMember));
+    const combined = await run([...changed, ...lagging].filter(isMember));
     // If both attempts fail, the first one has the error of the change itself.
     if ([...combined.values()].some(({ result }) => result === 'failed')) continue;
-    for (const [dest, verdict] of combined)
-      if (verdict.result === 'passed' || verdicts.get(dest)?.result !== 'failed') verdicts.set(dest, verdict);
+    for (const [dest, check] of combined)
+      if (check.result === 'passed' || checks.get(dest)?.result !== 'failed') checks.set(dest, check);
   }
 
   // The lagging files aren't reported, so the failure of one is shown with the changed files that it holds back.
   for (const { resource: cause } of lagging) {
-    const verdict = verdicts.get(cause.dest);
-    if (verdict?.result !== 'failed') continue;
+    const check = checks.get(cause.dest);
+    if (check?.result !== 'failed') continue;
     for (const { resource } of changed)
-      if (changesetOf(resource) === changesetOf(cause)) verdicts.set(resource.dest, verdict);
+      if (changesetOf(resource) === changesetOf(cause)) checks.set(resource.dest, check);
   }
-  return verdicts;
+  return checks;
 }
 
 function asOnDisk(file: PreviewFile): PreviewFile {

@@ -1,3 +1,6 @@
+import { combinedSubtrees, type Snapshot, type Subtree } from '../../backends/index.js';
+import { groupsOf } from '../../lib/index.js';
+import { changedLines } from '../../lib/text/index.js';
 import {
   PreviewedFile_Effect as Effect,
   type FileCheck,
@@ -6,20 +9,23 @@ import {
   FileCheck_Result as Result,
 } from '../../proto/generated/render.js';
 import { findingOfProposal } from '../../success/index.js';
-import { combinedSubtrees, inSubtrees, type Snapshot, type Subtree } from '../backends/index.js';
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
 import { discard, sharingGroups, unredacted } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
+import type { CheckResult } from '../reconcile/index.js';
 import { checkChange } from './check-change.js';
-import type { Verdict } from './checks.js';
+import { describeCheck } from './checks.js';
 import { byDest, type ChangePreview, type Previewer, type PreviewFile, problemOf } from './previewer.js';
 import {
-  comingOrGoing,
   compareFiles,
   concernedBy,
+  countAffected,
+  dependsOn,
+  filesOf,
   findNearMisses,
+  findUnreadable,
   MAX_DIFF_CHARACTERS,
-  MAX_FILES,
+  type MayRead,
   namesOutside,
   type ProposedKey,
   withKeys,
@@ -37,8 +43,7 @@ export interface CheckProposalDeps {
   readonly previewer: Previewer;
   readonly load: (subtrees: readonly Subtree[]) => Promise<Snapshot>;
   readonly provenance: ReadProvenance;
-  /** For the subtrees of each file, whether the caller may read all their keys. */
-  readonly mayRead: (files: readonly (readonly Subtree[])[]) => Promise<readonly boolean[]>;
+  readonly mayRead: MayRead;
   /** Files whose definition in conf.d has an error. The daemon keeps rendering them from an earlier one, unknown here. */
   readonly outdated: readonly OutdatedFile[];
   readonly options: Partial<Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>>;
@@ -114,12 +119,12 @@ export async function checkProposedKeys(
   const proposal = await loadProposal(deps, relatedResources(declared, affected), keys);
   const visibility = await findVisibility(proposal, mayRead);
   const rendering = await renderShown(deps, proposal, visibility);
-  const verdicts = options.syncOnly ? undefined : await runChecks(deps, proposal, visibility, rendering);
+  const checks = options.syncOnly ? undefined : await runChecks(deps, proposal, visibility, rendering);
 
   const listedDests = new Set(rendering.listed.map(({ dest }) => dest));
   return {
     ...listFiles([
-      ...withFileChecks(rendering, proposal.all, verdicts),
+      ...withFileChecks(rendering, proposal.all, checks),
       ...unknown.files.filter(({ dest }) => !listedDests.has(dest)),
     ]),
     revision: proposal.revision,
@@ -128,12 +133,8 @@ export async function checkProposedKeys(
     nearMisses: findNearMisses(rendering.unreadKeys, declared, rendering.newFiles.values()),
     host: '',
     mayReveal: false,
-    hidden: countAffected(visibility.hidden, proposal) + unknown.hidden,
+    hidden: countAffected(visibility.hidden, keys, proposal.change) + unknown.hidden,
   };
-}
-
-function dependsOn({ subtrees }: Pick<Resource, 'subtrees'>, keys: readonly ProposedKey[]): boolean {
-  return keys.some(({ key }) => inSubtrees(subtrees, key));
 }
 
 /** Adds the other files of the same services, because the change may complete one that was rejected. */
@@ -149,10 +150,7 @@ async function loadProposal(
 ): Promise<Proposal> {
   const snapshot = await load(combinedSubtrees(related));
   const change = await previewer.ofChange(snapshot, withKeys(snapshot, keys), related);
-  const files = new Map(
-    [...change.before.resources, ...change.after.resources].map((one) => [one.dest, one]),
-  );
-  return { keys, revision: snapshot.revision, related, all: [...files.values()], change };
+  return { keys, revision: snapshot.revision, related, all: filesOf(change), change };
 }
 
 async function findVisibility({ all }: Proposal, mayRead: CheckProposalDeps['mayRead']): Promise<Visibility> {
@@ -161,21 +159,13 @@ async function findVisibility({ all }: Proposal, mayRead: CheckProposalDeps['may
   return { hidden, isShown: ({ dest }) => !hiddenDests.has(dest) };
 }
 
-async function findUnreadable<File extends Pick<Resource, 'subtrees'>>(
-  files: readonly File[],
-  mayRead: CheckProposalDeps['mayRead'],
-): Promise<readonly File[]> {
-  const isReadable = await mayRead(files.map(({ subtrees }) => subtrees));
-  return files.filter((_file, index) => isReadable[index] !== true);
-}
-
 /** Renders the files before and after the change, and compares the results. */
 async function renderShown(
   { previewer, provenance }: CheckProposalDeps,
   { keys, all, change }: Proposal,
   { isShown }: Visibility,
 ): Promise<Rendering> {
-  const isConcerned = concernedBy(keys, change);
+  const isConcerned = await concernedBy(keys, change, provenance);
   const isTouched = (one: Resource) => isShown(one) && isConcerned(one);
   const oldFiles = byDest(withoutUnremovedItems(await change.before.render(isTouched, EACH_ALONE), change));
   const newFiles = byDest(await change.after.render(isTouched, EACH_ALONE));
@@ -197,13 +187,13 @@ async function renderShown(
   return { isTouched, oldFiles, newFiles, unrelated, listed, checkedDests, unreadKeys };
 }
 
-/** Returns the verdicts by destination. */
+/** Returns the results by destination. */
 async function runChecks(
   deps: CheckProposalDeps,
   proposal: Proposal,
   { hidden, isShown }: Visibility,
   { isTouched, oldFiles, newFiles, unrelated, checkedDests }: Rendering,
-): Promise<ReadonlyMap<string, Verdict>> {
+): Promise<ReadonlyMap<string, CheckResult>> {
   const { after, pruned } = proposal.change;
   const removed = [...oldFiles.values()]
     .filter(({ resource }) => pruned.has(resource.dest))
@@ -249,13 +239,6 @@ function remainingFiles({ all, change }: Proposal): readonly Resource[] {
   return all.filter(({ dest }) => !change.pruned.has(dest));
 }
 
-/** Counts those of the files that the proposal may change. */
-function countAffected(files: readonly Resource[], { keys, change: { before, after } }: Proposal): number {
-  // An item may come and go by a key that its template doesn't read.
-  const comesOrGoes = new Set(comingOrGoing(before.resources, after.resources).map(({ dest }) => dest));
-  return files.filter((one) => dependsOn(one, keys) || comesOrGoes.has(one.dest)).length;
-}
-
 function newErrors({ before, after }: ChangePreview): readonly string[] {
   const known = new Set(before.errors);
   return after.errors.filter((error) => !known.has(error));
@@ -291,11 +274,11 @@ async function reportOutdated(
   return { files, hidden: outdated.length - files.length };
 }
 
-/** Adds the result of its check to each listed file. `verdicts` is undefined if no commands may run. */
+/** Adds the result of its check to each listed file. `checks` is undefined if no commands may run. */
 function withFileChecks(
   { listed, checkedDests }: Rendering,
   all: readonly Resource[],
-  verdicts: ReadonlyMap<string, Verdict> | undefined,
+  checks: ReadonlyMap<string, CheckResult> | undefined,
 ): readonly PreviewedFile[] {
   const withChecks = new Set(
     all.flatMap(({ dest, checkCmd, verifyCmd }) => ((checkCmd ?? verifyCmd) === undefined ? [] : dest)),
@@ -305,7 +288,7 @@ function withFileChecks(
   );
   return listed.map((file) => ({
     ...file,
-    check: fileCheck(file, checkedDests.has(file.dest), verdicts, withChecks, withBlindChecks.has(file.dest)),
+    check: fileCheck(file, checkedDests.has(file.dest), checks, withChecks, withBlindChecks.has(file.dest)),
   }));
 }
 
@@ -314,7 +297,7 @@ const RESULTS = { passed: Result.PASSED, failed: Result.FAILED, unchecked: Resul
 function fileCheck(
   { dest, effect }: PreviewedFile,
   needsCheck: boolean,
-  verdicts: ReadonlyMap<string, Verdict> | undefined,
+  checks: ReadonlyMap<string, CheckResult> | undefined,
   withChecks: ReadonlySet<string>,
   hasBlindCheck: boolean,
 ): FileCheck {
@@ -326,21 +309,30 @@ function fileCheck(
   if (effect === Effect.FAILED) return unchecked("it can't be rendered");
   if (effect === Effect.BLOCKED) return unchecked('it would be blocked');
   if (!needsCheck) return unchecked("it wouldn't change");
-  if (verdicts === undefined) return unchecked('--sync-only runs no commands', withChecks.has(dest));
-  const verdict = verdicts.get(dest);
-  if (verdict === undefined) return unchecked('it has no check');
+  if (checks === undefined) return unchecked('--sync-only runs no commands', withChecks.has(dest));
+  const check = checks.get(dest);
+  if (check === undefined) return unchecked('it has no check');
   const detail =
-    verdict.result === 'passed'
-      ? [verdict.warnings ?? [], hasBlindCheck ? BLIND_CHECK : []].flat().join('\n')
-      : verdict.detail;
-  return { result: RESULTS[verdict.result], detail, unavailable: verdict.result === 'unchecked' };
+    check.result === 'passed'
+      ? [check.warnings ?? [], hasBlindCheck ? BLIND_CHECK : []].flat().join('\n')
+      : describeCheck(check);
+  return { result: RESULTS[check.result], detail, unavailable: check.result === 'unchecked' };
 }
 
-/** Bounds the response. The worst files come first, and a long diff is left out instead of its file. */
+/** More than in a preview, since confetctl groups equal files. */
+const MAX_FILES = 500;
+
+/**
+ * Bounds the response. The worst files come first, and a long diff is left out instead of its file. If not all files fit,
+ * those with equal diffs don't displace a different one.
+ */
 function listFiles(
   all: readonly PreviewedFile[],
 ): Pick<RenderPreviewResponse, 'files' | 'more' | 'moreUnchecked'> {
-  const sorted = [...all].sort((a, b) => severity(b) - severity(a));
+  const firsts = groupsOf(all.length > MAX_FILES ? all : [], ({ diff }) => diff && changedLines(diff)).map(
+    ([first]) => first,
+  );
+  const sorted = [...new Set([...firsts, ...all])].sort((a, b) => severity(b) - severity(a));
   let remainingCharacters = MAX_DIFF_CHARACTERS;
   const files = sorted.slice(0, MAX_FILES).map((file) => {
     const length = file.diff?.length ?? 0;

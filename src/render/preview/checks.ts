@@ -1,11 +1,21 @@
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
 import { hasPrivateKey, withoutVolatile } from '../../lib/text/index.js';
+import { type FileChange, redactQuotes } from '../../services/index.js';
+import { fails } from '../../success/index.js';
 import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
 import { type Redact, sharingGroups, unredacted } from '../desired/index.js';
 import { tryReadDestination } from '../disk/index.js';
-import { causesOf, describeReason, newWarnings } from '../model/index.js';
 import {
+  causesOf,
+  describeReason,
+  isEmptyBackend,
+  newWarnings,
+  type Reason,
+  reasonOfWarning,
+} from '../model/index.js';
+import {
+  type CheckResult,
   checkFailure,
   distinctWarnings,
   firstPosition,
@@ -13,28 +23,15 @@ import {
   lastLines,
   MAX_CHECK_LINES,
   missingProgram,
+  notInstalled,
   type PlannedCheck,
   planProposal,
 } from '../reconcile/index.js';
-import { type FileChange, redactQuotes } from '../service/index.js';
 import type { RenderDeps } from '../wiring.js';
+import { findPossibleCauses, locatedIn } from './causes.js';
 import type { PreviewFile } from './dry-run.js';
 import { findNewWarnings, type PassedCheck } from './new-warnings.js';
 import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.js';
-import { findSuspects, locatedIn } from './suspects.js';
-
-/** What the checks say about a file. Files that have failed the same command share one object. */
-export type Verdict =
-  /** `warnings` are those of the service that are new with the files, one in each line. */
-  | { readonly result: 'passed'; readonly warnings?: string }
-  /** `suspects` are the files that may have the error: see {@link findSuspects}. Without them, the file itself has it. */
-  | {
-      readonly result: 'failed';
-      readonly detail: string;
-      readonly missingProgram: boolean;
-      readonly suspects?: readonly Resource[];
-    }
-  | { readonly result: 'unchecked'; readonly detail: string; readonly lacksSandbox?: true | undefined };
 
 /** A file as it would be; without content, it would be removed. */
 export type ProposedFile = Pick<PreviewFile, 'resource' | 'content' | 'isSensitive'>;
@@ -69,32 +66,40 @@ function publicDests({
 }: Pick<CheckRequest, 'files' | 'untouched' | 'secret'>): ReadonlySet<string> {
   const dests = new Set(secret.map(({ dest }) => dest));
   const names = new Set(secret.map(({ name }) => name));
+  // A `for_each` stands for the files of its items on the disk. The proposed files are made of keys that the caller may read.
+  const others = untouched.filter(({ resource: { name, item } }) => !names.has(item?.of ?? name));
   return new Set(
-    [...files, ...untouched].flatMap(({ resource: { dest, name, item }, isSensitive }) =>
-      isSensitive || dests.has(dest) || names.has(item?.of ?? name) ? [] : dest,
+    [...files, ...others].flatMap(({ resource: { dest }, isSensitive }) =>
+      isSensitive || dests.has(dest) ? [] : dest,
     ),
   );
 }
 
 type CheckDeps = { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts' | 'files' | 'services'>;
 
-/** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
+/**
+ * Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a result for each destination that has such a command.
+ * Files that have failed the same command share one result.
+ */
 export async function checkFiles(
   deps: CheckDeps,
   request: CheckRequest,
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, Verdict>> {
-  const verdicts = await runChecks(deps, request, signal);
+): Promise<ReadonlyMap<string, CheckResult>> {
+  const checks = await runChecks(deps, request, signal);
   // Finding the roles takes a read of the whole configuration, so only a file that nginx's check hasn't read pays for it.
-  const unread = request.files.filter(({ resource }) => verdicts.get(resource.dest) === NOT_INCLUDED);
+  const unread = request.files.filter(({ resource }) => {
+    const check = checks.get(resource.dest);
+    return check?.result === 'unchecked' && check.why === 'notIncluded';
+  });
   const roles = await findUsedRoles(unread, request.files, deps.services);
-  if (roles.size === 0) return verdicts;
+  if (roles.size === 0) return checks;
   const files = request.files.map((file) => ({
     ...file,
     resource: withUsedRole(file.resource, roles.get(file.resource.dest)),
   }));
   const isChecked = (file: ProposedFile): boolean => roles.has(file.resource.dest) && request.isChecked(file);
-  return new Map([...verdicts, ...(await runChecks(deps, { ...request, files, isChecked }, signal))]);
+  return new Map([...checks, ...(await runChecks(deps, { ...request, files, isChecked }, signal))]);
 }
 
 /** Returns the `FileUses.roles` of the services of the `wanted` files, if those had `all` proposed files. */
@@ -124,19 +129,19 @@ async function runChecks(
   deps: CheckDeps,
   request: CheckRequest,
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, Verdict>> {
+): Promise<ReadonlyMap<string, CheckResult>> {
   const { sandbox, accounts, services } = deps;
   const { files, untouched = [], isChecked, revision } = request;
   const run = async (placed: readonly ProposedFile[], commands: readonly SandboxCommand[]) =>
     sandbox(await withOwners(placed, accounts), commands, signal, async () =>
       withOwners(await readFromDisk(without(untouched, placed), deps.files), accounts),
     );
-  const verdicts = new Map<string, Verdict>();
+  const checks = new Map<string, CheckResult>();
   const planned = planProposal(
     files.filter(isChecked).map((file) => ({ ...file, resource: inRole(file.resource, [file.content]) })),
     revision,
   );
-  if (planned.length === 0) return verdicts;
+  if (planned.length === 0) return checks;
   const commands = await withContexts(planned, services);
   const runnable = commands.filter((command) => 'command' in command);
   const ran = runnable.length === 0 ? [] : await run(files, runnable);
@@ -157,7 +162,7 @@ async function runChecks(
       redact !== unredacted && prepared !== undefined && 'command' in prepared
         ? await repeatWithoutSecrets(result, request, secrets, (emptied) => repeat(prepared, emptied))
         : undefined;
-    const verdict = verdictOf(command, repeated ?? result, repeated ? unredacted : redact, shown, request);
+    const check = checkResultOf(command, repeated ?? result, repeated ? unredacted : redact, shown, request);
     if (result.type === 'ran' && result.ok && prepared !== undefined && 'command' in prepared)
       passed.push({ command: prepared, files: command.files, output: result.output });
     const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
@@ -165,21 +170,27 @@ async function runChecks(
       const { dest, service } = resource;
       const isNginx = service?.driver === 'nginx' && isParse(command.command, service);
       // Without having read the file, a command that succeeds says nothing about it.
-      const earlier = verdicts.get(dest) ?? (isNginx ? NOT_INCLUDED : UNREAD);
-      verdicts.set(dest, unread.has(dest) || severity(earlier) > severity(verdict) ? earlier : verdict);
+      const earlier = checks.get(dest) ?? (isNginx ? NOT_INCLUDED : UNREAD);
+      checks.set(dest, unread.has(dest) || rank(earlier) > rank(check) ? earlier : check);
     }
   }
   const runBefore = (again: readonly SandboxCommand[]) => run(request.previous, again);
   for (const { resource, text } of await findNewWarnings(passed, services, runBefore)) {
-    const verdict = verdicts.get(resource.dest);
-    if (verdict?.result !== 'passed') continue;
+    const check = checks.get(resource.dest);
+    if (check?.result !== 'passed') continue;
     const { dest } = resource;
     const content = files.find((file) => file.resource.dest === dest)?.content;
     const position = firstPosition(text, [{ path: dest, dest, content, isPublic: shown.has(dest) }]);
     const output = redactorOf([{ resource, content }])(text, position);
-    verdicts.set(dest, withWarning(verdict, resource, output));
+    const warning = {
+      code: 'ServiceWarning',
+      service: resource.service?.name ?? '',
+      output,
+      since: 0,
+    } as const;
+    checks.set(dest, withWarning(check, describeReason(warning, dest)));
   }
-  return verdicts;
+  return checks;
 }
 
 function secretsOf({ files, secret }: CheckRequest): readonly Resource[] {
@@ -195,16 +206,7 @@ function redactors(request: CheckRequest): (examined: readonly FileContent[]) =>
       : unredacted;
 }
 
-/** `output` is the redacted text of the warning. */
-function withWarning(
-  { warnings }: Extract<Verdict, { result: 'passed' }>,
-  { service, dest }: Resource,
-  output: string,
-): Verdict {
-  const line = describeReason(
-    { code: 'ServiceWarning', service: service?.name ?? '', output, since: 0 },
-    dest,
-  );
+function withWarning({ warnings }: Extract<CheckResult, { result: 'passed' }>, line: string): CheckResult {
   return { result: 'passed', warnings: warnings === undefined ? line : `${warnings}\n${line}` };
 }
 
@@ -258,17 +260,22 @@ async function repeatWithoutSecrets(
   return withoutVolatile(repeated.output) === withoutVolatile(result.output) ? repeated : undefined;
 }
 
-const UNREAD: Verdict = { result: 'unchecked', detail: 'its check has succeeded without reading it' };
-const NOT_INCLUDED: Verdict = {
+const UNREAD: CheckResult = {
   result: 'unchecked',
+  why: 'unread',
+  detail: 'its check has succeeded without reading it',
+};
+const NOT_INCLUDED: CheckResult = {
+  result: 'unchecked',
+  why: 'notIncluded',
   detail:
     "nginx doesn't include it on this machine. If it is configuration, add an include, or a link in sites-enabled",
 };
 
-function severity(verdict: Verdict): number {
-  return verdict === UNREAD || verdict === NOT_INCLUDED
-    ? 0
-    : { passed: 1, unchecked: 2, failed: 3 }[verdict.result];
+/** Of the results of a file's commands, the one with the highest rank counts. */
+function rank(check: CheckResult): number {
+  if (check.result === 'unchecked' && (check.why === 'unread' || check.why === 'notIncluded')) return 0;
+  return { passed: 1, unchecked: 2, failed: 3 }[check.result];
 }
 
 /** Returns a result in place of a command whose account or variables can't be found: it must not run as root instead. */
@@ -308,41 +315,46 @@ export async function withOwners(
   return owned;
 }
 
-function verdictOf(
+function checkResultOf(
   command: PlannedCheck<FileContent>,
   result: SandboxResult,
   redact: Redact,
   shown: ReadonlySet<string>,
   { files, skipsMissingPrograms }: CheckRequest,
-): Verdict {
-  if (result.type === 'skipped')
-    return { result: 'unchecked', detail: result.reason, lacksSandbox: result.lacksSandbox };
-  if (result.type === 'unfinished')
-    return { result: 'failed', detail: `its check didn't finish: ${result.reason}`, missingProgram: false };
-  if (result.ok) return { result: 'passed' };
-  if (result.type === 'denied')
+): CheckResult {
+  const { dest } = command.resource;
+  if (result.type === 'unfinished') {
+    const exit = { type: 'cancelled' } as const;
     return {
-      result: 'unchecked',
-      detail: `its check found no error before it needed privileges: ${redact(lastLines(result.output))}`,
-      lacksSandbox: result.lacksSandbox,
+      result: 'failed',
+      dest,
+      reason: { code: 'CheckFailed', exit, output: result.reason, isLocated: false },
     };
+  }
+  const why = result.type !== 'ran' && result.lacksSandbox ? 'noSandbox' : 'skipped';
+  if (result.type === 'skipped') return { result: 'unchecked', why, detail: result.reason };
+  if (result.ok) return { result: 'passed' };
+  if (result.type === 'denied') {
+    const detail = `its check found no error before it needed privileges: ${redact(lastLines(result.output))}`;
+    return { result: 'unchecked', why, detail };
+  }
   const program = missingProgram(result.exit, result.output);
-  if (program !== undefined && skipsMissingPrograms)
-    return { result: 'unchecked', detail: `${redact(program)} is not installed` };
+  if (program !== undefined && skipsMissingPrograms) return notInstalled(redact(program));
   return {
     result: 'failed',
-    detail: describeFailure(command, result, redact, shown),
+    dest,
+    reason: failureOf(command, result, redact, shown),
+    causes: findPossibleCauses(command, files, result.output),
     missingProgram: program !== undefined,
-    suspects: findSuspects(command, files, result.output),
   };
 }
 
-function describeFailure(
+function failureOf(
   { kind, files }: PlannedCheck<FileContent>,
   result: CommandResult,
   redact: Redact,
   shown: ReadonlySet<string>,
-): string {
+): Reason {
   const examined = files.map(({ resource: { dest }, content = Buffer.alloc(0) }) => ({
     path: dest,
     dest,
@@ -351,29 +363,37 @@ function describeFailure(
   }));
   const [first] = examined;
   if (kind === 'check' && first !== undefined)
-    return describeReason(checkFailure(result, first, files[0]?.resource.mainFileHint, redact), first.dest);
+    return checkFailure(result, first, files[0]?.resource.mainFileHint, redact);
   const output = redact(lastLines(result.output, MAX_CHECK_LINES), firstPosition(result.output, examined));
-  return `verify failed: ${describeExit(result.exit)}${output && `: ${output}`}`;
+  return { code: 'VerifyFailed', exit: result.exit, output, rolledBack: false };
+}
+
+/** Why a file hasn't passed. Unlike the daemon's text, that of a failed `verify_cmd` doesn't mention a rollback. */
+export function describeCheck(check: Exclude<CheckResult, { result: 'passed' }>): string {
+  if (check.result === 'unchecked') return check.detail;
+  const { reason, dest } = check;
+  if (reason.code !== 'VerifyFailed') return describeReason(reason, dest);
+  return `verify failed: ${describeExit(reason.exit)}${reason.output && `: ${reason.output}`}`;
 }
 
 /**
- * Adds to the verdicts of the checks what confetd itself knows about the services of this host: a failure for each file
- * that a running service would reject, and the new warnings of its driver.
+ * Adds to the results of the checks what confetd itself knows about the services of this host: a failure for each file
+ * that a running service would reject or that loses the last server of a backend, and the new warnings of its driver.
  */
 export async function withPredictions(
   services: RenderDeps['services'],
   request: CheckRequest,
-  ofChecks: ReadonlyMap<string, Verdict>,
-): Promise<ReadonlyMap<string, Verdict>> {
+  ofChecks: ReadonlyMap<string, CheckResult>,
+): Promise<ReadonlyMap<string, CheckResult>> {
   const { files, previous, untouched = [], isChecked, secret, redact } = request;
   const checked = files.filter(isChecked);
   const contents = new Map(previous.map(({ resource, content }) => [resource.dest, content]));
   const specs = new Map(checked.map(({ resource: { service } }) => [service?.id, service]));
   const shown = publicDests({ files, untouched, secret });
   const redactorOf = redactors(request);
-  const verdicts = new Map(ofChecks);
+  const checks = new Map(ofChecks);
   for (const spec of specs.values()) {
-    if (spec === undefined || spec.isSupervised === true) continue;
+    if (spec === undefined) continue;
     const own = checked.filter(({ resource }) => resource.service?.id === spec.id);
     const changes = own.map(({ resource, content: after }): FileChange => {
       const before = contents.get(resource.dest);
@@ -381,26 +401,36 @@ export async function withPredictions(
       return { dest, role, allowsRestart, before, after, isNew: before === undefined };
     });
     const hasSecrets = secret.some(({ service }) => service?.id === spec.id);
-    const { rejections = [], warnings = [] } = (await services(spec).configuration?.predict(changes)) ?? {};
+    const { configuration } = services(spec);
+    const { rejections = [], warnings = [] } = spec.isSupervised
+      ? { warnings: await configuration?.findEmptyBackends?.(changes) }
+      : ((await configuration?.predict(changes)) ?? {});
     const changed = own.map(({ resource, content }) => ({ resource, content, dest: resource.dest }));
     const brought = distinctWarnings(warnings.filter(({ isOwn }) => isOwn));
     for (const warning of newWarnings(brought, undefined, changed))
       for (const file of causesOf(warning, changed)) {
-        const verdict = verdicts.get(file.dest);
-        if (verdict?.result === 'passed')
-          verdicts.set(file.dest, withWarning(verdict, file.resource, redactorOf([file])(warning.text)));
+        const check = checks.get(file.dest);
+        const text = redactorOf([file])(warning.text);
+        const found = reasonOfWarning({ id: warning.id, text, revision: 0 }, spec.name);
+        const detail = isEmptyBackend(warning) ? text : describeReason(found, file.dest);
+        if (!isEmptyBackend(warning) && !fails({ reason: found }, 'check')) {
+          if (check?.result === 'passed') checks.set(file.dest, withWarning(check, detail));
+        } else if (check?.result !== 'failed' && !(isEmptyBackend(warning) && file.resource.mayBeEmpty)) {
+          const reason = { code: 'ServiceConflict', service: spec.name, detail } as const;
+          checks.set(file.dest, { result: 'failed', dest: file.dest, reason });
+        }
       }
     for (const [dest, conflict] of rejections) {
-      if (verdicts.get(dest)?.result === 'failed') continue;
+      if (checks.get(dest)?.result === 'failed') continue;
       const detail = redactQuotes(conflict, (quote, source = '') =>
         hasSecrets && !shown.has(source) ? redact(quote) : quote,
       );
-      verdicts.set(dest, {
+      checks.set(dest, {
         result: 'failed',
-        detail: describeReason({ code: 'ServiceConflict', service: spec.name, detail }, dest),
-        missingProgram: false,
+        dest,
+        reason: { code: 'ServiceConflict', service: spec.name, detail },
       });
     }
   }
-  return verdicts;
+  return checks;
 }

@@ -1,4 +1,4 @@
-import { cleanKey } from '../backends/index.js';
+import { cleanKey } from '../../backends/index.js';
 import { type Observed, octal } from '../disk/index.js';
 import { describeReason, type Reason } from '../model/index.js';
 import { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../status/index.js';

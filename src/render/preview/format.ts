@@ -1,5 +1,13 @@
 import pc from 'picocolors';
-import { colored, printable, printableLine } from '../../lib/text/index.js';
+import {
+  changedLines,
+  colored,
+  groupEqualFiles,
+  plural,
+  printable,
+  printableLine,
+  truncatedList,
+} from '../../lib/text/index.js';
 import type { Difference } from './compare.js';
 import type { PreviewedKeyChange } from './key-changes.js';
 import type { PreviewFile } from './previewer.js';
@@ -26,14 +34,40 @@ interface FormatOptions {
   readonly isTerminal: boolean;
 }
 
-/**
- * Formats one file's differences for people and for patch(1), which ignores lines outside a diff. Returns an empty
- * string if there are none.
- */
-export function formatDifference(difference: Difference, { color, isTerminal }: FormatOptions): string {
+const MAX_NAMED_FILES = 3;
+
+/** Formats the differences of all files. Only a terminal gets equal ones grouped, since any other output may be a patch. */
+export function formatDifferences(differences: readonly Difference[], options: FormatOptions): string {
+  const shown = differences.filter(isShown);
+  const groups = options.isTerminal
+    ? groupEqualFiles(shown, ({ status, attributes, diff, keys, moreKeys }) => [
+        status,
+        attributes,
+        diff && changedLines(diff),
+        keys,
+        moreKeys,
+      ])
+    : shown.map((difference) => [difference] as const);
+  const textOf = ([first, ...others]: readonly [Difference, ...Difference[]]): string => {
+    const names = printableLine(
+      truncatedList(
+        others.map(({ dest }) => dest),
+        MAX_NAMED_FILES,
+      ),
+    );
+    const more = `# the same in ${plural(others.length, 'more file')}: ${names} (name a file to see its diff)\n`;
+    return formatDifference(first, options) + (others.length === 0 ? '' : more);
+  };
+  return groups.map(textOf).join('\n');
+}
+
+function isShown({ status, keys }: Difference): boolean {
+  return status !== 'failed' && status !== 'blocked' && (status !== 'up to date' || keys.length > 0);
+}
+
+/** Formats one file's differences for people and for patch(1), which ignores lines outside a diff. */
+function formatDifference(difference: Difference, { color, isTerminal }: FormatOptions): string {
   const { dest, status, attributes, diff, keys } = difference;
-  if (status === 'failed' || status === 'blocked') return '';
-  if (status === 'up to date' && keys.length === 0) return '';
   const headings = attributes.map((attribute) => `# ${dest}: ${attribute}`);
   if (keys.length > 0) {
     headings.push(`# ${dest}`, ...keys.map((key) => `# ${formatKeyChange(key)}`));

@@ -5,7 +5,7 @@ import {
   goPosition,
   parseGoTemplate,
   type Statements,
-} from '../template/index.js';
+} from '../../templates/index.js';
 import { type KeyReference, readsKeys } from './references.js';
 
 interface GoReferences {

@@ -1,4 +1,4 @@
-import { bracesInKey, Handlebars, parseHandlebars } from '../template/index.js';
+import { bracesInKey, Handlebars, parseHandlebars } from '../../templates/index.js';
 import { type KeyReference, readsKeys } from './references.js';
 
 /** Finds the literal keys that a `.hbs` file looks up. Throws if it doesn't parse. */

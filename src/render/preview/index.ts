@@ -15,7 +15,7 @@ export { requireHistory } from './key-changes.js';
 export { Keyless } from './keyless.js';
 export { printDocument, withoutPosition } from './output.js';
 export { Previewer, problemOf } from './previewer.js';
-export { namesOutside, type ProposedKey, previewProposedKeys } from './proposal.js';
+export { type MayRead, namesOutside, type ProposedKey, previewProposedKeys } from './proposal.js';
 export {
   changedDests,
   printRenderResult,

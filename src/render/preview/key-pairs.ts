@@ -1,17 +1,17 @@
 import { groupBy } from '../../lib/index.js';
 import { checkPairs, mayHavePairs, PemParser } from '../desired/index.js';
-import { describeReason } from '../model/index.js';
+import type { CheckResult } from '../reconcile/index.js';
 import type { RenderDeps } from '../wiring.js';
-import { type CheckRequest, type ProposedFile, type Verdict, withOwners } from './checks.js';
+import { type CheckRequest, type ProposedFile, withOwners } from './checks.js';
 
 /** Returns a failure for each certificate or key that the daemon would refuse because of its other half. */
 export async function checkKeyPairs(
   deps: Pick<RenderDeps, 'accounts' | 'clock' | 'files' | 'services'>,
   { files, isChecked }: Pick<CheckRequest, 'files' | 'isChecked'>,
-): Promise<ReadonlyMap<string, Verdict>> {
+): Promise<ReadonlyMap<string, CheckResult>> {
   const byService = groupBy(files, ({ resource }) => resource.service?.id);
   const parser = new PemParser(deps.clock);
-  const verdicts = new Map<string, Verdict>();
+  const checks = new Map<string, CheckResult>();
   for (const ofService of byService.values()) {
     const checked = ofService.filter(isChecked);
     if (!mayHavePairs(checked)) continue;
@@ -30,11 +30,14 @@ export async function checkKeyPairs(
       const problem = problems.get(dest);
       if (problem === undefined) continue;
       // The caller may not be allowed to know the other file.
-      const detail = describeReason({ code: 'KeyUnusable', ...problem, other: undefined }, dest);
-      verdicts.set(dest, { result: 'failed', detail, missingProgram: false });
+      checks.set(dest, {
+        result: 'failed',
+        dest,
+        reason: { code: 'KeyUnusable', ...problem, other: undefined },
+      });
     }
   }
-  return verdicts;
+  return checks;
 }
 
 /** Returns those of the `lagging` certificates and keys that form a usable pair with one of the `changed` files. */

@@ -1,6 +1,6 @@
+import type { Snapshot, Source } from '../../backends/index.js';
 import { ConfetdError } from '../../lib/index.js';
-import type { Snapshot, Source } from '../backends/index.js';
-import type { KeyView, RenderContext, RenderResult, Template } from '../template/index.js';
+import type { KeyView, RenderContext, RenderResult, Template } from '../../templates/index.js';
 import type { RenderDeps } from '../wiring.js';
 
 const NO_KEYS: Snapshot = { origin: 'none', revision: 0, pairs: [] };

@@ -1,9 +1,4 @@
 import {
-  PreviewedFile_Effect as Effect,
-  type PreviewedFile,
-  type RenderPreviewResponse,
-} from '../../proto/generated/render.js';
-import {
   cleanKey,
   combinedSubtrees,
   inSubtrees,
@@ -13,7 +8,13 @@ import {
   SubtreeSet,
   updatesOf,
   withStoreChanges,
-} from '../backends/index.js';
+} from '../../backends/index.js';
+import {
+  PreviewedFile_Effect as Effect,
+  type PreviewedFile,
+  type RenderPreviewResponse,
+} from '../../proto/generated/render.js';
+import { fails } from '../../success/index.js';
 import type { Resource } from '../confdir/index.js';
 import {
   findOwnRefusal,
@@ -24,48 +25,55 @@ import {
   skippedOfChange,
   soughtPaths,
 } from '../desired/index.js';
-import { REASONS, type Reason } from '../model/index.js';
+import type { Reason } from '../model/index.js';
 import { changesetOf } from '../reconcile/index.js';
 import { encodeReason, unifiedDiff } from '../status/index.js';
 import { byDest, type ChangePreview, type Previewer, type PreviewFile } from './previewer.js';
 import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
-import { findUnrelatedFailures } from './unrelated-failures.js';
+import { findUnrelatedFailures, findUnrelatedTimeouts } from './unrelated-failures.js';
 
 export type { ProposedKey };
 
 /** Bounds for the size of a response. */
-export const MAX_FILES = 50;
+const MAX_FILES = 50;
 export const MAX_DIFF_CHARACTERS = 500_000;
 
-const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0, mayReveal: false };
+const NO_CHECKS = { host: '', moreUnchecked: 0, mayReveal: false };
 const MAX_ERRORS = 50;
 const MAX_UNRELATED = 3;
+
+/** For the subtrees of each file, whether the caller may read all their keys. */
+export type MayRead = (files: readonly (readonly Subtree[])[]) => Promise<readonly boolean[]>;
 
 interface ProposalDeps {
   readonly previewer: Previewer;
   /** Loads the keys at a revision; 0 stands for the newest one. */
   readonly load: (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
   readonly provenance: ReadProvenance;
+  /** By default, the caller may read all keys. */
+  readonly mayRead?: MayRead;
 }
 
 /**
  * Renders the files that may depend on `keys`, and compares those that the proposed values change with the files on disk.
  * If `changedAt` is a revision, compares the files before and after it instead, and ignores the proposed values.
+ * A file whose keys the caller may not read is only counted: whether it changes would tell something about those keys.
  */
 export async function previewProposedKeys(
-  { previewer, load, provenance }: ProposalDeps,
+  { previewer, load, provenance, mayRead }: ProposalDeps,
   resources: readonly Resource[],
   keys: readonly ProposedKey[],
   changedAt = 0,
 ): Promise<RenderPreviewResponse> {
   const written = changedAt > 0 ? [] : writtenNames(keys);
-  const affected = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
+  const affected = resources.filter((resource) => dependsOn(resource, keys));
   if (affected.length === 0)
     return {
       ...NO_CHECKS,
       revision: 0,
       files: [],
       more: 0,
+      hidden: 0,
       errors: [],
       unreadKeys: written,
       nearMisses: findNearMisses(written, resources, []),
@@ -75,13 +83,16 @@ export async function previewProposedKeys(
   const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
   const change = await previewer.ofChange(snapshot, changed, affected);
   const { before, after } = change;
-  const isConcerned = concernedBy(keys, change);
+  const isConcerned = await concernedBy(keys, change, changedAt > 0 ? undefined : provenance);
+  const hidden = mayRead === undefined ? [] : await findUnreadable(filesOf(change), mayRead);
+  const hiddenDests = new Set(hidden.map(({ dest }) => dest));
+  const isRendered = (file: Resource) => !hiddenDests.has(file.dest) && isConcerned(file);
   // Groups are ignored, so that each file is reported with its own problem only. Without the disk, every diff would
   // count as private.
   const options = { disk: true, ignoreGroups: true };
-  const rendered = await before.render(isConcerned, options);
+  const rendered = await before.render(isRendered, options);
   const oldFiles = byDest(withoutUnremovedItems(rendered, change, { isPast: changedAt > 0 }));
-  const newFiles = byDest(await after.render(isConcerned, options));
+  const newFiles = byDest(await after.render(isRendered, options));
   const replaced = changedAt > 0 ? undefined : await findReplacedFiles(oldFiles, newFiles, keys, provenance);
   const compared = [...new Set([...newFiles.keys(), ...oldFiles.keys()])].flatMap(
     (dest) => compareFiles(oldFiles.get(dest), newFiles.get(dest), replaced?.get(dest), written) ?? [],
@@ -101,20 +112,50 @@ export async function previewProposedKeys(
     revision: snapshot.revision,
     files,
     more,
+    hidden: countAffected(hidden, keys, change),
     errors: withSkippedItems(after.errors, affected, written),
-    unreadKeys,
+    unreadKeys: namesOutside(hidden, unreadKeys),
     nearMisses: findNearMisses(unreadKeys, resources, newFiles.values()),
   };
 }
 
+export function dependsOn({ subtrees }: Pick<Resource, 'subtrees'>, keys: readonly ProposedKey[]): boolean {
+  return keys.some(({ key }) => inSubtrees(subtrees, key));
+}
+
+/** The files before or after a change, with one for each item of a `for_each`. */
+export function filesOf({ before, after }: ChangePreview): readonly Resource[] {
+  return [...new Map([...before.resources, ...after.resources].map((one) => [one.dest, one])).values()];
+}
+
+export async function findUnreadable<File extends Pick<Resource, 'subtrees'>>(
+  files: readonly File[],
+  mayRead: MayRead,
+): Promise<readonly File[]> {
+  const isReadable = await mayRead(files.map(({ subtrees }) => subtrees));
+  return files.filter((_file, index) => isReadable[index] !== true);
+}
+
+/** Counts those of the files that the keys may change. */
+export function countAffected(
+  files: readonly Resource[],
+  keys: readonly ProposedKey[],
+  { before, after }: ChangePreview,
+): number {
+  // An item may come and go by a key that its template doesn't read.
+  const comesOrGoes = new Set(comingOrGoing(before.resources, after.resources).map(({ dest }) => dest));
+  return files.filter((one) => dependsOn(one, keys) || comesOrGoes.has(one.dest)).length;
+}
+
 /**
  * Selects the files that come or go with a change, that may read one of its keys, or whose `for_each` item has one, and the
- * rest of their `[[group]]`s.
+ * rest of their `[[group]]`s. With `provenance`, leaves out those of {@link findUnrelatedTimeouts}.
  */
-export function concernedBy(
+export async function concernedBy(
   keys: readonly ProposedKey[],
   change: ChangePreview,
-): (file: Resource) => boolean {
+  provenance: ProposalDeps['provenance'] | undefined,
+): Promise<(file: Resource) => boolean> {
   const { before, after, names } = change;
   const subtreesOf = ({ subtrees, prefix, item }: Resource) =>
     item === undefined ? subtrees : [...subtrees, prefix + item.key];
@@ -127,11 +168,12 @@ export function concernedBy(
     ...comingOrGoing(before.resources, after.resources),
   ];
   const changesets = new Set(files.map(changesetOf));
-  return (file) => changesets.has(changesetOf(file));
+  const timedOut = provenance && (await findUnrelatedTimeouts(files, keys, provenance));
+  return (file) => changesets.has(changesetOf(file)) && !timedOut?.has(file.dest);
 }
 
 /** The files whose destinations are in only one of the lists. */
-export function comingOrGoing(before: readonly Resource[], after: readonly Resource[]): readonly Resource[] {
+function comingOrGoing(before: readonly Resource[], after: readonly Resource[]): readonly Resource[] {
   const files = new Map(before.map((file) => [file.dest, file]));
   for (const file of after) if (!files.delete(file.dest)) files.set(file.dest, file);
   return [...files.values()];
@@ -226,8 +268,8 @@ export function findNearMisses(
 /** Those of the names that no file reads. A file that can't be rendered may read all of its `keys`. */
 export function unreadNames(names: readonly string[], files: readonly PreviewFile[]): string[] {
   const unread = new Set(names);
-  for (const { resource, dependencies, failure } of files) {
-    const lookups = failure === undefined ? dependencies : undefined;
+  for (const { resource, uses, failure } of files) {
+    const lookups = failure === undefined ? uses : undefined;
     if (resource.item !== undefined) unread.delete(resource.prefix + resource.item.key);
     for (const name of unread)
       if (lookups?.reads(name) ?? inSubtrees(resource.subtrees, name)) unread.delete(name);
@@ -262,9 +304,11 @@ export function compareFiles(
   const warning = after && skippedOfChange(after.skipped, written);
   const skipped = warning && encodeReason(warning, { dest });
   const note = after?.warnings.find(({ isExpected }) => isExpected)?.message;
+  // `skipped` has the skipped values of this change. Those of others don't concern it.
   const warnings = (after?.warnings ?? [])
-    .filter(({ isExpected }) => !isExpected)
-    .flatMap(({ code, message }) => (REASONS[code].caveat === undefined ? [] : message));
+    .filter(({ code }) => code !== 'KeysSkipped')
+    .filter((reason) => !reason.isExpected && fails({ reason }, 'check', { strict: true }))
+    .flatMap(({ message, messageFor }) => (messageFor === undefined ? message : (messageFor(written) ?? [])));
   const common = {
     dest,
     subtrees,

@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
+import { inSubtrees, keyOfVariable, textPrefix } from '../../backends/index.js';
 import { compileGlob, messageOf } from '../../lib/index.js';
-import { inSubtrees, keyOfVariable, textPrefix } from '../backends/index.js';
-import type { Problem, Resource } from '../confdir/index.js';
 import {
   bracesInKey,
   canMatch,
@@ -10,7 +9,8 @@ import {
   keyArgument,
   looksLikeVariable,
   mistakeInPath,
-} from '../template/index.js';
+} from '../../templates/index.js';
+import type { Problem, Resource } from '../confdir/index.js';
 
 /** A call that looks up a literal key, glob or directory in the store. Its position is that of the call's errors. */
 export interface KeyReference {

@@ -4,12 +4,12 @@ import { compareRevisions, compareWithDisk, type Difference, explainProblem } fr
 
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
+import { type Snapshot, type Source, subtreesToRequest } from '../../backends/index.js';
 import { writeStderr, writeStdout } from '../../lib/log/index.js';
-import { isFailure } from '../../success/index.js';
-import { type Snapshot, type Source, subtreesToRequest } from '../backends/index.js';
+import { fails } from '../../success/index.js';
 import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.js';
 import { documentProblems, fileDocument } from './document.js';
-import { formatContents, formatDifference } from './format.js';
+import { formatContents, formatDifferences } from './format.js';
 import { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.js';
 import { printDocument, withoutPosition } from './output.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
@@ -153,7 +153,7 @@ export function printRenderResult(
     failures.length === 0 &&
     errors.length === 0 &&
     !isConfdirBroken &&
-    !(warnings.length > 0 && isFailure('warning', { strict }));
+    !(warnings.some(({ label }) => label !== 'note') && fails('warning', 'once', { strict }));
   if (options.json) {
     printDocument({
       ok,
@@ -190,8 +190,7 @@ function printDifferences(
   { between, mockPath, color, isTerminal }: RenderOutputOptions,
 ): void {
   const differences = files.flatMap(({ difference }) => difference ?? []);
-  const diffs = differences.map((difference) => formatDifference(difference, { color, isTerminal }));
-  writeStdout(Buffer.from(diffs.filter((diff) => diff !== '').join('\n')));
+  writeStdout(Buffer.from(formatDifferences(differences, { color, isTerminal })));
   if (!ok || files.length === 0 || differences.some(({ status }) => status !== 'up to date')) return;
   const filesAre = files.length === 1 ? '1 file is' : `${files.length} files are`;
   const keys = mockPath || (revision === 0 ? '' : `revision ${revision}`);

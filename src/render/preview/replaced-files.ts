@@ -1,8 +1,8 @@
 // The file on disk isn't always what the current keys give: it may be edited, missing, behind its keys, or not yet managed.
 
+import { cleanKey } from '../../backends/index.js';
 import { groupBy } from '../../lib/index.js';
-import { cleanKey } from '../backends/index.js';
-import type { Provenance } from '../desired/index.js';
+import { hasSameWords, type Provenance } from '../desired/index.js';
 import { sha256 } from '../disk/index.js';
 import { changesetOf } from '../reconcile/index.js';
 import type { PreviewFile } from './previewer.js';
@@ -59,9 +59,11 @@ function describe(
   const file = observed?.file;
   const differs = file !== undefined && content?.equals(file.content) !== true;
   const isForeign = differs && sha256(file.content) !== provenance?.renderedSha256;
+  // Nothing is lost if the keys get the same change as an emergency edit.
+  const isInKeys = provenance?.isEditKept === true && file && content && hasSameWords(file.content, content);
   return {
     content: file?.content,
-    hasEdit: differs && content !== undefined && provenance?.hasEdit === true,
+    hasEdit: differs && content !== undefined && provenance?.hasEdit === true && !isInKeys,
     isForeign,
     isSensitive:
       differs &&

@@ -2,8 +2,9 @@
 // wait. For example, a file has `keys = ["/web"]`, reads only `/web/port`, and fails because that key is missing. The
 // preview of `put /web/owner` renders the file, and sees it fail, but the failure is unrelated.
 
+import { cleanKey, inSubtree } from '../../backends/index.js';
 import { PreviewedFile_Effect as Effect, type PreviewedFile } from '../../proto/generated/render.js';
-import { cleanKey, inSubtree } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
 import { isInReadSet, itemKeyOf, mayContain, type Provenance, readSetOf } from '../desired/index.js';
 import { changesetOf } from '../reconcile/index.js';
 import type { PreviewFile } from './previewer.js';
@@ -39,9 +40,28 @@ export async function findUnrelatedFailures(
   return new Set(unrelated.map(([dest]) => dest));
 }
 
+/**
+ * The destinations that have timed out in the daemon without reading any of the keys. With the change, each of them
+ * would take its whole timeout again, only to turn out unrelated.
+ */
+export async function findUnrelatedTimeouts(
+  resources: readonly Resource[],
+  keys: readonly { readonly key: string }[],
+  readProvenance: ReadProvenance,
+): Promise<ReadonlySet<string>> {
+  const single = resources.filter(({ groupName }) => groupName === undefined);
+  const names = keys.map(({ key }) => cleanKey(key));
+  const known = await readProvenance(single.map(({ dest }) => dest));
+  const unrelated = single.filter((resource) => {
+    const provenance = known.get(resource.dest);
+    return provenance?.hasTimedOut && !readsAny({ resource, dependencies: undefined }, provenance, names);
+  });
+  return new Set(unrelated.map(({ dest }) => dest));
+}
+
 /** One of the keys belongs to the file's `for_each` item, was read by this render, or may be in the file on disk. */
 function readsAny(
-  { resource, dependencies }: PreviewFile,
+  { resource, dependencies }: Pick<PreviewFile, 'resource' | 'dependencies'>,
   provenance: Provenance | undefined,
   names: readonly string[],
 ): boolean {

@@ -2,12 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../../backends/index.js';
 import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/log/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
 import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.js';
-import { type Finding, isFailure } from '../../success/index.js';
-import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../backends/index.js';
+import { type Finding, fails } from '../../success/index.js';
 import {
   type Configuration,
   fileProblem,
@@ -23,8 +23,10 @@ import {
 import { discard, itemKeyOf } from '../desired/index.js';
 import type { RenderFiles } from '../disk/index.js';
 import { describeReason, type Reason } from '../model/index.js';
-import type { Verdict } from './checks.js';
+import type { CheckResult } from '../reconcile/index.js';
+import { describeCheck } from './checks.js';
 import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
+import { type UnrenderedFile, withoutFollowUpErrors } from './follow-up-errors.js';
 import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
@@ -55,7 +57,7 @@ export interface ValidationRequest {
 /** Runs {@link checkOutput} with a set of keys. */
 export type OutputCheck = (
   resources: readonly Resource[],
-  rest: Required<Pick<RenderInput, 'others' | 'otherReaders'>>,
+  rest: Required<Pick<RenderInput, 'others' | 'otherReaders' | 'unrendered'>>,
 ) => Promise<CheckedOutput>;
 
 export interface CheckedFiles {
@@ -113,7 +115,9 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     // What has an error may read any key.
     const otherReaders = isComplete ? [...others, ...configuration.hooks] : [{ subtrees: [''] }];
     const outputs: CheckedOutput[] = [];
-    for (const check of outputChecks) outputs.push(await check(valid, { others, otherReaders }));
+    const drafts = (configuration.drafts ?? []).filter(({ file }) => isSelected(file));
+    const unrendered = [...invalid, ...drafts.flatMap(({ dest }) => (dest === undefined ? [] : { dest }))];
+    for (const check of outputChecks) outputs.push(await check(valid, { others, otherReaders, unrendered }));
     // A file that was rendered with several sets of keys is listed once, with its failure if it has one.
     const versions = groupsOf(
       outputs.flatMap((output) => output.files),
@@ -203,7 +207,7 @@ function unrenderedFile(
  * @throws `source` if the keys can't be loaded.
  */
 export async function checkBackendKeys(
-  source: Source,
+  source: Pick<Source, 'load'>,
   resources: readonly Resource[],
   previewer: Previewer | undefined,
   signal: AbortSignal,
@@ -245,6 +249,8 @@ export interface RenderInput {
   readonly skipsMissingPrograms?: boolean;
   /** Resources that aren't validated, but whose files the checks may need. */
   readonly others?: readonly Resource[];
+  /** The files whose errors were found before any render. */
+  readonly unrendered?: readonly UnrenderedFile[];
   /** All else that may read the keys, such as hooks. */
   readonly otherReaders?: readonly Pick<Resource, 'subtrees'>[];
 }
@@ -265,25 +271,30 @@ export async function checkOutput(
   const problems = preview.problems.map((problem) =>
     problem.severity === 'warning' ? { ...problem, severity: skipped } : problem,
   );
-  const verdicts = input.runsCheckCommands ? await runChecks(previewer, rendered, input) : undefined;
-  const reported = new Set<Verdict>();
+  const { checks, postponed, notes } = withoutFollowUpErrors(
+    input.runsCheckCommands ? await runChecks(previewer, rendered, input) : new Map(),
+    rendered.map(({ resource }) => resource),
+    [...(input.unrendered ?? []), ...rendered.filter(problemOf).map(({ resource }) => resource)],
+  );
+  const reported = new Set<CheckResult>();
   for (const file of rendered) {
-    const verdict = verdicts?.get(file.resource.dest);
+    const check = checks.get(file.resource.dest);
     const fileProblems = renderedFileProblems(file, skipped).map((problem) =>
       namingItem(problem, file.resource),
     );
-    const checkProblems = blamedProblems(file.resource, verdict);
+    const checkProblems = postponed.has(file.resource.dest) ? [] : problemsAtCause(file.resource, check);
     const errors = documentProblems([...fileProblems, ...checkProblems], 'error');
     problems.push(...fileProblems);
     // One verify command may fail for thousands of files.
-    if (verdict?.result !== 'failed' || !reported.has(verdict)) problems.push(...checkProblems);
-    if (verdict !== undefined) reported.add(verdict);
+    if (check?.result !== 'failed' || !reported.has(check)) problems.push(...checkProblems);
+    if (check !== undefined) reported.add(check);
     files.push({
       ...fileDocument(file, undefined, true),
       ...(errors.length > 0 && { status: 'failed', errors }),
-      ...(verdict !== undefined && { check: checkDocument(verdict) }),
+      ...(check !== undefined && { check: checkDocument(check) }),
     });
   }
+  problems.push(...notes);
   const namesWithItems = new Set(rendered.map(({ resource }) => resource.item?.of));
   for (const { forEach, name, position } of resources) {
     if (forEach === undefined || namesWithItems.has(name)) continue;
@@ -308,7 +319,7 @@ export async function checkOutput(
 
 /** The mock keys are the change that is validated. With `--strict`, the warnings fail it too. */
 function severityOf(finding: Finding): Problem['severity'] {
-  return isFailure(finding, {}) ? 'error' : 'warning';
+  return fails(finding, 'check') ? 'error' : 'warning';
 }
 
 function renderedFileProblems(
@@ -330,9 +341,14 @@ function renderedFileProblems(
   if (failure !== undefined && refusals.length === 0) problems.push(locate(failure));
   else if (failure === undefined && blocked !== undefined)
     problems.push({ severity: severityOf('failed'), ...position, message: describeReason(blocked, dest) });
-  for (const { code, message } of warnings) {
+  for (const { code, message, isExpected } of warnings) {
     const severity = code === 'KeysSkipped' ? skipped : severityOf('warning');
-    problems.push({ severity, ...position, message: `${dest}: ${message}` });
+    problems.push({
+      severity,
+      ...position,
+      message: `${dest}: ${message}`,
+      ...(isExpected && { isExpected }),
+    });
   }
   return problems;
 }
@@ -341,7 +357,7 @@ async function runChecks(
   previewer: Previewer,
   rendered: readonly PreviewFile[],
   { keys, others = [], skipsMissingPrograms = false }: RenderInput,
-): Promise<ReadonlyMap<string, Verdict>> {
+): Promise<ReadonlyMap<string, CheckResult>> {
   const context = await (await previewer.at(keys, others)).render(() => true, {
     disk: false,
     ignoreGroups: true,
@@ -361,43 +377,43 @@ async function runChecks(
   });
 }
 
-/** Reports a failed command with the file that has caused it. If that is unknown, all suspects are named. */
-function blamedProblems(checked: Resource, verdict: Verdict | undefined): readonly ItemProblem[] {
-  const suspects = (verdict?.result === 'failed' && verdict.suspects) || [checked];
-  const [first = checked] = suspects;
-  if (suspects.length === 1)
-    return verdictProblems(first, verdict).map((problem) => namingItem(problem, first));
-  const named = suspects.slice(0, MAX_NAMED_ITEMS).map(({ dest }) => dest);
-  const more = suspects.length > named.length ? ', …' : '';
-  const dest = `one of ${suspects.length} files (${named.join(', ')}${more})`;
-  return verdictProblems({ dest, position: first.position }, verdict);
+/** Reports a failed command with the file that has caused it. If that is unknown, all possible causes are named. */
+function problemsAtCause(checked: Resource, check: CheckResult | undefined): readonly ItemProblem[] {
+  const causes = (check?.result === 'failed' && check.causes) || [checked];
+  const [first = checked] = causes;
+  if (causes.length === 1) return problemsOfCheck(first, check).map((problem) => namingItem(problem, first));
+  const named = causes.slice(0, MAX_NAMED_ITEMS).map(({ dest }) => dest);
+  const more = causes.length > named.length ? ', …' : '';
+  const dest = `one of ${causes.length} files (${named.join(', ')}${more})`;
+  return problemsOfCheck({ dest, position: first.position }, check);
 }
 
-function verdictProblems(
+function problemsOfCheck(
   { dest, position }: Pick<Resource, 'dest' | 'position'>,
-  verdict: Verdict | undefined,
+  check: CheckResult | undefined,
 ): readonly Problem[] {
-  if (verdict === undefined) return [];
-  if (verdict.result === 'passed')
-    return (verdict.warnings?.split('\n') ?? []).map((line) => ({
+  if (check === undefined) return [];
+  if (check.result === 'passed')
+    return (check.warnings?.split('\n') ?? []).map((line) => ({
       severity: severityOf('warned'),
       ...position,
       message: `${dest}: ${line}`,
     }));
-  if (verdict.result === 'unchecked') {
-    const remedy = verdict.lacksSandbox
-      ? '\nIn a container that is discarded afterwards, --disposable-host checks it at its destination'
-      : '';
-    const message = `${dest} is unchecked: ${verdict.detail}${remedy}`;
+  if (check.result === 'unchecked') {
+    const remedy =
+      check.why === 'noSandbox'
+        ? '\nIn a container that is discarded afterwards, --disposable-host checks it at its destination'
+        : '';
+    const message = `${dest} is unchecked: ${describeCheck(check)}${remedy}`;
     return [{ severity: severityOf('unchecked'), ...position, message }];
   }
-  const advice = verdict.missingProgram ? '\nInstall the program, or add --skip-missing-programs' : '';
-  return [{ severity: 'error', ...position, message: `${dest}: ${verdict.detail}${advice}` }];
+  const advice = check.missingProgram ? '\nInstall the program, or add --skip-missing-programs' : '';
+  return [{ severity: 'error', ...position, message: `${dest}: ${describeCheck(check)}${advice}` }];
 }
 
-function checkDocument(verdict: Verdict): NonNullable<FileDocument['check']> {
-  if (verdict.result === 'passed') return { ok: true, outcome: 'passed' };
-  return { ok: verdict.result === 'failed' ? false : null, outcome: verdict.detail };
+function checkDocument(check: CheckResult): NonNullable<FileDocument['check']> {
+  if (check.result === 'passed') return { ok: true, outcome: 'passed' };
+  return { ok: check.result === 'failed' ? false : null, outcome: describeCheck(check) };
 }
 
 /** Prints the problems and a summary. Returns false if there is an error or, with `strict`, a warning. */
@@ -405,8 +421,9 @@ export function printValidationResult(
   { templates, files, problems }: ValidationResult,
   { json, strict }: { readonly json: boolean; readonly strict: boolean },
 ): boolean {
-  const ok = !problems.some(({ severity }) =>
-    isFailure(severity === 'error' ? 'failed' : 'warning', { strict }),
+  const ok = !problems.some(
+    ({ severity, isExpected }) =>
+      !isExpected && fails(severity === 'error' ? 'failed' : 'warning', 'check', { strict }),
   );
   const errors = documentProblems(problems, 'error');
   const warnings = documentProblems(problems, 'warning');
@@ -415,12 +432,16 @@ export function printValidationResult(
     return ok;
   }
   const lines = abridgeItems(problems).map((problem) =>
-    formatProblem({ ...problem, message: `${problem.severity}: ${problem.message}` }),
+    formatProblem({
+      ...problem,
+      message: `${problem.isExpected ? 'note' : problem.severity}: ${problem.message}`,
+    }),
   );
+  const notes = problems.filter(({ isExpected }) => isExpected).length;
   const counts =
-    problems.length === 0
+    problems.length === notes
       ? 'no problems'
-      : `${plural(errors.length, 'error')}, ${plural(warnings.length, 'warning')}`;
+      : `${plural(errors.length, 'error')}, ${plural(warnings.length - notes, 'warning')}`;
   lines.push(`${plural(files.length, 'file')} from ${plural(templates.length, 'template')}: ${counts}`);
   writeStdout(`${lines.join('\n')}\n`);
   return ok;

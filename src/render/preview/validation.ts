@@ -1,10 +1,10 @@
 import { basename, dirname, extname, join } from 'node:path';
 import { messageOf, positionOf, systemCode } from '../../lib/index.js';
 import { byteText, withoutByteOrderMark } from '../../lib/text/index.js';
+import type { CompileOptions } from '../../templates/index.js';
 import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
 import { compileWith, Templates } from '../desired/index.js';
 import type { RenderFiles } from '../disk/index.js';
-import type { CompileOptions } from '../template/index.js';
 import type { RenderDeps } from '../wiring.js';
 import { locateError, problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';

@@ -6,7 +6,7 @@ import type { Controller } from './controller.js';
 /** The pause between two looks is at least this long, and at least as long as the last one took. */
 const POLL_MS = 100;
 
-/** A warning about a file whose reload the health checks have yet to judge. */
+/** A warning about a file whose change the health checks have yet to judge. */
 export interface Awaited {
   readonly file: ManagedFile;
   readonly warning: Warning;
@@ -19,7 +19,7 @@ interface Deps {
 }
 
 /**
- * Looks at the services of some files until health checks have judged the reloads that the question is about, so that
+ * Looks at the services of some files until health checks have judged the changes that the question is about, so that
  * `assess` has their answer. Resolves with what is still awaited at the deadline.
  */
 export async function awaitBackends(
@@ -39,9 +39,8 @@ export async function awaitBackends(
     if (awaited.length === 0 || remainingMs <= 0 || stopping.aborted) return awaited;
     await sleep(clock, Math.min(pauseMs, remainingMs), stopping);
     open = awaited.map(({ file }) => file);
-    const groups = new Set(open.flatMap((file) => controller.groupOf(file) ?? []));
     const startMs = clock.monotonicMs();
-    await Promise.all([...groups].map((group) => group.look()));
+    await controller.look(open, 'cached', { deadlineMs });
     pauseMs = Math.max(POLL_MS, clock.monotonicMs() - startMs);
   }
 }

@@ -1,4 +1,5 @@
-import type { Mirror } from '../backends/index.js';
+import type { Mirror } from '../../backends/index.js';
+import type { FileUses, ProbeBaseline } from '../../services/index.js';
 import {
   APPLYING,
   destsOf,
@@ -10,7 +11,6 @@ import {
   reasonOf,
   type Unchecked,
 } from '../model/index.js';
-import type { FileUses, ProbeBaseline } from '../service/index.js';
 import type { Change } from './change.js';
 import type { VerifyFailure } from './commands/checker.js';
 import type { FileTransaction } from './file-transaction.js';

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
 import { type Desired, type Dirty, fingerprint, type ManagedFile } from '../desired/index.js';
-import { type JournalEntry, type Observed, sha256 } from '../disk/index.js';
+import { type FileNow, type JournalEntry, type Observed, sha256 } from '../disk/index.js';
 import type { ChangeFacts } from '../model/index.js';
 import { changesetOf } from './group-files.js';
 
@@ -19,6 +19,8 @@ export interface Change extends ChangeFacts {
   readonly observed: Observed;
   /** Whether only an edit by hand is undone: nothing that the file is rendered from has changed. */
   readonly isDrift: boolean;
+  /** The digest of the content that the change replaces; '' if there is none. */
+  readonly replacedSha256: string;
   /** Whether `check_cmd` has run on the staged file. If not, the combined check has to run after the swap. */
   isChecked: boolean;
   /**
@@ -29,6 +31,11 @@ export interface Change extends ChangeFacts {
   recheckCmd: CommandSpec | undefined;
   /** Clock.monotonicMs() of the swap; undefined unless this process has swapped the file. */
   swappedAtMs: number | undefined;
+  /**
+   * When an earlier process has swapped the file, in Unix milliseconds. Only set if nothing but this change has kept the
+   * service from running with the applied content, so that `observed` shows what the change has replaced there.
+   */
+  readonly earlierSwapAt?: number | undefined;
 }
 
 export function newChange(
@@ -48,6 +55,7 @@ export function newChange(
     desired,
     observed,
     isDrift,
+    replacedSha256: file.destination.disk?.sha256 ?? '',
     changeset: changesetOf(file.resource),
     digest: hash('sha256', `${fingerprint(file.resource)}\n${desired.version.sha256}`),
     restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
@@ -77,14 +85,19 @@ export function assignRoles(
   }
 }
 
-/** The change that an earlier process has begun. `content` is what is at the destination now. */
-export function journaledChange(file: ManagedFile, entry: JournalEntry, content: Buffer | undefined): Change {
+/** The change that an earlier process has begun. `swapped` is what is at the destination now. */
+export function journaledChange(
+  file: ManagedFile,
+  entry: JournalEntry,
+  swapped: FileNow | undefined,
+): Change {
+  const content = swapped?.content;
   const { path, previous, after: version, digest, restoreOnFailure } = entry;
   const desired = { content, version, revision: version.revision };
   // Only staging uses the wanted attributes, and a journaled change is past that step.
   const observed = {
     path,
-    file: previous && { ...previous, changedAtMs: 0 },
+    file: previous && { ...previous, changedAtMs: 0, modifiedAtMs: 0 },
     version: 'unknown',
     wanted: { mode: 0, uid: undefined, gid: undefined },
     missingAccounts: [],
@@ -92,8 +105,10 @@ export function journaledChange(file: ManagedFile, entry: JournalEntry, content:
   const change = newChange(file, {}, { desired, observed, isDrift: false });
   // The journal doesn't say whether the check has passed before the swap.
   const recheckCmd = content && file.resource.blindCheckCmd;
+  const earlierSwapAt = file.outdated?.isOnlySignalled === false ? undefined : swapped?.changedAtMs;
   // The record may have been saved before the crash, and then has the new version as the applied one.
-  return { ...change, digest, restoreOnFailure, recheckCmd, isRepair: false };
+  const recovered = { ...change, digest, restoreOnFailure, recheckCmd, earlierSwapAt, isRepair: false };
+  return { ...recovered, replacedSha256: sha256(previous?.content) };
 }
 
 /** See `ChangeFacts.isGone`. `found` is the content at the destination; undefined if there is no file. */

@@ -1,7 +1,8 @@
 /** The first half of a reconcile: renders files, compares them with their destinations, and sorts them by the outcome. */
+
+import type { Mirror } from '../../backends/index.js';
 import { messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import type { Mirror } from '../backends/index.js';
 import {
   type Dirty,
   type Evaluation,
@@ -10,6 +11,7 @@ import {
   hasNewService,
   type KeySnapshot,
   type ManagedFile,
+  Postponed,
   retryDelayOf,
 } from '../desired/index.js';
 import type { FileWriter, Locks } from '../disk/index.js';
@@ -17,6 +19,7 @@ import { type EvaluatedFile, type Policy, type RecordUpdate, stateOf } from '../
 import { type Change, newChange } from './change.js';
 import { changesetOf, type GroupFiles } from './group-files.js';
 import { type ReconcileListener, setWarning } from './listener.js';
+import type { EvaluateSlow } from './slow-files.js';
 import { SLICE } from './work-queue.js';
 
 export interface EvaluateDeps {
@@ -32,8 +35,10 @@ export interface EvaluateDeps {
 export interface Evaluated {
   /** The keys that all files were rendered from. */
   readonly keys: Mirror;
-  /** In the order of the files. */
+  /** In the order of the files, without those that are `deferred`. */
   readonly files: readonly EvaluatedFile<Change>[];
+  /** The files that wait for a slow template, which is their own or that of a linked file. */
+  readonly deferred: ReadonlySet<ManagedFile>;
   readonly updates: RecordUpdate[];
   /** The files that differ, whether or not they may be replaced now. */
   readonly changes: Map<ManagedFile, Change>;
@@ -43,29 +48,42 @@ export interface Evaluated {
   readonly usable: Set<ManagedFile>;
 }
 
-/** Locks a file. The first call also undoes a change of it that an earlier process has left without a journal. */
+/**
+ * Locks a file. The first call also undoes a change of it that an earlier process has left without a journal, and finds
+ * the mark of a due reload.
+ */
 export async function takeOver(
   file: ManagedFile,
-  { locks, writer }: Pick<EvaluateDeps, 'locks' | 'writer'>,
+  { locks, writer, policy }: Pick<EvaluateDeps, 'locks' | 'writer' | 'policy'>,
 ): Promise<void> {
   await locks.lock(file.dest);
   if (file.takeover !== 'due') return;
   file.takeover = 'done';
-  if (await writer.recover(file.resource, file.record.value.applied?.sha256)) file.takeover = 'restored';
+  const wasInterrupted = await writer.recover(file.resource, file.record.value.applied?.sha256);
+  // The recovery of a journal may have run the reload already.
+  const isMarkedDue = policy.runsCommands && writer.reloadMarks.has(file.dest) && !file.loadedSha256;
+  if (wasInterrupted || isMarkedDue) file.takeover = 'reloadDue';
   file.wasMarked = await writer.isMarked(file.dest);
 }
 
-/** An exception fails only the file that was being evaluated. */
+/**
+ * An exception fails only the file that was being evaluated. Without `evaluateSlow`, slow files are waited for.
+ */
 export async function evaluateAll(
   taken: ReadonlyMap<ManagedFile, Dirty>,
   snapshot: KeySnapshot,
   managedFiles: Pick<GroupFiles, 'hasApplied'>,
   { clock, evaluator, locks, writer, listener, index, policy }: EvaluateDeps,
-  failsCheck: (file: ManagedFile) => Promise<boolean>,
+  keepEdit: (
+    file: ManagedFile,
+    evaluate: () => Promise<Readonly<Evaluation>>,
+  ) => Promise<Readonly<Evaluation>>,
+  evaluateSlow?: EvaluateSlow,
 ): Promise<Evaluated> {
   const all: Evaluated = {
     keys: snapshot.keys,
     files: [],
+    deferred: new Set(),
     updates: [],
     changes: new Map(),
     observed: new Set(),
@@ -132,13 +150,19 @@ export async function evaluateAll(
     return { ...common, type: 'unchanged' };
   };
 
-  const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<EvaluatedFile<Change>> => {
-    const evaluation = await evaluator.evaluate(file, {
-      snapshot,
-      hasKeyChange: dirty.cause !== undefined,
-      acquire: () => takeOver(file, { locks, writer }),
-      failsCheck: () => failsCheck(file),
-    });
+  const evaluate = async (
+    file: ManagedFile,
+    mayWait: (() => boolean) | undefined,
+  ): Promise<EvaluatedFile<Change>> => {
+    const dirty = taken.get(file) as Dirty;
+    const evaluation = await keepEdit(file, () =>
+      evaluator.evaluate(file, {
+        snapshot,
+        mayWait,
+        hasKeyChange: dirty.cause !== undefined,
+        acquire: () => takeOver(file, { locks, writer, policy }),
+      }),
+    );
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);
     const evaluatedFile = classify(file, dirty, evaluation);
@@ -150,29 +174,41 @@ export async function evaluateAll(
     return evaluatedFile;
   };
 
+  const results = new Map<ManagedFile, EvaluatedFile<Change>>();
+  const tryEvaluate = async (file: ManagedFile, mayWait: (() => boolean) | undefined): Promise<void> => {
+    try {
+      results.set(file, await evaluate(file, mayWait));
+    } catch (error) {
+      if (error instanceof Postponed) return;
+      file.onSkipped();
+      const reason = { code: 'UnexpectedError', detail: messageOf(error) } as const;
+      results.set(file, { dest: file.dest, changeset: changesetOf(file.resource), type: 'failed', reason });
+    }
+  };
+
   for (const file of taken.keys()) index.beginEvaluation(file);
-  const evaluating: Promise<EvaluatedFile<Change>>[] = [];
-  for (const [file, dirty] of taken) {
+  const evaluating: Promise<void>[] = [];
+  for (const file of taken.keys()) {
     if (evaluating.length % SLICE === 0 && evaluating.length > 0) await clock.yield();
-    evaluating.push(
-      evaluate(file, dirty).catch((error: unknown) => {
-        file.onSkipped();
-        const reason = { code: 'UnexpectedError', detail: messageOf(error) } as const;
-        return { dest: file.dest, changeset: changesetOf(file.resource), type: 'failed', reason };
-      }),
-    );
+    evaluating.push(tryEvaluate(file, evaluateSlow && (() => false)));
   }
-  const found = await Promise.all(evaluating);
-  // `takeOver` has undone an interrupted change of some files, which the service may have read, so their reload is due.
+  await Promise.all(evaluating);
+  const deferred =
+    results.size < taken.size && evaluateSlow !== undefined
+      ? await evaluateSlow({ found: results, evaluate: tryEvaluate })
+      : all.deferred;
+  const ready = [...taken.keys()].filter((file) => !deferred.has(file));
+  const found = ready.flatMap((file) => results.get(file) ?? []);
+  // `takeOver` has found a mark, or has undone an interrupted change that the service may have read, so a reload is due.
   // But if a file of the same `[[group]]` has failed, it may not have been restored yet. The reload then waits for a
   // later reconcile, because it would load a mix of both versions.
   const failed = new Set(
     found.flatMap(({ type, changeset, dest }) => (type === 'failed' && changeset !== dest ? changeset : [])),
   );
-  for (const file of taken.keys())
-    if (file.takeover === 'restored' && !failed.has(changesetOf(file.resource))) {
+  for (const file of ready)
+    if (file.takeover === 'reloadDue' && !failed.has(changesetOf(file.resource))) {
       file.takeover = 'done';
       all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
     }
-  return { ...all, files: found };
+  return { ...all, files: found, deferred };
 }

@@ -5,6 +5,7 @@ import { isRedefined, type ManagedFile } from '../desired/index.js';
 import {
   type FileFacts,
   isEdited,
+  loadState,
   type Reason,
   type RenderOptions,
   type ServiceFacts,
@@ -15,35 +16,47 @@ import type { Schedule } from './reports.js';
 
 export type FactOptions = Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>;
 
-export function factsOfFile(
-  file: ManagedFile,
-  { isDebouncing, isJustSwapped, deferral, dueReload, loop }: Schedule,
-  options: FactOptions,
-): FileFacts {
-  const { reason, reloadFailure, finished, pendingRevision, running, resource, destination } = file;
+export function factsOfFile(file: ManagedFile, schedule: Schedule, options: FactOptions): FileFacts {
+  const { resource } = file;
   const record = file.record.value;
-  const isPending = file.isSuperseded || finished === undefined || (pendingRevision ?? running) !== undefined;
-  const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
   return {
     dest: resource.dest,
     record,
-    result: reason,
-    causeRevision: file.history.failedCause?.revision ?? 0,
+    result: resultOf(file),
+    work: workOf(file, schedule),
+    disk: diskOf(file, schedule),
+    load: loadState(file.reloadFailure, schedule.dueReload),
     matchedRevision: file.matchedRevision,
-    hasPausedEdit: reason?.code === 'Paused' && isRedefined(file.definition, record.applied),
-    pending: isPending ? (deferral?.code === 'Applying' ? waiting : (deferral ?? waiting)) : undefined,
-    // After a restart, a saved failure applies until the first attempt has ended.
-    isSuperseded: file.isSuperseded && finished !== undefined,
-    isJustSwapped,
-    sha256: destination.isOverdue ? undefined : destination.disk?.sha256,
-    edit: editOf(file),
     hasReloadCmd: resource.service === undefined && resource.reloadCmd !== undefined,
     loadedRevision: file.loadedSha256 === record.applied?.sha256 ? file.written?.revision : undefined,
-    reloadFailure,
-    dueReload,
-    loop,
+    loop: schedule.loop,
     warnings: [...file.warnings, ...warningsOfChecks(file, options)],
   };
+}
+
+function resultOf({ reason, history, definition, record }: ManagedFile): FileFacts['result'] {
+  if (reason === undefined) return { is: 'Matched' };
+  const hasPausedEdit = reason.code === 'Paused' && isRedefined(definition, record.value.applied);
+  return { is: 'Behind', reason, causeRevision: history.failedCause?.revision ?? 0, hasPausedEdit };
+}
+
+function workOf(file: ManagedFile, { deferral, isDebouncing }: Schedule): FileFacts['work'] {
+  const { finished, isSuperseded, pendingRevision, running } = file;
+  if (!isSuperseded && finished !== undefined && (pendingRevision ?? running) === undefined)
+    return { is: 'Idle' };
+  const slow = file.renderer.isSlow && running === undefined && { slowTemplate: file.resource.src };
+  const waiting: Reason = isDebouncing ? { code: 'Debouncing' } : { code: 'Applying', ...slow };
+  const reason = deferral === undefined || deferral.code === 'Applying' ? waiting : deferral;
+  // After a restart, a saved failure applies until the first attempt has ended.
+  return { is: isSuperseded && finished !== undefined ? 'Superseding' : 'Queued', reason };
+}
+
+function diskOf(file: ManagedFile, { isJustSwapped }: Schedule): FileFacts['disk'] {
+  const { isOverdue, disk } = file.destination;
+  const edit = editOf(file);
+  if (isOverdue || disk === undefined) return edit ? { is: 'Unreadable', edit } : { is: 'Unobserved' };
+  const { sha256 } = disk;
+  return edit ? { is: isJustSwapped ? 'Swapped' : 'Edited', sha256, edit } : { is: 'Unedited', sha256 };
 }
 
 export function factsOfService(
@@ -60,7 +73,7 @@ export function factsOfService(
 export function editOf({
   resource: { dest, absent, onDrift },
   record,
-  hasOutageEdit,
+  emergencyEdit,
   destination: { last, isOverdue },
 }: ManagedFile): Reason | undefined {
   if (absent || record.value.applied === undefined) return undefined;
@@ -78,7 +91,7 @@ export function editOf({
   const content = exists ? `${dest} has other content than it should` : `${dest} doesn't exist`;
   const differences = hasOtherContent ? [...attributes, content] : attributes;
   const detail = differences.join(', ');
-  if (hasOutageEdit) return { code: 'Modified', detail, isOfOutage: true };
+  if (emergencyEdit.isKept) return { code: 'Modified', detail, isEmergency: true };
   return { code: 'Modified', detail, awaitsRepair: onDrift === 'repair' };
 }
 

@@ -1,17 +1,17 @@
 import { hash } from 'node:crypto';
 import { dirname, extname, join } from 'node:path';
 import { type Clock, withDeadline } from '../../lib/io/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import type { ObserveDeps } from '../disk/index.js';
-import { byChangeset, destsOf, isEdited } from '../model/index.js';
 import {
   errorLines,
   type FileChange,
   type Prerequisite,
   pathsIn,
   prerequisitesIn,
-} from '../service/index.js';
-import type { Resolver } from '../template/index.js';
+} from '../../services/index.js';
+import type { Resolver } from '../../templates/index.js';
+import type { ManagedFile } from '../desired/index.js';
+import type { ObserveDeps } from '../disk/index.js';
+import { byChangeset, destsOf, isEdited } from '../model/index.js';
 import type { Batch, BatchFailure } from './batch.js';
 import type { GroupFiles } from './group-files.js';
 import type { GroupService } from './group-service.js';

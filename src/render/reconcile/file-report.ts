@@ -36,6 +36,7 @@ export function reportOf(
     swappedAtMs: isWritten ? change?.swappedAtMs : undefined,
     // An earlier process may have swapped a file that comes from a journal.
     wasSwapped: dirty === undefined || change?.swappedAtMs !== undefined,
+    isRemoved: isWritten && applied.desired.content === undefined,
     endedAtMs,
     activation: reload && activationMethodOf(reload),
     isUsable: isKept || isWritten || isAsFound || (dirty === undefined && file.isUsable),

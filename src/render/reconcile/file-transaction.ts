@@ -1,7 +1,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { hasNewService, type ManagedFile, reloaderOf } from '../desired/index.js';
+import { hasNewService, hasSameWords, type ManagedFile, reloaderOf } from '../desired/index.js';
 import {
   type Backups,
   type FileNow,
@@ -36,6 +36,9 @@ export interface FileTransactionDeps {
   readonly log: Log;
   /** With --keep-stage-file, a staged file that fails its check is kept for inspection. */
   readonly keepsStage: boolean;
+  /** Whether an edit is copied only if it was made during the change, or is an emergency edit. */
+  readonly dropsEarlierEdits?: boolean | undefined;
+  readonly isDaemon: boolean;
 }
 
 /**
@@ -96,16 +99,24 @@ export class FileTransaction {
   }
 
   /** Copies the edit that the swap would overwrite. Looks at the file again, since it may have been edited during the checks. */
-  async keepEdit({ file, observed }: Change): Promise<void> {
+  async keepEdit({ file, observed, desired }: Change): Promise<void> {
     const { files, backups } = this.#deps;
     const isAsObserved =
       observed.version !== 'unknown' && (await files.version(file.dest)) === observed.version;
     const found = isAsObserved ? observed.file : await files.read(observed.path);
     // Without a record, the file that the evaluation has found isn't an edit. `#backUp` has kept it as the original.
-    const expected = file.record.value.applied?.sha256 ?? sha256(observed.file?.content);
+    const { keptEdit } = file.record.value;
+    const applied = this.#deps.dropsEarlierEdits && !keptEdit ? undefined : file.record.value.applied;
+    const expected = applied?.sha256 ?? sha256(observed.file?.content);
     if (found === undefined || sha256(found.content) === expected) return;
     const path = await backups.keepEdit(file.dest, found);
-    if (path !== undefined) this.#edits.set(file.dest, path);
+    // Nothing is lost if the keys have got the same change as an emergency edit.
+    const isInKeys =
+      file.record.value.endedEdit !== '' &&
+      desired.content !== undefined &&
+      hasSameWords(found.content, desired.content);
+    const isPackaged = file.emergencyEdit.isPackaged(sha256(found.content), found.modifiedAtMs);
+    if (path !== undefined && !isInKeys && !isPackaged) this.#edits.set(file.dest, path);
   }
 
   /** Makes the journal durable, unless nothing follows the swap that a crash could prevent. */
@@ -115,7 +126,9 @@ export class FileTransaction {
       this.#entries.set(dest, entryOf(change, this.#copies.get(dest)));
       this.#copies.delete(dest);
     }
-    if (!changes.some(needsJournal)) return;
+    // After a crash, a daemon would keep its own write as an emergency edit, because the file differs from its record.
+    const mayPassForEdit = this.#deps.isDaemon && changes.some(({ file }) => file.record.value.applied);
+    if (!mayPassForEdit && !changes.some(needsJournal)) return;
     this.#journal = { group: this.#group, entries: [...this.#entries.values()] };
     await this.#deps.journals.save(this.#journal);
   }
@@ -226,18 +239,13 @@ export class FileTransaction {
     const staged = copy === undefined ? await writer.stageFile(file.resource, observed, content) : undefined;
     const path = copy?.path ?? staged?.temporary ?? '';
     try {
-      const { command, failure, namesPrevious } = await checker.check(
-        file,
-        path,
-        content,
-        desired.revision,
-        resource,
-      );
+      const checked = await checker.check(file, path, content, desired.revision, resource);
+      const failure = checked.result === 'failed' ? checked.reason : undefined;
       // A check that doesn't name the staged file sees the previous one. If that is broken, the check would keep its
       // correction out for ever. So if the failure names the destination, or an operator insists, the check is repeated
       // after the swap instead. Any other failure keeps the new file out.
-      change.recheckCmd = failure && (namesPrevious || isForced) ? resource.blindCheckCmd : undefined;
-      onChecked(change.recheckCmd === undefined ? command : undefined);
+      change.recheckCmd = failure && (checked.namesPrevious || isForced) ? resource.blindCheckCmd : undefined;
+      onChecked(change.recheckCmd === undefined ? checked.command : undefined);
       if (failure !== undefined && change.recheckCmd === undefined) throw new ReasonError(failure);
     } catch (error) {
       if (keepsStage) log.info({}, `Keeping staged file: ${path}`);

@@ -1,9 +1,9 @@
 import type { Clock } from '../../lib/io/index.js';
+import type { FileChange, FileUses } from '../../services/index.js';
 import { inRole, type Resource, SCRIPT_ROLE } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import { type ObserveDeps, sha256, tryReadDestination } from '../disk/index.js';
 import type { Policy } from '../model/index.js';
-import type { FileChange, FileUses } from '../service/index.js';
 import type { GroupService } from './group-service.js';
 import { SLICE } from './work-queue.js';
 
@@ -31,6 +31,7 @@ export async function findUnused(
       return {
         dest,
         role: known?.sha256 === destination.disk?.sha256 ? known?.role : undefined,
+        sha256: destination.disk?.sha256,
         isInstanceAssumed: resource.isInstanceAssumed,
       };
     }),

@@ -1,7 +1,8 @@
 import { substituteDest } from '../../lib/subprocess/index.js';
+import type { Probe } from '../../services/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type ManagedFile, reloaderOf } from '../desired/index.js';
-import type { Probe } from '../service/index.js';
+import type { FileRecord } from '../model/index.js';
 
 /** The files of a service share a reload group, and so do those of a `[[group]]` and those with one reload command. */
 export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): string {
@@ -24,14 +25,26 @@ export class GroupFiles {
   /** By the name in conf.d. The items of a `for_each` have the same settings. */
   readonly #byResource = new Map<string, Set<ManagedFile>>();
   readonly #byGroupName = new Map<string, Set<ManagedFile>>();
-  readonly #unloaded = new Set<ManagedFile>();
-  readonly #unknown = new Set<ManagedFile>();
-  readonly #touched = new Set<ManagedFile>();
-  readonly #notInEffect = new Set<ManagedFile>();
-  readonly #rejected = new Set<ManagedFile>();
-  readonly #warned = new Set<ManagedFile>();
-  readonly #excluded = new Set<ManagedFile>();
-  readonly #doubted = new Set<ManagedFile>();
+  /** Each subset below, with the test for its members. */
+  readonly #subsets = new Map<Set<ManagedFile>, (file: ManagedFile) => boolean>();
+  /** The files whose applied content isn't known to be loaded. Only their reload can be due. */
+  readonly unloaded = this.#subset((file) => (loadedOf(file)?.is ?? 'Known') !== 'Known');
+  /** The unloaded files that have to be watched, because their reload becomes due once their applied content is on disk. */
+  readonly unknown = this.#subset((file) => loadedOf(file)?.is === 'Unknown');
+  /** The files that are known to be loaded only for as long as the generation lasts, since they were written to. */
+  readonly touched = this.#subset(isWrittenSinceLoad);
+  /** The files that the service has loaded, but doesn't run with. */
+  readonly notInEffect = this.#subset((file) => file.notInEffect !== undefined);
+  /** The files whose last change the service has rejected. */
+  readonly rejected = this.#subset((file) => file.rejection !== undefined);
+  /** The files that have caused a warning of the service. */
+  readonly warned = this.#subset((file) => file.record.value.warnings.length > 0);
+  /** The files whose records name backends that have yet to pass a health check. */
+  readonly withUnprovenBackends = this.#subset((file) => file.record.value.unprovenBackends.length > 0);
+  /** The files that the service's configuration was last seen not to include. */
+  readonly excluded = this.#subset((file) => file.isExcluded);
+  /** The files about which a probe has left a doubt. */
+  readonly doubted = this.#subset((file) => file.probeDoubt !== undefined);
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
   [Symbol.iterator](): Iterator<ManagedFile> {
@@ -54,46 +67,6 @@ export class GroupFiles {
         if (!resource.absent && record.value.applied?.sha256) return resource.probe ?? [];
       return [];
     });
-  }
-
-  /** The files whose applied content isn't known to be loaded. Only their reload can be due. */
-  get unloaded(): ReadonlySet<ManagedFile> {
-    return this.#unloaded;
-  }
-
-  /** The unloaded files that have to be watched, because their reload becomes due once their applied content is on disk. */
-  get unknown(): ReadonlySet<ManagedFile> {
-    return this.#unknown;
-  }
-
-  /** The files that are known to be loaded only for as long as the generation lasts, since they were written to. */
-  get touched(): ReadonlySet<ManagedFile> {
-    return this.#touched;
-  }
-
-  /** The files that the service has loaded, but doesn't run with. */
-  get notInEffect(): ReadonlySet<ManagedFile> {
-    return this.#notInEffect;
-  }
-
-  /** The files whose last change the service has rejected. */
-  get rejected(): ReadonlySet<ManagedFile> {
-    return this.#rejected;
-  }
-
-  /** The files that have caused a warning of the service. */
-  get warned(): ReadonlySet<ManagedFile> {
-    return this.#warned;
-  }
-
-  /** The files that the service's configuration was last seen not to include. */
-  get excluded(): ReadonlySet<ManagedFile> {
-    return this.#excluded;
-  }
-
-  /** The files about which a probe has left a doubt. */
-  get doubted(): ReadonlySet<ManagedFile> {
-    return this.#doubted;
   }
 
   /** The end of the last reload, in Unix milliseconds. It is known across restarts. */
@@ -127,17 +100,7 @@ export class GroupFiles {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
-    for (const files of [
-      this.#unloaded,
-      this.#unknown,
-      this.#touched,
-      this.#notInEffect,
-      this.#rejected,
-      this.#warned,
-      this.#excluded,
-      this.#doubted,
-    ])
-      files.delete(file);
+    for (const files of this.#subsets.keys()) files.delete(file);
     for (const [index, name] of this.#indexesOf(file)) {
       index.get(name)?.delete(file);
       if (index.get(name)?.size === 0) index.delete(name);
@@ -146,21 +109,16 @@ export class GroupFiles {
 
   /** Must be called after the record of a file has changed. */
   refresh(file: ManagedFile, wallMs: number): void {
-    const { record, resource, destination } = file;
-    const loaded = reloaderOf(resource) === undefined ? undefined : record.value.loaded;
-    const include = (files: Set<ManagedFile>, isIncluded: boolean): unknown =>
-      isIncluded ? files.add(file) : files.delete(file);
-    include(this.#unloaded, loaded !== undefined && loaded.is !== 'Known');
-    include(this.#unknown, loaded?.is === 'Unknown');
-    include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
-    include(this.#notInEffect, file.notInEffect !== undefined);
-    include(this.#rejected, file.rejection !== undefined);
-    include(this.#warned, record.value.warnings.length > 0);
-    include(this.#excluded, file.isExcluded);
-    include(this.#doubted, file.probeDoubt !== undefined);
+    for (const [files, isMember] of this.#subsets) files[isMember(file) ? 'add' : 'delete'](file);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
-    const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
+    const times = [this.#reloadedAt, file.record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));
+  }
+
+  #subset(isMember: (file: ManagedFile) => boolean): ReadonlySet<ManagedFile> {
+    const files = new Set<ManagedFile>();
+    this.#subsets.set(files, isMember);
+    return files;
   }
 
   #indexesOf({
@@ -169,4 +127,13 @@ export class GroupFiles {
     const byResource: [Map<string, Set<ManagedFile>>, string] = [this.#byResource, item?.of ?? name];
     return groupName === undefined ? [byResource] : [byResource, [this.#byGroupName, groupName]];
   }
+}
+
+function loadedOf({ resource, record }: ManagedFile): FileRecord['loaded'] {
+  return reloaderOf(resource) === undefined ? undefined : record.value.loaded;
+}
+
+function isWrittenSinceLoad(file: ManagedFile): boolean {
+  const loaded = loadedOf(file);
+  return loaded?.is === 'Known' && loaded.stat !== (file.destination.disk ?? loaded).stat;
 }

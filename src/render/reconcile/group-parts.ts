@@ -15,8 +15,7 @@ import type { Pacing } from './pacing.js';
 import type { GroupRollout } from './rollout/rollout.js';
 
 /** What the steps of `apply.ts` work with. Each step names the parts that it uses. */
-export interface GroupParts {
-  /** The parts of one reload group. */
+export interface GroupParts extends SharedParts {
   readonly managedFiles: GroupFiles;
   readonly records: GroupRecords;
   readonly service: GroupService;
@@ -25,7 +24,12 @@ export interface GroupParts {
   readonly warnings: GroupWarnings;
   readonly watch: FailureWatch;
   readonly inclusion: InclusionTracker;
-  /** The parts that all groups share. */
+}
+
+/** The parts that all reload groups share. */
+export interface SharedParts {
+  /** See `RenderOptions.startsCommand`. */
+  readonly startsCommand: boolean;
   readonly checker: Checker;
   readonly activator: Activator;
   readonly pauses: Pick<Pauses, 'reason'>;
@@ -33,7 +37,7 @@ export interface GroupParts {
   readonly listener: ReconcileListener;
   readonly disk: ObserveDeps & { readonly clock: Clock };
   readonly clock: Clock;
-  readonly policy: Pick<Policy, 'runsCommands' | 'isDaemon'>;
+  readonly policy: Pick<Policy, 'runsCommands' | 'isDaemon' | 'isStateImplicit'>;
   /** Aborted when confetd begins to stop. */
   readonly stopping: AbortSignal;
 }

@@ -1,10 +1,12 @@
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { WarningSource } from '../../services/index.js';
 import type { ManagedFile, Sensitivity } from '../desired/index.js';
 import {
   causesOf,
   countsOf,
   type FoundWarning,
+  isEmptyBackend,
   MAX_NEW_WARNINGS,
   newWarnings,
   type RecordUpdate,
@@ -12,7 +14,6 @@ import {
   type ShownWarning,
   type WarningCounts,
 } from '../model/index.js';
-import type { WarningSource } from '../service/index.js';
 import type { Batch } from './batch.js';
 import type { Checker } from './commands/checker.js';
 import { firstPosition } from './commands/diagnostics.js';
@@ -82,7 +83,12 @@ export class GroupWarnings {
 
   async onReconciled(batch: Batch, reports: readonly FileReport[]): Promise<void> {
     const { service, checker } = this.#deps;
-    const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
+    const written = reports.flatMap((report) => {
+      if (report.swappedAtMs !== undefined) return report;
+      // The process that has swapped a file of a journal has ended before it could attribute the warnings.
+      const change = report.result.type === 'written' ? batch.all.get(report.file.dest) : undefined;
+      return change === undefined ? [] : { ...report, change, revision: change.desired.revision };
+    });
     const unchanged = reports.filter(({ result }) => result.type === 'unchanged');
     const checked = checker.takeWarnings(filesOf(reports), filesOf(written.length > 0 ? written : unchanged));
     const reloaded = batch.reloads.at(-1)?.warnings;
@@ -158,6 +164,7 @@ export class GroupWarnings {
     for (const warning of newWarnings(found, previous, changed))
       for (const report of causesOf(warning, changed)) {
         const { file, revision } = report;
+        if (isEmptyBackend(warning) && file.resource.mayBeEmpty) continue;
         const { warnings, applied } = file.record.value;
         const shown: ShownWarning = {
           id: warning.id,

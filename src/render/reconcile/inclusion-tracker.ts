@@ -1,7 +1,7 @@
+import type { FileUses, ShadowedFiles } from '../../services/index.js';
 import { assumedConfigOf, inRole, type Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import type { RecordUpdate } from '../model/index.js';
-import type { FileUses, ShadowedFiles } from '../service/index.js';
 import type { Batch } from './batch.js';
 import { findUnused, hasScriptRole, type KnownRoles, type UsesDeps } from './file-uses.js';
 import type { GroupFiles } from './group-files.js';
@@ -18,16 +18,6 @@ interface Deps extends Omit<UsesDeps, 'service'> {
   readonly listener: ReconcileListener;
 }
 
-/** How the service used the `files` in a generation. `uses` is undefined if that couldn't be found out. */
-export interface Inclusion {
-  readonly generation: string;
-  /** Whether `files` are all files of the group. */
-  readonly isComplete: boolean;
-  readonly files: readonly ManagedFile[];
-  readonly uses: FileUses | undefined;
-  readonly shadowed: ShadowedFiles | undefined;
-}
-
 /**
  * Looks for two facts about the files of a service: whether its configuration includes them at all, and whether another
  * certificate shadows them. Both are examined again when the service has a new generation, because somebody else may have
@@ -35,7 +25,8 @@ export interface Inclusion {
  *
  * A file that isn't included is recorded as *excluded*. When a later look finds it, as after a link in `sites-enabled`,
  * its reload becomes due, since nothing shows whether the last reload came before or after the link. The record outlasts
- * a restart of confetd. The caller of each method has to save the records.
+ * a restart of confetd. For the same reason, somebody else's reload doesn't count for a file whose link is newer than
+ * confetd's last reload: the link may have been gone in between. The caller of each method has to save the records.
  */
 export class InclusionTracker {
   readonly #managedFiles: GroupFiles;
@@ -45,12 +36,10 @@ export class InclusionTracker {
   readonly #shadowed = new Set<ManagedFile>();
   /** The excluded files that the log has named. */
   readonly #logged = new WeakSet<ManagedFile>();
-  /** The generation for which the inclusion is known to hold. */
-  #inclusionFor: string | undefined;
   /** The {@link searchKey} with which each file was last looked for. conf.d may give a file another one. */
   readonly #lookedFor = new WeakMap<ManagedFile, string | undefined>();
-  /** The service's generation at that time, so that repeated questions about a file read the configuration only once. */
-  readonly #lookedForIn = new WeakMap<ManagedFile, string>();
+  /** The generation of the service in which each file was last examined. Repeated questions then read nothing. */
+  #knownIn = new WeakMap<ManagedFile, string>();
   /** The files that the service's driver has found to be uncompiled scripts. */
   readonly #scripts = new WeakSet<ManagedFile>();
   readonly #roles: KnownRoles = new WeakMap();
@@ -64,6 +53,10 @@ export class InclusionTracker {
   /** Records how the service uses files that stay in place. `uses` is from before their reload, if it is known. */
   onApplied(files: readonly ManagedFile[], uses: FileUses | undefined): void {
     if (uses === undefined) for (const file of files) this.#lookedFor.delete(file);
+    // The change's own reading serves the generation that it has begun, but says nothing about shadowing.
+    else
+      for (const file of files)
+        if (!file.certificates.hasSeenPem) this.#knownIn.set(file, this.#service.generation);
     this.#setUses(files, uses);
   }
 
@@ -71,7 +64,9 @@ export class InclusionTracker {
   async findIncluded(): Promise<readonly ManagedFile[]> {
     const files = [...this.#managedFiles.excluded];
     const uses = files.length === 0 ? undefined : await this.#findUses(files);
-    return uses === undefined ? [] : files.filter(({ dest }) => uses.unused?.has(dest) !== true);
+    return uses === undefined
+      ? []
+      : files.filter(({ dest }) => !uses.unused?.has(dest) && !uses.unexamined?.has(dest));
   }
 
   /** After that reload has succeeded: returns the updates for the files that {@link findIncluded} has found. */
@@ -106,39 +101,46 @@ export class InclusionTracker {
     const isPostponed = unknown.length > 0 && isScanning;
     // A stopped service has no new generation that would cause an examination.
     if (isPostponed || reloads.some(({ result }) => result.status === 'stopped'))
-      this.#inclusionFor = undefined;
+      this.#knownIn = new WeakMap();
     if (unknown.length === 0 || isScanning) return;
     this.#setUses(unknown, await this.#findUses(unknown));
     this.#setShadowed(unknown, await this.#findShadowed(unknown));
   }
 
+  /** Returns the files whose inclusion isn't known in the service's present generation. */
+  outdated(files: Iterable<ManagedFile>): readonly ManagedFile[] {
+    const { generation } = this.#service;
+    return [...files].filter((file) => file.record.value.applied && this.#knownIn.get(file) !== generation);
+  }
+
   /**
-   * Reads the service's configuration for the files whose inclusion isn't known in its present generation: those of `some`,
-   * or by default all. Returns undefined if there are none. Starts no check.
+   * Reads the service's configuration, and records how it uses the files, if that `isStillValid`. Starts no check. Resolves
+   * with whether a new link has made a reload due.
    */
-  async readInclusion(some?: readonly ManagedFile[]): Promise<Inclusion | undefined> {
+  async look(files: readonly ManagedFile[], isStillValid: () => boolean): Promise<boolean> {
     const { generation } = this.#service;
-    if (generation === this.#inclusionFor) return undefined;
-    const unknown = some?.filter((file) => this.#lookedForIn.get(file) !== generation);
-    if (unknown?.length === 0) return undefined;
-    const files = (unknown ?? [...this.#managedFiles]).filter(
-      ({ record }) => record.value.applied !== undefined,
-    );
-    const [uses, shadowed] = [await this.#findUses(files), await this.#findShadowed(files)];
-    return { generation, isComplete: some === undefined, files, uses, shadowed };
+    const applied = files.filter(({ record }) => record.value.applied !== undefined);
+    // Which certificate is served changes only with a reload.
+    const outdated = this.outdated(applied);
+    const [uses, shadowed] = [await this.#findUses(applied), await this.#findShadowed(outdated)];
+    const relinked = await this.#findRelinked(outdated);
+    if (!isStillValid()) return false;
+    for (const file of applied) this.#knownIn.set(file, generation);
+    this.#setUses(applied, uses);
+    this.#setShadowed(outdated, shadowed);
+    this.#deps.records.write(relinked.map((dest) => ({ dest, type: 'Outdated' })));
+    return relinked.length > 0;
   }
 
-  /** Like {@link readInclusion}, but also if the generation is the same. Doesn't look at certificates. */
-  async rereadInclusion(some: readonly ManagedFile[]): Promise<Inclusion> {
-    const { generation } = this.#service;
-    const files = some.filter(({ record }) => record.value.applied !== undefined);
-    return { generation, isComplete: false, files, uses: await this.#findUses(files), shadowed: undefined };
-  }
-
-  setInclusion({ generation, isComplete, files, uses, shadowed }: Inclusion): void {
-    if (isComplete) this.#inclusionFor = generation;
-    this.#setUses(files, uses);
-    this.#setShadowed(files, shadowed);
+  /** The destinations that count as loaded, but whose links are newer than confetd's last reload. */
+  async #findRelinked(files: readonly ManagedFile[]): Promise<readonly string[]> {
+    const { reloadedAt } = this.#managedFiles;
+    const dests = files.flatMap(({ dest, isExcluded, outdated }) => (isExcluded || outdated ? [] : dest));
+    if (dests.length === 0 || !Number.isFinite(reloadedAt) || this.#service.health?.status !== 'running')
+      return [];
+    const linked = await this.#service.reloader?.service.configuration?.findLinkedSince?.(dests, reloadedAt);
+    // conf.d may have taken a file away during the look.
+    return (linked ?? []).filter((dest) => this.#managedFiles.get(dest) !== undefined);
   }
 
   #findUses(files: readonly ManagedFile[]): Promise<FileUses | undefined> {
@@ -178,16 +180,15 @@ export class InclusionTracker {
     for (const file of files) if (this.#managedFiles.get(file.dest) === file) this.#setUse(file, uses);
   }
 
-  #setUse(file: ManagedFile, { unused, unverified, uncompiled }: FileUses): void {
+  #setUse(file: ManagedFile, { unused, unexamined, unverified, uncompiled }: FileUses): void {
     const { service, absent } = file.resource;
     this.#lookedFor.set(file, searchKey(file.resource));
-    this.#lookedForIn.set(file, this.#service.generation);
     const { records, listener } = this.#deps;
-    if (service !== undefined && !absent && unused?.has(file.dest) === true)
-      this.#exclude(file, service.name);
+    const isLoadable = service !== undefined && !absent;
+    if (isLoadable && unused?.has(file.dest) === true) this.#exclude(file, service.name);
     // A file that is gone, or has no service any more, leaves nothing to load.
-    else if (file.record.value.isExcluded)
-      records.write([this.#included(file, absent || service === undefined)]);
+    else if (file.record.value.isExcluded && !(isLoadable && unexamined?.has(file.dest)))
+      records.write([this.#included(file, !isLoadable)]);
     const detail = unverified?.get(file.dest);
     const doubt =
       service && detail ? ({ code: 'Unverified', service: service.name, detail } as const) : undefined;

@@ -1,6 +1,7 @@
 /** Keeps certificates and their keys together when a reconcile chooses its batch. */
 
 import type { Clock } from '../../lib/io/index.js';
+import type { Services } from '../../services/index.js';
 import {
   checkPairs,
   type ManagedFile,
@@ -10,7 +11,6 @@ import {
 } from '../desired/index.js';
 import type { RenderFiles } from '../disk/index.js';
 import type { EvaluatedFile, Reason, Result } from '../model/index.js';
-import type { Services } from '../service/index.js';
 import type { Change } from './change.js';
 import type { GroupFiles } from './group-files.js';
 

@@ -62,8 +62,8 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
     inPlace.push({ file, resource, revision, isChecked: false });
     // `checkInPlace` leaves out the `check_cmd` of a file without a service, so that command runs here.
     if (resource.service !== undefined || resource.checkCmd === undefined) continue;
-    const { failure } = await checker.check(file, dest, content, revision, resource);
-    if (failure !== undefined) failures.set(dest, failure);
+    const checked = await checker.check(file, dest, content, revision, resource);
+    if (checked.result === 'failed') failures.set(dest, checked.reason);
   }
   const [failed] = [...failures, ...(await checker.checkInPlace(inPlace)).failures];
   return failed && `${failed[0]}: ${describeReason(failed[1], failed[0])}`;

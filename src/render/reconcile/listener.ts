@@ -1,7 +1,7 @@
 /** What the reconciler tells those who watch it. The status listens through this, and never changes what happens. */
 
+import type { Mirror } from '../../backends/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import type { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { Evaluation, ManagedFile, WarningTopic } from '../desired/index.js';
 import type {

@@ -1,5 +1,6 @@
 import { backoffMs } from '../../lib/index.js';
 import type { Clock, Random } from '../../lib/io/index.js';
+import type { Pressure } from '../../services/index.js';
 import {
   APPLYING,
   type ChangeFacts,
@@ -12,7 +13,6 @@ import {
   type ReloadSettings,
   type Result,
 } from '../model/index.js';
-import type { Pressure } from '../service/index.js';
 import type { Batch, BatchFailure } from './batch.js';
 import type { Change } from './change.js';
 import { staysOut } from './rules/failed-probes.js';

@@ -1,15 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
-import { coalesced } from '../../lib/index.js';
+import { collecting } from '../../lib/index.js';
+import { type Probe, probeKey, redactQuotes } from '../../services/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
 import type { ProbeDoubt, RecordUpdate } from '../model/index.js';
-import { type Probe, probeKey, redactQuotes } from '../service/index.js';
 import type { GroupParts } from './group-parts.js';
 import { ownProbe } from './rules/probe-owners.js';
 import { asInPlace, checkInPlace } from './steps/verify.js';
 
 /** Repetitions are due with one of the daemon's polls, so that they are at most a minute apart. */
 const MAX_INTERVAL_MS = 55_000;
+/** Probes that have run for this long have already used up most of the time that one look has. */
+const OVERDUE_MS = 500;
 
 type Deps = Pick<
   GroupParts,
@@ -28,9 +30,9 @@ export class Rechecks {
   #dueAtMs = 0;
   /** Whether this process has looked for a check that an earlier one has left failing. */
   #hasReadRecords = false;
-  /** The files for the next run of the probes, which all callers share who ask while one is running. */
-  readonly #toProbe = new Set<ManagedFile>();
-  readonly #runProbes = coalesced(() => this.#probe());
+  /** When the probes that are being repeated have begun. */
+  #probingSinceMs: number | undefined;
+  readonly #runProbes = collecting((files: readonly ManagedFile[]) => this.#probe(files));
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -40,6 +42,12 @@ export class Rechecks {
   /** Whether {@link repeatCheck} may have something to do. */
   get hasCheck(): boolean {
     return this.#deps.service.failedCheck !== undefined || !this.#hasReadRecords;
+  }
+
+  /** Whether a repetition of the probes seems to hang. Its result still counts. */
+  get isProbeOverdue(): boolean {
+    const sinceMs = this.#probingSinceMs;
+    return sinceMs !== undefined && this.#deps.clock.monotonicMs() - sinceMs >= OVERDUE_MS;
   }
 
   /** Must be called when a reconcile has tried a new change. */
@@ -71,15 +79,18 @@ export class Rechecks {
     return true;
   }
 
-  /** Repeats the probes that have left a doubt about these files, unless the service is down. May overlap with a reconcile. */
-  async repeatProbes(files: readonly ManagedFile[]): Promise<void> {
-    for (const file of files) this.#toProbe.add(file);
-    if (files.length > 0) await this.#runProbes(this);
+  /**
+   * Repeats the probes that have left a doubt about these files, unless they have run for a change after `sinceMs`, or the
+   * service is down. May overlap with a reconcile.
+   */
+  repeatProbes(files: readonly ManagedFile[], sinceMs: number): Promise<void> {
+    return this.#runProbes(
+      files.filter(({ probeDoubt, written }) => probeDoubt && (written?.endedAtMs ?? 0) <= sinceMs),
+    );
   }
 
-  async #probe(): Promise<void> {
-    const files = [...this.#toProbe].filter(({ probeDoubt }) => probeDoubt !== undefined);
-    this.#toProbe.clear();
+  async #probe(doubted: readonly ManagedFile[]): Promise<void> {
+    const files = doubted.filter(({ probeDoubt }) => probeDoubt !== undefined);
     const { managedFiles, records, service, sensitivity, stopping } = this.#deps;
     const monitor = service.reloader?.service.process;
     const isDown = service.health?.status === 'stopped' || service.health?.status === 'crashed';
@@ -87,7 +98,9 @@ export class Rechecks {
     const borrowed = new Map(managedFiles.probes.map((probe) => [probeKey(probe), probe]));
     const asked = files.map((file) => ({ file, doubt: file.probeDoubt, probe: probeOf(file, borrowed) }));
     const probes = new Map(asked.flatMap(({ probe }) => (probe ? [[probeKey(probe), probe]] : [])));
+    this.#probingSinceMs = this.#deps.clock.monotonicMs();
     const doubts = await monitor.repeatProbes([...probes.values()], stopping);
+    this.#probingSinceMs = undefined;
     if (stopping.aborted) return;
     const updates = asked.flatMap(({ file, doubt: before, probe }): RecordUpdate[] => {
       // A change may have brought a newer result meanwhile, or have a content in place that is yet to be rolled back.

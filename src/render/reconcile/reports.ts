@@ -25,7 +25,7 @@ export interface GroupReport {
 /** What the controller and the group of a file add to its status. */
 export interface Schedule {
   readonly isDebouncing: boolean;
-  /** See `FileFacts.isJustSwapped`. */
+  /** Whether an unfinished reconcile has written the file on disk. */
   readonly isJustSwapped: boolean;
   /** What a deferred file waits for, and why a file waits for a reload. */
   readonly deferral: Reason | undefined;

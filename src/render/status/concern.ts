@@ -2,7 +2,8 @@
  * Which files a wait concerns: those that its change has marked dirty, those of the `for_each` items that it has
  * changed, and those that read one of its keys, which each file's `FileReads` decides.
  */
-import { type FileSet, itemKeyOf, type ManagedFile } from '../desired/index.js';
+import type { Mirror } from '../../backends/index.js';
+import { type FileSet, itemKeyOf, KeyUses, type ManagedFile } from '../desired/index.js';
 import type { RecentChange } from './recent-changes.js';
 
 export interface ConcernDeps {
@@ -56,15 +57,22 @@ export class Concern {
   }
 
   /** The keys of the change that none of the `concerned` files reads, or has as its item. */
-  unreadKeys(concerned: readonly ManagedFile[]): string[] {
+  unreadKeys(concerned: readonly ManagedFile[], keys: Pick<Mirror, 'get' | 'withPrefix'>): string[] {
     const unread = new Set(this.change.names);
-    for (const mark of this.change.marks)
-      if ('names' in mark) for (const name of mark.names) unread.delete(name);
+    const strike = (file: ManagedFile, names: Iterable<string>, isRead: (name: string) => boolean): void => {
+      const lookups = file.resource.absent ? undefined : file.renderer.dependencies;
+      const uses = lookups?.listings && new KeyUses(lookups, file.resource, keys);
+      // A key that the file is rendered again for may still be one that it doesn't use.
+      const isIgnored = (name: string): boolean =>
+        keys.get(name) !== undefined && lookups?.isAffectedBy(name) === true && uses?.reads(name) === false;
+      for (const name of names) if (unread.has(name) && isRead(name) && !isIgnored(name)) unread.delete(name);
+    };
+    for (const mark of this.change.marks) if ('names' in mark) strike(mark.file, mark.names, () => true);
     for (const file of concerned) {
       const item = itemKeyOf(file.resource);
       if (item !== undefined) unread.delete(item);
       const names = file.reads.areKnown ? (this.#candidates.get(file) ?? []) : unread;
-      for (const name of names) if (file.reads.mayRead(name)) unread.delete(name);
+      strike(file, names, (name) => file.reads.mayRead(name));
     }
     return [...unread];
   }

@@ -4,7 +4,7 @@
 
 import { isWithin } from '../../lib/index.js';
 import { type Hook, templateId } from '../confdir/index.js';
-import type { ConfigError, Definition } from '../desired/index.js';
+import type { ConfigError, Definition, ManagedFile } from '../desired/index.js';
 import { type Reason, type Status, stateOf } from '../model/index.js';
 
 /** Further errors of one file stay among those of the host. */
@@ -27,6 +27,20 @@ export function configFailureOfFile(
       error.templates?.has(templateId(resource)),
   );
   return failureOf(errors, template !== undefined);
+}
+
+/** By destination, those of the files that one of the errors holds back. */
+export function heldBack(
+  files: Iterable<ManagedFile>,
+  errors: readonly ConfigError[],
+): ReadonlyMap<string, ConfigFailure> {
+  const held = new Map<string, ConfigFailure>();
+  if (errors.length === 0) return held;
+  for (const { dest, definition } of files) {
+    const failure = configFailureOfFile(definition, errors);
+    if (failure !== undefined) held.set(dest, failure);
+  }
+  return held;
 }
 
 export function configFailureOfHook(hook: Hook, all: readonly ConfigError[]): ConfigFailure | undefined {

@@ -1,17 +1,18 @@
+import { cleanKey } from '../../backends/index.js';
 import { formatServerAddress, type ServerAddress } from '../../lib/index.js';
-import { cleanKey } from '../backends/index.js';
-import type { Configuration } from '../confdir/index.js';
-import { type FileSet, type ManagedFile, reloaderOf } from '../desired/index.js';
-import type { ReloadGroup } from '../reconcile/index.js';
 import type {
   BackendHealth,
   DrainObservation,
   DrainRequest,
   DrainState,
+  FileChange,
   LoadBalancer,
   ServiceSpec,
   Services,
-} from '../service/index.js';
+} from '../../services/index.js';
+import { type Configuration, inRole } from '../confdir/index.js';
+import { type FileSet, type ManagedFile, reloaderOf } from '../desired/index.js';
+import type { ReloadGroup } from '../reconcile/index.js';
 
 export interface DrainQuery {
   readonly addresses: readonly ServerAddress[];
@@ -61,7 +62,9 @@ export async function observeDrain(
     if (spec === undefined || deps.syncOnly) continue;
     const { loadBalancer } = deps.services(spec);
     if (loadBalancer === undefined) continue;
-    const request = { addresses, since, dests: [...group.managedFiles].map(({ dest }) => dest) };
+    const files = [...group.managedFiles];
+    const unedited = files.flatMap((file) => withoutEdit(file, since));
+    const request = { addresses, since, unedited, dests: files.map(({ dest }) => dest) };
     const found = await observeService(group, loadBalancer, request, earlier?.get(spec.id));
     if (found === undefined) continue;
     observed.set(spec.id, found.baseline);
@@ -94,9 +97,20 @@ export async function observeDrain(
     unlisted: texts.filter((text) => identified.every(({ unlisted }) => unlisted.includes(text))),
     unconfirmed: texts.filter((text) => identified.some(({ unconfirmed }) => unconfirmed.includes(text))),
     downBackends: healths.flatMap(({ downBackends = [] }) => downBackends),
+    downBefore: healths.flatMap(({ downBefore = [] }) => downBefore),
     uncheckedBackends: healths.flatMap(({ uncheckedBackends = [] }) => uncheckedBackends),
     baselines: observed,
   };
+}
+
+/** What a file would have been before the change at `since`, if that change has ended an emergency edit. */
+function withoutEdit(
+  { dest, resource, emergencyEdit }: ManagedFile,
+  since: number | undefined,
+): readonly FileChange[] {
+  const { content, endedAt = 0 } = emergencyEdit.rendered ?? {};
+  if (since === undefined || endedAt < since) return [];
+  return [{ dest, role: inRole(resource, [content]).role, before: content, after: undefined }];
 }
 
 /**

@@ -1,5 +1,6 @@
 import { describeExit } from '../../lib/subprocess/index.js';
 import * as api from '../../proto/generated/render.js';
+import type { ServiceStep } from '../../services/index.js';
 import type { HistoryEntry, Trigger } from '../desired/index.js';
 import {
   type CommandRecord,
@@ -9,7 +10,6 @@ import {
   withProbeDoubt,
 } from '../model/index.js';
 import { skippedProgram } from '../reconcile/index.js';
-import type { ServiceStep } from '../service/index.js';
 import { encodeExit, encodeReason, encodeState } from './encode.js';
 
 // Converts what is recorded about a file to the messages of render.proto.

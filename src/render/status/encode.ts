@@ -1,7 +1,7 @@
 import { describeExit, type Exit } from '../../lib/subprocess/index.js';
 import * as api from '../../proto/generated/render.js';
+import { carriedGrades } from '../../success/index.js';
 import {
-  classOf,
   describeReason,
   nextSteps,
   REASONS,
@@ -28,6 +28,18 @@ export function encodeStatus(
   };
 }
 
+/** A problem before it is encoded, which is costly. `subject` is a file or a hook, or '' for conf.d and templates. */
+export interface RawProblem {
+  readonly subject: string;
+  readonly reason: Reason | Warning;
+}
+
+export function encodeProblem({ subject, reason }: RawProblem, situation: Situation): api.Problem {
+  const name = REASONS[reason.code].state;
+  const state = name === 'UpToDate' ? api.Status_State.UNSPECIFIED : encodeState(name);
+  return { subject, state, reason: encodeReason(reason, situation), more: 0 };
+}
+
 export function encodeState(state: StateName): api.Status_State {
   return STATES[state];
 }
@@ -35,13 +47,12 @@ export function encodeState(state: StateName): api.Status_State {
 /** A field crosses the API if render.proto has one of the same name. The others only shape the message. */
 export function encodeReason(reason: Reason | Warning, situation: Situation): api.Reason {
   const { dest } = situation;
-  const { summary, caveat, quotes } = REASONS[reason.code];
+  const { summary, quotes } = REASONS[reason.code];
   const cause = 'cause' in reason ? reason.cause : undefined;
   const fields: PartialMessage<api.Reason> = {
     ...reason,
-    ...classOf(reason),
+    ...carriedGrades(reason),
     summary,
-    caveat,
     quotes: quotes && QUOTES[quotes],
     steps: nextSteps(reason, situation) as api.NextStep[],
     message: describeReason(reason, dest),

@@ -1,7 +1,7 @@
 // Which changes an error of the configuration concerns, beyond those whose keys the files that it holds back have read.
 
+import type { Subtree } from '../../backends/index.js';
 import type { PossibleReads } from '../../proto/generated/render.js';
-import type { Subtree } from '../backends/index.js';
 import type { AwaitedChange, ConfigError, IntendedReader } from '../desired/index.js';
 import { isHookKey } from '../hooks/index.js';
 import type { RevisionReport, WaitRequest } from './waits.js';
@@ -22,8 +22,8 @@ export class ErrorConcern {
     this.#isFollowed = isFollowed;
   }
 
-  /** Whether the error fails the wait, whatever else reads the change. */
-  fails(error: ConfigError): boolean {
+  /** Whether the error is a problem of the change, whatever else reads that. */
+  concerns(error: ConfigError): boolean {
     return this.#readersOf(error).some(
       (reader) => reader.isCertain && (this.#readsChange(reader) ?? reader.mayHaveFile === true),
     );
@@ -46,8 +46,10 @@ export class ErrorConcern {
 
   #readersOf({ readers, subtrees, templates }: ConfigError): readonly IntendedReader[] {
     // Where a template's error is certain to matter, the file's `FileReads` say so.
-    const all = readers ?? [{ subtrees, isHook: false, isCertain: templates === undefined }];
-    return this.#request.skipsHooks ? all.filter(({ isHook }) => !isHook) : all;
+    const all: readonly IntendedReader[] = readers ?? [
+      { subtrees, isHook: false, isCertain: templates === undefined },
+    ];
+    return all.filter(({ isHook, isOptional }) => !isOptional && !(isHook && this.#request.skipsHooks));
   }
 
   /** Undefined if that is unknown, because the caller has named no keys, and nothing follows those of the reader. */

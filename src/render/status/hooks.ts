@@ -2,7 +2,7 @@ import { maskCredentials } from '../../lib/credentials/index.js';
 import type {
   CommandStatus,
   HookStatus,
-  RenderProblem,
+  Problem,
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../proto/generated/render.js';
@@ -27,11 +27,13 @@ import {
   type Warning,
 } from '../model/index.js';
 import { type ConfigFailure, configFailureOfHook, toldBy, withConfigFailure } from './config-failure.js';
-import { encodeExit, encodeStatus } from './encode.js';
-import { encodeProblem, type Notice } from './problems.js';
+import { encodeExit, encodeProblem, encodeStatus, type RawProblem } from './encode.js';
 import type { WaitOptions } from './waits.js';
 
-/** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
+/**
+ * Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. That
+ * is a problem of the daemon unless they are optional.
+ */
 export function withHooks<Files extends Omit<RenderStatusResponse, 'resources'>>(
   files: Files,
   reports: readonly HookReport[],
@@ -44,7 +46,9 @@ export function withHooks<Files extends Omit<RenderStatusResponse, 'resources'>>
     hooks: reports.map((report, index) => encodeHook(report, failures[index])),
     configErrors: files.configErrors.filter((message) => !told.has(message)),
   };
-  const outage = reports.map(({ state }) => state).find((state) => state.is === 'Disconnected');
+  const outage = reports
+    .flatMap(({ hook, state }) => (hook.optional ? [] : state))
+    .find((state) => state.is === 'Disconnected');
   if (outage === undefined || files.sourceState === 'lost') return status;
   return {
     ...status,
@@ -61,15 +65,19 @@ function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined
     warnings: [
       ...warningsOf(lastRun),
       ...(loopKey === undefined || state.is === 'Looping' ? [] : [loopOf(loopKey)]),
-    ],
+    ].map((warning) => graded(warning, hook)),
     appliedRevision: deliveredRevision,
     retryAt: state.is === 'Failed' ? state.retryAt : undefined,
     triesNewerChange: configFailure === undefined && triesNewerChange(report),
   };
   const { name, subtrees } = hook;
+  const isPauseIdle = state.is === 'Paused' && state.isIdle && report.block === undefined;
   return {
     name,
-    status: encodeStatus(withConfigFailure(status, configFailure), situationOf(name)),
+    status: {
+      ...encodeStatus(withConfigFailure(status, configFailure), situationOf(name)),
+      ...(isPauseIdle && { isPauseIdle }),
+    },
     subtrees: [...subtrees],
     patterns: [...(hook.patterns ?? [])],
     wantedRevision,
@@ -87,8 +95,8 @@ function triesNewerChange({ hook, state, wantedRevision }: HookReport): boolean 
   );
 }
 
-function encodeHookProblem(problem: Notice): RenderProblem {
-  return encodeProblem(problem, situationOf(problem.dest));
+function encodeHookProblem(problem: RawProblem): Problem {
+  return encodeProblem(problem, situationOf(problem.subject));
 }
 
 function encodeRun({ at, revision, result: { is, outcome, exit, durationMs } }: HookRun): CommandStatus {
@@ -116,40 +124,49 @@ export function withHookOutcomes(
     outcomes.flatMap(({ outcome, report }) => {
       const { hook } = report;
       const reason = outcome === wanted ? reasonOfHook(report) : undefined;
-      return reason === undefined ? [] : [encodeHookProblem({ dest: hook.name, reason })];
+      return reason === undefined ? [] : [encodeHookProblem({ subject: hook.name, reason })];
     });
   // An omission is a past event, which only the wait for its own change reports.
   const omissions = outcomes.flatMap(({ outcome, report: { hook, lastRun } }) =>
     warningsOf(outcome === 'delivered' && !includesEarlier ? lastRun : undefined)
       .filter(({ code }) => code === 'HookValueOmitted')
-      .map((warning) => encodeHookProblem({ dest: hook.name, warning })),
+      .map((warning) => encodeHookProblem({ subject: hook.name, reason: warning })),
   );
   const missed = outcomes
     .filter(({ outcome }) => outcome === 'missed')
     .map(({ report }) =>
-      encodeHookProblem({ dest: report.hook.name, reason: { code: 'HookFailed', isMissed: true } }),
+      encodeHookProblem({ subject: report.hook.name, reason: { code: 'HookFailed', isMissed: true } }),
     );
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
     .map(({ report }) => report.hook);
   // A drain only warns of these errors, and the answer for all files has them already.
   const outdated = (skipsHooks || includesEarlier ? [] : readers).flatMap((hook) => {
-    const failure = configFailureOfHook(hook, errors);
-    return failure === undefined ? [] : { dest: hook.name, ...failure };
+    const failure = hook.optional ? undefined : configFailureOfHook(hook, errors);
+    return failure === undefined ? [] : { subject: hook.name, ...failure };
   });
   const told = toldBy(outdated);
   const failures = [...problemsWith('failed'), ...missed, ...outdated.map(encodeHookProblem)];
   if (includesEarlier) failures.push(...problemsWith('failedEarlier'));
   const skipped = skipsHooks ? [...failures, ...problemsWith('aborted')] : [];
+  const ofOptional = outcomes.flatMap(({ outcome, report }) => {
+    const reason = outcome === 'optional' ? reasonOfHook(report) : undefined;
+    if (reason === undefined || stateOf(reason) === 'Pending') return [];
+    // The steps are left to `status`, since they would fill the output of every deployment.
+    const problem = encodeHookProblem({ subject: report.hook.name, reason });
+    return { ...problem, reason: problem.reason && { ...problem.reason, steps: [] } };
+  });
   return {
     ...files,
     unread: files.unread && readers.length === 0,
+    ...(files.isAllExcluded && { isAllExcluded: readers.length === 0 }),
     unreadKeys: files.unreadKeys.filter((key) => !readers.some((hook) => isHookKey(hook, key))),
     timedOut: files.timedOut || (!skipsHooks && outcomes.some(({ outcome }) => outcome === 'aborted')),
     problems: [...files.problems, ...(skipsHooks ? [] : failures)],
     notices: [
       ...files.notices.filter(({ reason }) => !told.has(reason?.message ?? '')),
       ...skipped,
+      ...ofOptional,
       ...omissions,
     ],
     hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),
@@ -178,9 +195,14 @@ export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | 
 function reasonOfHook(report: HookReport): Reason | undefined {
   const { hook, block } = report;
   const own = reasonOf(report);
-  return block === undefined || !['UpToDate', 'Pending'].includes(stateOf(own))
-    ? own
-    : reasonOfBlock(block, hook);
+  const reason =
+    block === undefined || !['UpToDate', 'Pending'].includes(stateOf(own)) ? own : reasonOfBlock(block, hook);
+  return reason && graded(reason, hook);
+}
+
+/** Adds what the table in `success/` needs to know about the hook. */
+function graded<One extends Reason | Warning>(reason: One, { optional }: HookReport['hook']): One {
+  return optional ? { ...reason, isOptional: true } : reason;
 }
 
 function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {

@@ -1,9 +1,9 @@
+import { inSubtrees, type Mirror, type Pair, textPrefix } from '../../backends/index.js';
 import type { RenderCause } from '../../proto/generated/render.js';
-import { inSubtrees, type Mirror, type Pair, textPrefix } from '../backends/index.js';
+import type { Dependencies } from '../../templates/index.js';
 import type { Resource } from '../confdir/index.js';
 import { coveringPaths, UNKNOWN_ORIGIN } from '../desired/index.js';
 import type { FileRecord, Undo } from '../model/index.js';
-import type { Dependencies } from '../template/index.js';
 
 /** Scanning more keys would block the thread for too long. */
 const MAX_KEYS = 10_000;

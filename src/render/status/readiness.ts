@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
+import { cleanKey, type Mirror } from '../../backends/index.js';
 import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import { addressesInValue } from '../../lib/text/index.js';
-import type { RenderProblem, RenderWaitResponse } from '../../proto/generated/render.js';
-import { cleanKey, type Mirror } from '../backends/index.js';
+import type { Problem, RenderWaitResponse } from '../../proto/generated/render.js';
+import type { ReadinessRequest, Services } from '../../services/index.js';
 import type { FileSet } from '../desired/index.js';
 import type { Awaited } from '../reconcile/index.js';
-import type { ReadinessRequest, Services } from '../service/index.js';
 import { readersOf } from './drain.js';
-import { encodeProblem } from './problems.js';
+import { encodeProblem } from './encode.js';
 
 /** The pause between two observations is at least this long, and at least as long as the last one took. */
 const POLL_MS = 100;
@@ -31,7 +31,7 @@ export async function awaitServers(
   applied: RenderWaitResponse,
   deadlineMs: number,
   { files, services, mirror, clock, stopping }: ReadinessDeps,
-): Promise<readonly RenderProblem[]> {
+): Promise<readonly Problem[]> {
   // A strict wait fails anyway in these cases, and the service may not have the servers.
   if (
     applied.timedOut ||
@@ -53,7 +53,7 @@ export async function awaitServers(
   if (balancers.size === 0) return [];
   const keys = await runInSlices(describeKeys(change.keys, mirror), () => clock.yield());
 
-  const warnings: RenderProblem[] = [];
+  const warnings: Problem[] = [];
   for (const { spec, file } of balancers.values()) {
     const { dest } = file;
     for (;;) {
@@ -68,7 +68,10 @@ export async function awaitServers(
       if (found.state === 'unobservable' || nowMs >= deadlineMs || stopping.aborted) {
         const code = found.state === 'pending' ? 'ServerNotUp' : 'Unverified';
         warnings.push(
-          encodeProblem({ dest, warning: { code, service: spec.name, detail: found.detail } }, { dest }),
+          encodeProblem(
+            { subject: dest, reason: { code, service: spec.name, detail: found.detail } },
+            { dest },
+          ),
         );
         break;
       }
@@ -79,8 +82,8 @@ export async function awaitServers(
 }
 
 /** As for a server that isn't up, the caveat tells a caller with more time to ask again. */
-export function encodeAwaited({ file: { dest }, warning }: Awaited): RenderProblem {
-  const problem = encodeProblem({ dest, warning }, { dest });
+export function encodeAwaited({ file: { dest }, warning }: Awaited): Problem {
+  const problem = encodeProblem({ subject: dest, reason: warning }, { dest });
   return { ...problem, reason: problem.reason && { ...problem.reason, caveat: 'unhealthy' } };
 }
 

@@ -1,4 +1,4 @@
-import { cleanKey, textPrefix } from '../backends/index.js';
+import { cleanKey, textPrefix } from '../../backends/index.js';
 import type { AwaitedChange, KeysChanged, Mark, Range } from '../desired/index.js';
 
 /** Bounds on the entries that are remembered, and on the sum of their keys and marks. */

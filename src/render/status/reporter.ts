@@ -1,9 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Mirror } from '../../backends/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import type { Mirror } from '../backends/index.js';
+import type { Health } from '../../services/index.js';
 import { assumedConfigOf, type Resource } from '../confdir/index.js';
 import {
   type ConfigError,
+  combineUndos,
   type Evaluation,
   endingOf,
   isForeign,
@@ -27,6 +29,7 @@ import {
   type Reload,
   type RenderEvent,
   type RenderOptions,
+  reasonOfWarning,
   type ServiceSummary,
   type ShownWarning,
   stateOf,
@@ -40,7 +43,6 @@ import type {
   ReconcileListener,
   ReportedGroup,
 } from '../reconcile/index.js';
-import type { Health } from '../service/index.js';
 import { unifiedDiff } from './diff.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
@@ -139,14 +141,19 @@ export class Reporter implements ReconcileListener {
     } else this.#warn(resource, edit);
   }
 
-  onEvaluated(file: ManagedFile, { reason, desired, observed, differences }: Readonly<Evaluation>): void {
+  onEvaluated(file: ManagedFile, evaluation: Readonly<Evaluation>): void {
+    const { reason, desired, observed, differences, deferred } = evaluation;
     const { log, policy, sensitivity } = this.#deps;
     const { dest, resource, history, renderer } = file;
-    if (desired !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
-    if (differences.length > 0 || reason?.code === 'Modified')
-      history.replacesForeign = observed?.file !== undefined && isForeign(file, observed.file.content);
-    if (reason?.code === 'Modified')
-      history.recordKeptEdit(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
+    if ((desired ?? deferred) !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
+    const before = deferred?.before ?? observed?.file?.content;
+    if (differences.length > 0 || deferred !== undefined)
+      history.replacesForeign = before !== undefined && isForeign(file, before);
+    if (deferred !== undefined && !isDeepStrictEqual(before, deferred.desired.content)) {
+      const { content: after, revision } = deferred.desired;
+      const versions = { before, after, revision, isSensitive: sensitivity.isSensitive(resource) };
+      history.recordUnwritten(versions, stateOf(reason) === 'Failed');
+    } else if (reason !== undefined || differences.length === 0) history.forgetUnwritten();
     if (reason !== undefined) return;
     const level = policy.logsLikeConfd ? 'info' : 'debug';
     for (const difference of differences) log[level]({ dest }, difference);
@@ -218,18 +225,10 @@ export class Reporter implements ReconcileListener {
     retryAtMs: (file: ManagedFile) => number | undefined,
     keys: () => Mirror,
   ): void {
-    const { sensitivity } = this.#deps;
     const [first] = group.managedFiles;
     if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
     for (const file of files) this.#reportDelay(group, file);
-    for (const { file, change, revision } of files)
-      if (change !== undefined)
-        file.history.recordChange(
-          change.observed.file?.content,
-          change.desired.content,
-          sensitivity.isSensitive(file.resource),
-          revision,
-        );
+    for (const file of files) this.#recordChange(file);
 
     const service = reloads.find(
       (reload) => reload.isService && !reload.isInterrupted && failureInPlace(reload) === undefined,
@@ -264,6 +263,20 @@ export class Reporter implements ReconcileListener {
     const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
     for (const reload of reloads)
       if (!this.#isBeforeStart(reload)) this.#reportReload(group, reload, isRetry);
+  }
+
+  #recordChange({ file, change, result, revision, swappedAtMs }: FileReport): void {
+    if (change === undefined) return;
+    const { history, resource } = file;
+    const versions = {
+      before: change.observed.file?.content,
+      after: change.desired.content,
+      revision,
+      isSensitive: this.#deps.sensitivity.isSensitive(resource),
+    };
+    history.recordLines(versions);
+    if (!('reason' in result) || swappedAtMs !== undefined) history.recordWritten(versions);
+    else history.recordUnwritten(versions, stateOf(result.reason) === 'Failed');
   }
 
   /** Warns when old workers begin to delay a group. Other delays are configured, and need no explanation. */
@@ -329,8 +342,8 @@ export class Reporter implements ReconcileListener {
     this.#onResolved(file, `${file.resource.service?.name} now includes ${file.dest}`);
   }
 
-  onServiceWarning({ resource }: ManagedFile, { text: output, revision: since }: ShownWarning): void {
-    this.#warn(resource, { code: 'ServiceWarning', service: resource.service?.name ?? '', output, since });
+  onServiceWarning({ resource }: ManagedFile, warning: ShownWarning): void {
+    this.#warn(resource, reasonOfWarning(warning, resource.service?.name ?? ''));
   }
 
   #onResolved({ dest, resource: { name, service } }: ManagedFile, message: string): void {
@@ -385,16 +398,16 @@ export class Reporter implements ReconcileListener {
     const hasFailed = stateOf(reason) === 'Failed';
     if (hasFailed) history.totals.failures++;
     // After an edit of the template, a key that has also changed meanwhile is no likely cause.
-    const missed =
-      history.isEmpty &&
-      hasFailed &&
-      cause === undefined &&
-      !isRedefined(file.definition, record.value.applied)
+    const first =
+      history.isEmpty && hasFailed && !isRedefined(file.definition, record.value.applied)
         ? missedChange(resource, record.value, renderer.dependencies, keys())
         : undefined;
+    // A change that arrives before the first reconcile must not be named as the cause of an earlier one's failure.
+    const beforeCause = cause ? (dirty?.extent?.revision ?? cause.revision - 1) : Number.POSITIVE_INFINITY;
+    const missed = first && first.extent.revision < beforeCause ? first : undefined;
     const at = this.#deps.clock.wallMs();
     const written = swappedAtMs !== undefined;
-    const change = cause ?? missed?.cause;
+    const change = missed?.cause ?? cause;
     const undo = change && undoOf(missed ?? dirty ?? {}, keys());
     // An edited template needn't work with the earlier keys, so their rollback is advised only until they are written.
     if (undo && history.undo.isFollowedBy(undo) && isRedefined(file.definition, record.value.applied))
@@ -403,7 +416,10 @@ export class Reporter implements ReconcileListener {
     const tried =
       outcome.change?.desired.version ?? (reason === undefined ? record.value.applied : undefined);
     if (tried !== undefined) history.undo.onContent(tried.sha256);
-    if (missed !== undefined) history.undo.widen(undoOf({ extent: missed.all }, keys()));
+    if (missed !== undefined) {
+      const extent = combineUndos([missed.all, ...(dirty?.extent ? [dirty.extent] : [])]);
+      history.undo.widen(undoOf({ extent }, keys()));
+    }
     history.record(
       { at, durationMs: endedAtMs - beganAtMs, trigger, revision, written, reason },
       cause,

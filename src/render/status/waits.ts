@@ -1,3 +1,4 @@
+import type { Mirror } from '../../backends/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../proto/generated/render.js';
@@ -15,6 +16,7 @@ export interface WaitedFiles extends ConcernDeps {
 }
 
 export interface WaitedKeys {
+  mirror(): Pick<Mirror, 'get' | 'withPrefix'>;
   /** The newest revision for which the controller has all files. */
   knownRevision(): number;
   /** Whether the keys of a revision have been received, from a source that is still connected. */
@@ -35,9 +37,11 @@ export interface WaitOptions {
   readonly skipsHooks?: boolean | undefined;
   /**
    * How long to wait, after the files and within the timeout, until the servers that the change has put into service are
-   * up, and health checks have judged its reload. With 0, they are observed once. By default, they aren't judged.
+   * up. With 0, they are observed once. By default, they aren't judged.
    */
   readonly serversTimeoutMs?: number | undefined;
+  /** Likewise, until health checks have judged the backends that the change has put at risk. By default, until the timeout. */
+  readonly backendsTimeoutMs?: number | undefined;
   /** See `RenderWaitRequest.lists_since`. */
   readonly listsSince?: number | undefined;
   /** A file that is behind its keys is only a notice, as long as its service runs with what is on disk. */
@@ -67,7 +71,7 @@ export interface RevisionReport
   readonly question: Question;
   /** The files that the change concerns, whether or not they had to be written. */
   readonly affected: ReadonlySet<ManagedFile>;
-  readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
+  readonly problems: readonly { readonly subject: string; readonly reason: Reason }[];
 }
 
 interface Waiter {
@@ -275,6 +279,7 @@ export class Waits {
               revision: written.revision,
               latencyMs: since(written.endedAtMs),
               activation: written.activation,
+              ...(written.isRemoved && { removed: true }),
             },
       ),
       latencyMs: done.reduce((longest, { finished }) => Math.max(longest, since(finished?.endedAtMs)), 0),
@@ -282,14 +287,15 @@ export class Waits {
       change,
       question,
       unread: !timedOut && affected.length === 0,
-      unreadKeys: timedOut || keys.length === 0 ? [] : (concern?.unreadKeys(affected) ?? []),
+      unreadKeys:
+        timedOut || keys.length === 0 ? [] : (concern?.unreadKeys(affected, this.#keys.mirror()) ?? []),
       affected: new Set(affected),
       problems: judged.flatMap((file) => {
         // A file that is still pending at the timeout has no result for the revision, but may have an older problem.
         const isPending = timedOut && this.#isPending(file, revision);
         const assessment = this.#controller.assess(file, isPending ? PRESENT : question);
         if (isExempt(file, assessment, request)) return [];
-        return problemsIn(assessment).map((reason) => ({ dest: file.dest, reason }));
+        return problemsIn(assessment).map((reason) => ({ subject: file.dest, reason }));
       }),
     };
   }
@@ -306,7 +312,10 @@ export function questionOf(
 }
 
 /** The reasons of a file and of its service, unless they end without help. */
-export function problemsIn({ ofFile, ofService }: Assessment): readonly Reason[] {
+export function problemsIn({
+  ofFile,
+  ofService,
+}: Pick<Assessment, 'ofFile' | 'ofService'>): readonly Reason[] {
   return [ofFile, ofService].flatMap((reason) => (reason && stateOf(reason) !== 'Pending' ? reason : []));
 }
 

@@ -1,17 +1,18 @@
-import type {
-  DirectoryDependencies,
-  GlobDependencies,
-  KeyDependencies,
-  KeyDependency,
-  OtherDependencies,
-  RenderWhyResponse,
-  ResourceStatus,
+import type { Mirror } from '../../backends/index.js';
+import {
+  RenderWhyResponse_DiffOutcome as DiffOutcome,
+  type DirectoryDependencies,
+  type GlobDependencies,
+  type KeyDependencies,
+  type KeyDependency,
+  type OtherDependencies,
+  type RenderWhyResponse,
+  type ResourceStatus,
 } from '../../proto/generated/render.js';
-import type { Mirror } from '../backends/index.js';
+import { type Lookup, type RenderContext, serviceName } from '../../templates/index.js';
 import { type DesiredDeps, environmentOf, type ManagedFile, MirrorView } from '../desired/index.js';
-import { type Lookup, type RenderContext, serviceName } from '../template/index.js';
-import { unifiedDiff } from './diff.js';
 import { encodeCommand, encodeHistoryEntry } from './encode-records.js';
+import { diffOf, shownChange } from './shown-change.js';
 
 /** Maximum number of entries per list, whatever the request says. */
 const MAX_LISTED = 10_000;
@@ -42,6 +43,8 @@ export async function why(
   const { verify } = file.record.value;
   const budget = new Budget(Math.min(limit, MAX_LISTED));
   const lookedUp = await lookUp(file, budget, keys, clock);
+  const change = shownChange(file, status);
+  const excerpt = change?.excerpt;
   const explained: RenderWhyResponse = {
     status,
     file: resource.position.file,
@@ -56,15 +59,16 @@ export async function why(
     caused: caused && encodeHistoryEntry(caused, resource.dest),
     reconciles: entries.map((entry) => encodeHistoryEntry(entry, resource.dest)),
     verify: verify && encodeCommand(verify),
-    // Beside the reason `Modified`, the diff of an earlier change would pass for the edit.
-    diff: status.status?.reason?.code === 'Modified' && !history.isExcerptOfEdit ? '' : lastDiff(file),
+    diff: excerpt === undefined ? '' : diffOf(file.dest, excerpt),
+    diffOutcome: change?.outcome ?? DiffOutcome.UNSPECIFIED,
+    diffRevision: change?.revision ?? 0,
     diffIsPrivate: history.isPrivate,
-    sensitive: status.sensitive || history.excerpt?.isSensitive === true,
+    sensitive: status.sensitive || [excerpt, history.written?.excerpt].some((one) => one?.isSensitive),
     content: undefined,
     templates: [],
     hookOutput: '',
   };
-  const diffIsForeign = history.excerpt?.isForeign === true;
+  const diffIsForeign = excerpt?.isForeign === true;
   return { ...(explained.sensitive && !reveal ? withoutContent(explained) : explained), diffIsForeign };
 }
 
@@ -83,17 +87,6 @@ function withoutContent(explained: RenderWhyResponse): RenderWhyResponse {
     directories: only(directories, ({ names }) => names > 0),
     others: only(others, ({ kind, state }) => kind === 'variable' && state === IS_SET),
   };
-}
-
-/** What the last change was, written or not; '' if that isn't known, or the content isn't text. */
-function lastDiff({ history: { excerpt }, dest }: ManagedFile): string {
-  if (excerpt === undefined) return '';
-  const diff = unifiedDiff(dest, excerpt.before, excerpt.after) ?? '';
-  return diff.replace(
-    /^@@ -(\d+)(,\d+)? \+(\d+)/gm,
-    (_, old: string, count: string | undefined, now: string) =>
-      `@@ -${Number(old) + excerpt.skipped}${count ?? ''} +${Number(now) + excerpt.skipped}`,
-  );
 }
 
 type LookedUp = Pick<RenderWhyResponse, 'keys' | 'globs' | 'directories' | 'newest' | 'hasRevisions'>;

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
-import { USER_HEADER } from '../../lib/index.js';
+import { MESSAGE_HEADER, USER_HEADER } from '../../lib/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import {
   accountNameOf,
@@ -60,6 +60,10 @@ export class GrpcCaller implements Caller {
 
   get claimedUser(): string {
     return percentDecoded(this.#stream.headers.get(USER_HEADER) ?? '');
+  }
+
+  get encodedMessage(): string | undefined {
+    return this.#stream.headers.get(MESSAGE_HEADER);
   }
 
   get credentials(): Credentials {

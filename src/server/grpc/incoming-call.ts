@@ -4,6 +4,7 @@ import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import { framedParts, MessageReader, tooLarge } from '../../proto/index.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 import type { RequestQueue } from '../listener/request-queue.js';
+import { deserializeRequest } from '../methods/nesting.js';
 import {
   type Definition,
   EncodedMessage,
@@ -196,8 +197,9 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
   #decode(message: Buffer): void {
     let request: unknown;
     try {
-      request = this.#method.definition.requestDeserialize(message);
+      request = deserializeRequest(this.#method.definition, message);
     } catch (error) {
+      if (error instanceof ConfetdError) throw error;
       throw new ConfetdError('internal', `grpc: error unmarshalling request: ${messageOf(error)}`);
     }
     this.#method.counts?.received();

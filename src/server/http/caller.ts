@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { unescape as percentDecoded } from 'node:querystring';
 import { TLSSocket } from 'node:tls';
-import { USER_HEADER } from '../../lib/index.js';
+import { MESSAGE_HEADER, USER_HEADER } from '../../lib/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { accountNameOf, accountOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
 import { presentedPageToken } from '../authorization/page-token.js';
@@ -87,6 +87,10 @@ export class GatewayCaller extends HttpCaller {
 
   get claimedUser(): string {
     return percentDecoded(this.request.headers[USER_HEADER]?.toString() ?? '');
+  }
+
+  get encodedMessage(): string | undefined {
+    return this.request.headers[MESSAGE_HEADER]?.toString();
   }
 
   /** Undefined for requests through a proxy, like `accountName`. */

@@ -1,14 +1,15 @@
 import { printable } from '../../lib/text/index.js';
 import type { ResourceStatus } from '../../proto/generated/render.js';
-import { type BriefStatus, isProblem, stateName } from '../../proto/index.js';
+import { type BriefStatus, stateName } from '../../proto/index.js';
+import { fails } from '../../success/index.js';
 import { type Reply, text } from './response.js';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
 const MAX_LINES = 1_000;
 
 /**
- * `/readyz/render`: status 200 if every file is up to date, no hook has failed, the
- * key source is reachable, and conf.d and the templates have no errors. Otherwise 503 with a line for each file that
+ * `/readyz/render`: status 200 unless a problem of a file, a hook, the key source, conf.d or a template fails the column
+ * `ready` of the table in `success/`. Otherwise 503 with a line for each file that
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. Of many pending
  * files, only the first ones have a line. `?dest=PATH` checks only one file and its configuration, with status 404
  * if no resource has this destination; `?verbose` lists all files.
@@ -36,30 +37,35 @@ function evaluate(
   if (typeof status === 'string') return { status: 503, lines: [tsvField(status)] };
   const { notableFiles, unlistedPending = 0, filesKnown, configErrors } = status;
   const selected = dest === null ? notableFiles : notableFiles.filter((resource) => resource.dest === dest);
-  const notReady = selected.filter((resource) => stateName(resource.status) !== 'up_to_date');
-  const hooks = dest === null ? status.hooks.map((hook) => ({ ...hook, dest: `hook ${hook.name}` })) : [];
-  // A hook that is running doesn't make the host less ready, unlike one that has yet to reach the store.
-  const stuckHooks = hooks.filter(
-    (hook) => isProblem(stateName(hook.status)) || hook.status?.reason?.code === 'HookWaiting',
-  );
-  const shown = (verbose ? [...selected, ...hooks] : [...notReady, ...stuckHooks]).map(formatResource);
-  const errors = (dest === null ? configErrors : []).map((error) => `config error\t${tsvField(error)}`);
+  const hooks = (dest === null ? status.hooks : []).map((hook) => ({ ...hook, dest: `hook ${hook.name}` }));
+  const notReady = [
+    ...selected.filter(({ status }) => fails({ ...status }, 'ready')),
+    ...hooks.filter(({ status }) => fails({ ...status, isOfHook: true }, 'ready')),
+  ];
   if (selected.length === 0 && dest !== null && filesKnown)
     return { status: 404, lines: [`no resource has dest ${tsvField(dest)}`] };
   // The files of a resource with `for_each` (one per matching key) are known only after the keys have been loaded.
   const starting = !filesKnown && (dest === null || selected.length === 0);
-  // While no changes of keys arrive, files that were up to date may be stale.
-  const lost = status.sourceState === 'lost' && !starting;
+  const ofDaemon = [
+    ...(status.sourceState === 'lost' && !starting
+      ? [{ code: 'SourceLost', line: `source lost\t${tsvField(status.sourceError)}` }]
+      : []),
+    ...(starting
+      ? [{ code: 'Applying', line: `the keys are not loaded yet${sourceErrorSuffix(status)}` }]
+      : []),
+    ...(dest === null ? configErrors : []).map((error) => ({
+      code: 'ConfigInvalid',
+      line: `config error\t${tsvField(error)}`,
+    })),
+  ].filter((reason) => fails({ reason }, 'ready'));
   const lines = [
-    ...shown,
+    ...(verbose ? [...selected, ...hooks] : notReady).map(formatResource),
     ...(unlistedPending > 0 ? [`more pending files\t${unlistedPending}`] : []),
-    ...(lost ? [`source lost\t${tsvField(status.sourceError)}`] : []),
-    ...(starting ? [`the keys are not loaded yet${sourceErrorSuffix(status)}`] : []),
-    ...errors,
+    ...ofDaemon.map(({ line }) => line),
   ];
-  if (notReady.length + stuckHooks.length > 0 || starting || lost || errors.length > 0)
-    return { status: 503, lines };
-  return { status: 200, lines: [...lines, 'ok'] };
+  return notReady.length + ofDaemon.length > 0
+    ? { status: 503, lines }
+    : { status: 200, lines: [...lines, 'ok'] };
 }
 
 function sourceErrorSuffix({ sourceError }: BriefStatus): string {

@@ -112,7 +112,7 @@ export class Http2Connection implements StreamOwner {
     const session = this.#session;
     if (session.destroyed) return;
     const onAnswer = (error: Error | null) => error ?? onAck();
-    // Node.js sends no PING while it drains a session. An empty SETTINGS frame must be acknowledged too.
+    // Node.js 20 to 26 sends no PING after a graceful GOAWAY. An empty SETTINGS frame must be acknowledged too.
     if (session.closed) session.settings({}, onAnswer);
     else session.ping(onAnswer);
   }

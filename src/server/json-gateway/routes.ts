@@ -16,6 +16,7 @@ import { GatewayCaller } from '../http/caller.js';
 import { type Reply, sendChunked } from '../http/response.js';
 import type { HttpRequest, Route, Verb } from '../http/router.js';
 import { maxReceiveBytes } from '../methods/limits.js';
+import { deserializeRequest } from '../methods/nesting.js';
 import type { ApiVersions } from '../methods/versions.js';
 import { GatewayErrors } from './errors.js';
 import { type Json, JsonReader } from './json-reader.js';
@@ -167,6 +168,6 @@ function jsonReader(body: Buffer, { limits }: GatewayContext): JsonReader {
 function decode({ definition, messages }: GatewayMethod, json: Json, { limits }: GatewayContext): unknown {
   const encoded = jsonToProtobuf(messages.request, json);
   const max = maxReceiveBytes(limits);
-  if (encoded.length <= max) return definition.requestDeserialize(encoded);
+  if (encoded.length <= max) return deserializeRequest(definition, encoded);
   throw tooLarge(encoded.length, max);
 }

@@ -1,5 +1,5 @@
-import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { readSmallFile } from '../../lib/fs/index.js';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import {
@@ -156,7 +156,7 @@ async function readRevoked(file: string, flag: string, clock: Clock): Promise<Re
 
 async function read(file: string, flag: string): Promise<PemFile> {
   try {
-    return { name: `${flag} ${file}`, pem: await readFile(file) };
+    return { name: `${flag} ${file}`, pem: await readSmallFile(file) };
   } catch (error) {
     const reason = systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error);
     throw new ConfetdError('usage', `${flag} ${file}: ${reason}`, { cause: error });

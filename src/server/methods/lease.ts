@@ -7,6 +7,7 @@ import type {
 } from '../../proto/generated/etcd_rpc.js';
 import { type Accesses, type AccessPolicy, requirePermission } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
+import { withMessage } from './change-message.js';
 import type { MemberGate, ServiceMethods } from './method.js';
 import type { ResponseHeaders } from './response-headers.js';
 import { checkLeaseGrant } from './validation.js';
@@ -45,7 +46,7 @@ export function leaseMethods({
     }),
     leaseRevoke: gate.method({
       permission: accesses.leaseWrite,
-      run: (request, principal) => member.leaseRevoke(request, principal),
+      run: withMessage(member, (request, principal) => member.leaseRevoke(request, principal)),
     }),
     leaseKeepAlive: gate.stream({
       permission: accesses.leaseWrite,

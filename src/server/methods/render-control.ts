@@ -3,6 +3,7 @@ import type {
   RejectedValue,
   RenderAcceptResponse,
   RenderHostResponse,
+  RenderPauseResponse,
   RenderPreviewRequest,
   RenderPreviewResponse,
   RenderRefreshResponse,
@@ -10,7 +11,7 @@ import type {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
-import type { BriefStatus, FileSelection } from '../../proto/index.js';
+import type { BriefStatus, FileSelection, StatusForCaller } from '../../proto/index.js';
 import type { ContentOrigin } from '../authorization/visibility.js';
 
 export interface Explanation extends RenderWhyResponse {
@@ -20,11 +21,13 @@ export interface Explanation extends RenderWhyResponse {
 
 /** The interface of the daemon's renderer for the API; the renderer itself runs in a worker thread. */
 export interface RenderControl {
-  /** Examines all files and services first. */
-  status(): Promise<RenderStatusResponse>;
+  /** Examines all files and services first. A poll repeats no failed check or probe. */
+  status(isPoll?: boolean): Promise<RenderStatusResponse>;
+  /** Fails with the name of a slow template if that keeps the renderer from answering the call. */
+  unlessBlocked?<T>(call: Promise<T>): Promise<T>;
   briefStatus(files?: FileSelection): Promise<BriefStatus>;
   /** The daemon's place in the fleet. With `readStatus`, the only host adds the records that it derives from that status. */
-  host(readStatus?: () => Promise<RenderStatusResponse>): Promise<RenderHostResponse>;
+  host(readStatus?: () => Promise<StatusForCaller>): Promise<RenderHostResponse>;
   /**
    * Explains what a file is rendered from, selected by its path or else by its resource. Each list has at most `limit`
    * entries. With `reveal`, sensitive values aren't redacted. With `texts`, the file and its templates are included.
@@ -32,7 +35,7 @@ export interface RenderControl {
   why(dest: string, resource: string, limit: number, reveal?: boolean, texts?: boolean): Promise<Explanation>;
   origins(): Promise<FileOrigins>;
   /** Pauses a file or a hook, or all for undefined, for `forMs` milliseconds; 0 pauses until it is resumed. */
-  pause(dest: string | undefined, forMs: number, by: string): Promise<void>;
+  pause(dest: string | undefined, forMs: number, by: string): Promise<RenderPauseResponse>;
   /** Ends the pause of a file or a hook, or all pauses for undefined. */
   resume(dest: string | undefined): Promise<void>;
   /**
@@ -72,7 +75,7 @@ export interface RenderControl {
     reveal?: boolean,
   ): Promise<readonly (RejectedValue & { readonly newFile?: ContentOrigin })[]>;
   /** Shows how files would change if keys had other values. */
-  preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
+  preview(request: RenderPreviewRequest, mayRead: CheckRequest['mayRead']): Promise<RenderPreviewResponse>;
   /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */
   check(request: CheckRequest): Promise<RenderPreviewResponse>;
 }

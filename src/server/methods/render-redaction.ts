@@ -5,16 +5,17 @@ import {
   FileText,
   FileText_Omission,
   type HookStatus,
+  type Problem,
   Reason_Quotes as Quotes,
   Reason,
   type RenderPreviewResponse,
-  type RenderProblem,
   type RenderReconcile,
   type RenderStatusResponse,
   type RenderWaitResponse,
   type RenderWhyResponse,
   type ResourceStatus,
   type ServiceStatus,
+  ServiceStatus_Result,
   type Status,
 } from '../../proto/generated/render.js';
 import { isHalt, problemsOfStatus } from '../../proto/index.js';
@@ -45,7 +46,9 @@ function noteFor(viewer: Viewer, note: string): string {
 /** What health checks and metrics, which need no user, may know of a file or a hook: its state and the codes. */
 export function redactStatus(status: Status, message: string): Status {
   return mapReasons(status, (reason) =>
-    reason.quotes === Quotes.NOTHING ? reason : Reason.fromPartial({ code: reason.code, message }),
+    reason.quotes === Quotes.NOTHING
+      ? reason
+      : Reason.fromPartial({ code: reason.code, message, isOptional: reason.isOptional }),
   );
 }
 
@@ -118,34 +121,32 @@ export class Redactor {
     includesEarlier = false,
   ): RenderWaitResponse {
     const hookNamed = (dest: string) => hooks.find(({ name }) => name === dest);
-    const isShown = ({ dest }: { readonly dest: string }): boolean =>
-      this.#shows(hookNamed(dest) ?? this.#originOf(dest));
-    const redact = ({ dest, state, reason, previousFile, mayRead }: RenderProblem): RenderProblem => ({
-      dest,
-      state,
-      previousFile,
-      mayRead,
-      reason: dest === '' || hookNamed(dest) ? reason : reason && this.#reason(reason, dest),
-    });
-    const redactNotice = (notice: RenderProblem) => {
-      const { dest, reason } = notice;
+    const isShown = (dest: string): boolean => this.#shows(hookNamed(dest) ?? this.#originOf(dest));
+    const redact = (problem: Problem): Problem => {
+      const { subject, reason } = problem;
+      return subject === '' || hookNamed(subject)
+        ? problem
+        : { ...problem, reason: reason && this.#reason(reason, subject) };
+    };
+    const redactNotice = (notice: Problem) => {
+      const { subject: dest, reason } = notice;
       const staleList = dest === '' && isWarning(notice) && reason?.item;
       if (staleList) return this.#showsPrefix(staleList) ? notice : { ...notice, reason: hideList(reason) };
       if (dest === '' && reason && isHalt(reason)) {
         const halt = this.#halt(reason);
         return halt ? { ...notice, reason: halt } : [];
       }
-      return isShown(notice) ? redact(notice) : hideNotice(notice);
+      return isShown(dest) ? redact(notice) : hideNotice(notice);
     };
-    const shown = result.problems.filter(isShown).map(redact);
+    const shown = result.problems.filter((one) => isShown(one.subject)).map(redact);
     // One entry stands for all hidden errors of a file, or of the configuration.
     const hidden = new Map(
-      result.problems.filter((one) => !isShown(one)).map((one) => [one.dest, hideProblem(one)]),
+      result.problems.filter((one) => !isShown(one.subject)).map((one) => [one.subject, hideProblem(one)]),
     ).values();
     return {
       ...result,
       // A file without a latency wasn't written for the caller's revision, so it is listed only if the caller may see it.
-      files: result.files.filter((file) => file.latencyMs !== undefined || isShown(file)),
+      files: result.files.filter((file) => file.latencyMs !== undefined || isShown(file.dest)),
       problems: sortedBySeverity(includesEarlier ? [...hidden, ...shown] : [...shown, ...hidden]),
       notices: result.notices.flatMap(redactNotice),
       moreNotices: this.#shows(WHOLE_HOST) ? result.moreNotices : 0,
@@ -268,11 +269,11 @@ function redactDiff<File extends { readonly diff?: string | undefined; readonly 
     : { ...file, diff: '', diffIsPrivate: true };
 }
 
-function hideProblem(problem: RenderProblem): RenderProblem {
+function hideProblem(problem: Problem): Problem {
   return {
     ...problem,
     reason: Reason.fromPartial({
-      message: `${problem.dest === '' ? 'conf.d or a template has' : 'there is'} an error, which this user may not see`,
+      message: `${problem.subject === '' ? 'conf.d or a template has' : 'there is'} an error, which this user may not see`,
     }),
   };
 }
@@ -283,10 +284,12 @@ function hideList(reason: Reason | undefined): Reason {
 }
 
 /** Keeps only the code of a warning that puts the change in doubt. */
-function hideNotice({ dest, state, reason }: RenderProblem): readonly RenderProblem[] {
+function hideNotice({ subject, state, reason }: Problem): readonly Problem[] {
   if (reason === undefined || caveatOf(reason) === undefined) return [];
   const { code, summary, caveat } = reason;
-  return [{ dest, state, reason: Reason.fromPartial({ code, summary, caveat, message: summary }) }];
+  return [
+    { subject, state, more: 0, reason: Reason.fromPartial({ code, summary, caveat, message: summary }) },
+  ];
 }
 
 /** Without an exit status, the outcome is the reason that a service has given. */
@@ -304,7 +307,8 @@ function redactService(service: ServiceStatus | undefined, note: string | undefi
     at,
     revision,
     result,
-    reason: note,
+    // A note in place of the reason would make a success look like a hidden error.
+    reason: result === ServiceStatus_Result.ACTIVE ? '' : note,
     output: '',
     steps: [],
     restored: redactService(restored, note),

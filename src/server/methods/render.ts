@@ -1,7 +1,15 @@
-import { ConfetdError, codeOf, etcdError, MAX_NAME_LENGTH, REPORTS_PERMISSION } from '../../lib/index.js';
+import {
+  ConfetdError,
+  codeOf,
+  etcdError,
+  groupsOf,
+  MAX_NAME_LENGTH,
+  REPORTS_PERMISSION,
+} from '../../lib/index.js';
 import { accountName } from '../../lib/linux/index.js';
 import { byteText } from '../../lib/text/index.js';
 import {
+  type Controllable,
   type RenderPreviewRequest,
   type RenderService,
   RenderStatusResponse,
@@ -21,7 +29,7 @@ import { joinProblems, type OwnProblems } from '../problems/list.js';
 import { publicProblems } from '../problems/reasons.js';
 import type { ServiceMethods } from './method.js';
 import type { RenderAuthorizer } from './render-authorizer.js';
-import type { RenderControl } from './render-control.js';
+import type { CheckRequest, RenderControl } from './render-control.js';
 import { Redactor, redactPreview } from './render-redaction.js';
 
 /** As many keys as etcd allows in a transaction by default. */
@@ -65,20 +73,46 @@ export function renderMethods(
     return dest;
   };
 
+  /** The same rule as `authorizedDest`, so that the web page offers no control that would be denied. */
+  const controllable = (principal: Principal, { resources, hooks }: RenderStatusResponse): Controllable => {
+    try {
+      if (authorizer.allows(principal, [''], 'write')) return { all: true, dests: [] };
+    } catch (error) {
+      // A daemon without users denies all controls to this caller.
+      if (codeOf(error) === 'permission_denied') return { all: false, dests: [] };
+      throw error;
+    }
+    if (!authorizer.allows(principal, REPORTS, 'read')) return { all: false, dests: [] };
+    const notable = [...resources, ...hooks.map((hook) => ({ ...hook, dest: hook.name }))].filter(
+      ({ status }) => (status?.reason ?? status?.warnings[0]) !== undefined,
+    );
+    const dests = groupsOf(notable, ({ subtrees }) => JSON.stringify(subtrees))
+      .filter(([{ subtrees }]) => authorizer.allows(principal, subtrees, 'write'))
+      .flatMap((same) => same.map(({ dest }) => dest));
+    return { all: false, dests };
+  };
+
   return {
     status: authorizer.method({
       permission: 'user',
-      run: async ({ onlySensitiveSubtrees, brief }, principal, caller) => {
+      run: async ({ onlySensitiveSubtrees, brief, poll }, principal, caller) => {
         const viewer = await identify(principal, caller);
         if (onlySensitiveSubtrees) {
           const { sensitiveSubtrees } = await render.briefStatus('none');
           return RenderStatusResponse.fromPartial({ sensitiveSubtrees });
         }
-        const status = brief ? briefResponse(await render.briefStatus()) : await render.status();
+        const call = brief ? render.briefStatus().then(briefResponse) : render.status(poll);
+        // The template may be that of any file.
+        const namesTemplate = !brief && !poll && maySee(viewer, 'status', WHOLE_HOST);
+        const status = await ((namesTemplate ? render.unlessBlocked?.(call) : undefined) ?? call);
         const visible = seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
         const own = (await ownProblems?.()) ?? [];
         const seesOwn = viewer.isUser || maySee(viewer, 'status', WHOLE_HOST);
-        return { ...visible, problems: joinProblems(seesOwn ? own : publicProblems(own), visible) };
+        return {
+          ...visible,
+          problems: joinProblems(seesOwn ? own : publicProblems(own), visible),
+          ...(poll && { controllable: controllable(principal, visible) }),
+        };
       },
     }),
     host: authorizer.method({
@@ -88,9 +122,11 @@ export function renderMethods(
         return await render.host(async () => {
           const viewer = await identify(principal, caller);
           if (!viewer.mayRead(REPORTS)) throw etcdError('permissionDenied');
-          // A user gets what the store would show. A report without the hidden files could be falsely up to date.
+          // The report counts the hidden files too, because it could be falsely up to date without them.
           const status = await render.status();
-          return viewer.isUser || seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
+          if (seesAllQuotes(viewer)) return { status };
+          const visible = (await redactorFor(viewer)).status(status);
+          return viewer.isUser ? { status, visible } : { status: visible };
         });
       },
     }),
@@ -163,8 +199,7 @@ export function renderMethods(
       check: ({ forMs }) => checkNotNegative('for_ms', forMs),
       run: async (request, principal, caller) => {
         const dest = await authorizedDest(principal, request);
-        await render.pause(dest, request.forMs, await authorOf(principal, caller));
-        return {};
+        return await render.pause(dest, request.forMs, await authorOf(principal, caller));
       },
     }),
     resume: authorizer.method({
@@ -236,13 +271,13 @@ export function renderMethods(
         if (!isPast && !viewer.isUser && !viewer.hasPageToken)
           throw new ConfetdError(
             'failed_precondition',
-            'confetd: a preview shows parts of files, so it requires users: see docs/how-to/users.md',
+            'confetd: a preview shows parts of files, so it requires users: see docs/how-to/access.md',
           );
         // With the token, a preview shows what a check would show to the same caller.
-        const asksForSecrets = viewer.hasPageToken;
-        const preview = redactPreview({ ...viewer, asksForSecrets }, await render.preview(request));
+        const asking = { ...viewer, asksForSecrets: viewer.hasPageToken };
+        const preview = redactPreview(asking, await render.preview(request, visibleTo(asking)));
         // These are about the files and items of all users, whatever the keys are.
-        return maySee(viewer, 'status', WHOLE_HOST) ? preview : { ...preview, more: 0, errors: [] };
+        return maySee(viewer, 'status', WHOLE_HOST) ? preview : { ...preview, errors: [] };
       },
     }),
     check: authorizer.method({
@@ -262,13 +297,17 @@ export function renderMethods(
         const response = await render.check({
           keys,
           requester: { user: principal.user, address: caller.address, account: await caller.account?.() },
-          mayRead: (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees })),
+          mayRead: visibleTo(viewer),
           reveal,
         });
         return { ...redactPreview(viewer, response), mayReveal };
       },
     }),
   };
+}
+
+function visibleTo(viewer: Viewer): CheckRequest['mayRead'] {
+  return (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees }));
 }
 
 /** Names the caller's user, else the certificate, else the account on this host, else the address. */

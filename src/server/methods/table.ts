@@ -17,6 +17,7 @@ import type { Snapshots } from '../../store/snapshot/index.js';
 import type { Registry } from '../metrics-registry/registry.js';
 import type { OwnProblems } from '../problems/list.js';
 import { type AuthMethods, authMethods } from './auth.js';
+import { withMessage } from './change-message.js';
 import { clusterViewMethods } from './cluster-view.js';
 import { electionMethods } from './concurrency/election.js';
 import { lockMethods } from './concurrency/lock.js';
@@ -120,17 +121,17 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
       put: gate.method({
         permission: accesses.put,
         check: (request) => checkPut(request, limits),
-        run: (request, principal) => member.put(request, principal),
+        run: withMessage(member, (request, principal) => member.put(request, principal)),
       }),
       deleteRange: gate.method({
         permission: accesses.deleteRange,
         check: (request) => checkDeleteRange(request, limits),
-        run: (request, principal) => member.deleteRange(request, principal),
+        run: withMessage(member, (request, principal) => member.deleteRange(request, principal)),
       }),
       txn: gate.method({
         permission: accesses.txn,
         check: (request) => checkTxn(request, limits),
-        run: (request, principal) => member.txn(request, principal),
+        run: withMessage(member, (request, principal) => member.txn(request, principal)),
       }),
       compact: gate.method({
         permission: 'root',

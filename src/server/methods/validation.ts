@@ -16,6 +16,7 @@ import {
 import type { ChangesRequest } from '../../proto/generated/history.js';
 import { checkKey, MAX_ENCODED_KEY_BYTES } from '../../store/mvcc/index.js';
 import type { ApiLimits } from './limits.js';
+import { MAX_TXN_DEPTH, nestedTooDeeply } from './nesting.js';
 import { checkWriteConflicts } from './txn-conflicts.js';
 
 type RequestLimits = Pick<ApiLimits, 'maxTxnOps' | 'maxRequestBytes'>;
@@ -83,7 +84,7 @@ export function checkDeleteRange(request: DeleteRangeRequest, { maxRequestBytes 
  * order.
  */
 export function checkTxn(request: TxnRequest, { maxTxnOps, maxRequestBytes }: RequestLimits): void {
-  checkTree(request, maxTxnOps, { remaining: maxTxnOps * NESTED_OPS_FACTOR });
+  checkTree(request, maxTxnOps, { remaining: maxTxnOps * NESTED_OPS_FACTOR }, 1);
   checkWriteConflicts(request.success);
   checkWriteConflicts(request.failure);
   if (maxEncodedBytes(request) > maxRequestBytes)
@@ -107,18 +108,19 @@ function checkDeleteOp(request: DeleteRangeRequest): void {
   if (request.key.length === 0) throw etcdError('emptyKey');
 }
 
-function checkTree(txn: TxnRequest, maxOps: number, budget: { remaining: number }): void {
+function checkTree(txn: TxnRequest, maxOps: number, budget: { remaining: number }, depth: number): void {
+  if (depth > MAX_TXN_DEPTH) throw nestedTooDeeply();
   const ops = Math.max(txn.compare.length, txn.success.length, txn.failure.length);
   if (ops > maxOps) throw etcdError('tooManyOps');
   budget.remaining -= txn.compare.length + txn.success.length + txn.failure.length;
   if (budget.remaining < 0) throw etcdError('tooManyOps');
   for (const compare of txn.compare) if (compare.key.length === 0) throw etcdError('emptyKey');
   // The operations of this level reduce the budget of the nested levels.
-  for (const op of txn.success) checkOp(op, maxOps - ops, budget);
-  for (const op of txn.failure) checkOp(op, maxOps - ops, budget);
+  for (const op of txn.success) checkOp(op, maxOps - ops, budget, depth);
+  for (const op of txn.failure) checkOp(op, maxOps - ops, budget, depth);
 }
 
-function checkOp({ request }: RequestOp, maxOps: number, budget: { remaining: number }): void {
+function checkOp({ request }: RequestOp, maxOps: number, budget: { remaining: number }, depth: number): void {
   switch (request?.$case) {
     case 'requestRange':
       checkRange(request.value);
@@ -130,7 +132,7 @@ function checkOp({ request }: RequestOp, maxOps: number, budget: { remaining: nu
       checkDeleteOp(request.value);
       break;
     case 'requestTxn':
-      checkTree(request.value, maxOps, budget);
+      checkTree(request.value, maxOps, budget, depth + 1);
       break;
     case undefined:
       throw etcdError('keyNotFound');

@@ -1,11 +1,11 @@
 // Every problem that the main thread finds: those of a member, of the daemon's certificates, and a renderer that fails as a
-// whole. The renderer's own reasons are in render/model/reasons/. To add one, add a row here and in docs/reference/states.md.
+// whole. The renderer's own reasons are in render/model/reasons/. To add one, add a row here and in success/table.ts.
 
 import { humanBytes, plural } from '../../lib/text/index.js';
 import { Problem } from '../../proto/generated/render.js';
-import type { ProblemClass } from '../../proto/index.js';
+import { type Code, carriedGrades } from '../../success/index.js';
 
-interface Row<Fields> extends ProblemClass {
+interface Row<Fields> {
   /** A fixed phrase that quotes nothing. */
   readonly summary: string;
   /** All members report the same, so the message doesn't depend on being shown with the name of one. */
@@ -28,17 +28,15 @@ interface Detail {
 const detailOf = ({ detail }: Detail): string => detail;
 const FREE_DISK = 'Free space on that disk, or repair it. The member then continues by itself';
 const FREE_STORE =
-  'Delete keys that are not needed and run `confetctl compaction --latest`, or restart all members with a larger --quota-backend-bytes: see docs/how-to/space.md';
+  'Delete keys that are not needed and run `confetctl compaction --latest`, or restart all members with a larger --quota-backend-bytes: see docs/how-to/recover.md';
 const RENEW = [
   'Replace the file; no restart is needed. If `certs init` has made it, run `confetctl certs renew` there, and copy the files to the hosts',
-  'With --auto-tls or --peer-auto-tls, restart confetd. For a CA, see docs/how-to/tls.md',
+  'With --auto-tls or --peer-auto-tls, restart confetd. For a CA, see docs/how-to/access.md',
 ];
 
 export const DAEMON_REASONS = {
   NoLeader: row<{ readonly name: string; readonly lostMajority: string | undefined }>({
     summary: 'the member knows no leader',
-    severity: 'critical',
-    isError: true,
     isOfCluster: true,
     isPublic: true,
     message: ({ name, lostMajority }) =>
@@ -55,8 +53,6 @@ export const DAEMON_REASONS = {
   }),
   MemberDown: row<Detail>({
     summary: 'a member is down or cut off',
-    severity: 'warning',
-    isError: true,
     isOfCluster: true,
     isPublic: true,
     message: detailOf,
@@ -64,8 +60,6 @@ export const DAEMON_REASONS = {
   }),
   MemberNotStarted: row<{ readonly urls: readonly string[]; readonly areLearners: boolean }>({
     summary: 'a member has never started',
-    severity: 'warning',
-    isError: true,
     isOfCluster: true,
     message: ({ urls, areLearners }) =>
       `the ${areLearners ? 'learner' : 'member'} at ${urls.join(', ')} was added, but has never started`,
@@ -75,29 +69,23 @@ export const DAEMON_REASONS = {
   }),
   SecondCluster: row<{ readonly name: string; readonly claimedBy: string }>({
     summary: 'another cluster takes this member for its own',
-    severity: 'warning',
-    isError: true,
     isOfCluster: true,
     message: ({ name, claimedBy }) =>
       `${name} is a cluster of its own, but another cluster, with a member at ${claimedBy}, takes it for one of its members. Was ${name} reinstalled? Changes in one cluster don't reach the other`,
     steps: ({ name }) => [
       "First check which cluster has the right keys: run `confetctl get --prefix ''` on a member of each",
       `If the other cluster has them, let ${name} join it, which discards the keys of ${name}: run \`confetctl member remove\` and \`confetctl member add\` there, and follow "Replace one member" in docs/how-to/recover.md`,
-      `If ${name} has them, stop confetd on the other members, and add them as new ones: see docs/how-to/add-a-host.md`,
+      `If ${name} has them, stop confetd on the other members, and add them as new ones: see docs/how-to/cluster.md`,
     ],
   }),
   StoreFull: row({
     summary: 'the store is full',
-    severity: 'critical',
-    isError: true,
     isOfCluster: true,
     message: () => "the store is full, so it refuses writes, including the hosts' reports",
     steps: () => [FREE_STORE, 'Then run `confetctl alarm disarm`'],
   }),
   StoreNearlyFull: row<{ readonly usedBytes: number; readonly quotaBytes: number }>({
     summary: 'the store is nearly full',
-    severity: 'critical',
-    isError: false,
     isOfCluster: true,
     message: ({ usedBytes, quotaBytes }) =>
       `the store is nearly full, with ${humanBytes(usedBytes)} of ${humanBytes(quotaBytes)}`,
@@ -105,8 +93,6 @@ export const DAEMON_REASONS = {
   }),
   StoreCorrupt: row({
     summary: "the members' keys differ",
-    severity: 'critical',
-    isError: true,
     isOfCluster: true,
     message: () => "the members' keys differ, so the store refuses all reads and writes",
     steps: () => [
@@ -116,79 +102,63 @@ export const DAEMON_REASONS = {
   }),
   MemberDiskFull: row<Detail>({
     summary: "the member's disk is full",
-    severity: 'critical',
-    isError: false,
     message: ({ detail }) => `${detail}, so this member will soon stop applying changes`,
     steps: () => [FREE_DISK],
   }),
   MemberStalled: row<Detail>({
     summary: "the member can't apply changes",
-    severity: 'critical',
-    isError: true,
     message: detailOf,
     steps: () => [FREE_DISK],
   }),
   BackupFailed: row<Detail>({
     summary: 'no snapshot was saved',
-    severity: 'warning',
-    isError: true,
     message: detailOf,
     steps: () => ['Remove the cause there. The member tries again within ten minutes'],
   }),
   BackupOverdue: row({
     summary: 'a snapshot is overdue',
-    severity: 'warning',
-    isError: false,
     message: () => 'a scheduled snapshot has neither been saved nor failed',
     steps: () => ['Check that the disk of --snapshot-dir responds'],
   }),
   TlsCertificateExpires: row<{ readonly days: number }>({
     summary: 'a certificate of the daemon expires soon',
-    severity: 'warning',
-    isError: false,
     isPublic: true,
     message: ({ days }, flag) => `the certificate of ${flag} expires in ${plural(days, 'day')}`,
     steps: () => RENEW,
   }),
   TlsCertificateExpired: row({
     summary: 'a certificate of the daemon has expired',
-    severity: 'warning',
-    isError: true,
     isPublic: true,
     message: (_, flag) => `the certificate of ${flag} has expired, so new connections fail`,
     steps: () => RENEW,
   }),
   TlsFilesUnusable: row<Detail>({
     summary: "the daemon's TLS files can't be used",
-    severity: 'warning',
-    isError: false,
     message: ({ detail }) => `${detail}; the previous TLS files stay in use, but a restart would fail`,
     steps: () => ["Correct the files, and let confetd's account read them. No restart is needed"],
   }),
   RendererDown: row<Detail>({
     summary: 'the renderer has stopped or does not respond',
-    severity: 'warning',
-    isError: true,
     message: ({ detail }) => `no file is updated: ${detail}`,
     steps: () => ["See confetd's log for the cause, and restart confetd if the renderer doesn't come back"],
   }),
-} as const;
+} satisfies Partial<Record<Code, unknown>>;
 
 type Reasons = typeof DAEMON_REASONS;
-type FieldsOf<Code extends keyof Reasons> = Reasons[Code] extends Row<infer Fields> ? Fields : never;
+type FieldsOf<Name extends keyof Reasons> = Reasons[Name] extends Row<infer Fields> ? Fields : never;
 
-export function problemOf<Code extends keyof Reasons>(
-  code: Code,
-  fields: FieldsOf<Code>,
+export function problemOf<Name extends keyof Reasons>(
+  code: Name,
+  fields: FieldsOf<Name>,
   subject = '',
 ): Problem {
   const entry: Row<unknown> = DAEMON_REASONS[code];
-  const { summary, severity, isError, isOfCluster } = entry;
+  const { summary, isOfCluster } = entry;
   const steps = entry.steps(fields).map((text) => ({ text }));
   return Problem.fromPartial({
     subject,
     scope: isOfCluster && 'cluster',
-    reason: { code, summary, severity, isError, message: entry.message(fields, subject), steps },
+    reason: { code, summary, ...carriedGrades({ code }), message: entry.message(fields, subject), steps },
   });
 }
 

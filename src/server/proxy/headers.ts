@@ -66,9 +66,14 @@ export function forwardedToken(presented: unknown): string {
   return typeof token === 'string' && /^[ -~]*$/.test(token) ? token.trim() : '';
 }
 
-/** Gives a caller without a token the error for a missing one, where etcd has rejected the empty one. */
+/** Whether etcd has rejected the empty token that stands for a caller without one. */
+export function rejectsEmptyToken(message: unknown, token: string): boolean {
+  return token === '' && message === etcdMessage('invalidAuthToken');
+}
+
+/** Gives a caller without a token the error for a missing one. */
 export function statusForCaller(headers: IncomingHttpHeaders, token: string): IncomingHttpHeaders {
-  if (token !== '' || headers['grpc-message'] !== etcdMessage('invalidAuthToken')) return headers;
+  if (!rejectsEmptyToken(headers['grpc-message'], token)) return headers;
   return {
     ...headers,
     'grpc-status': `${Status.INVALID_ARGUMENT}`,

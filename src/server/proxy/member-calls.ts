@@ -1,14 +1,18 @@
-import { constants, type IncomingHttpHeaders } from 'node:http2';
-import { unescape as percentDecoded } from 'node:querystring';
-import { PassThrough } from 'node:stream';
-import { ConfetdError, codeOfStatus, messageOf, USER_HEADER } from '../../lib/index.js';
+import {
+  ConfetdError,
+  codeOfStatus,
+  etcdError,
+  MESSAGE_HEADER,
+  messageOf,
+  USER_HEADER,
+} from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { framed, MessageReader } from '../../proto/index.js';
 import type { Caller } from '../../store/auth/index.js';
+import { type CalledMethod, type CallFailure, OutgoingCall } from '../../store/transport/index.js';
 import { REQUIRE_AUTHENTICATION } from '../authorization/restricted-callers.js';
 import { Status } from '../grpc/status.js';
 import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
-import { forwardedToken, type LoopDetector, statusForCaller } from './headers.js';
+import { forwardedToken, type LoopDetector, rejectsEmptyToken } from './headers.js';
 import type { ConnectionPool, MemberConnection } from './member-connections.js';
 
 export interface MemberCallsDeps {
@@ -33,12 +37,6 @@ export interface MemberCall {
   setPaused(isPaused: boolean): void;
 }
 
-interface UnaryMethod<Request, Response> {
-  readonly path: string;
-  readonly requestSerialize: (request: Request) => Buffer;
-  readonly responseDeserialize: (bytes: Buffer) => Response;
-}
-
 export const STOPPING = 'confetd: this proxy is stopping';
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
@@ -56,7 +54,7 @@ export class MemberCalls {
 
   /** Rejects with the member's error, with `unavailable`, or with `cancelled` when the signal aborts. */
   async unary<Request, Response>(
-    method: UnaryMethod<Request, Response>,
+    method: CalledMethod<Request, Response>,
     request: Request,
     caller: Caller,
     signal: AbortSignal,
@@ -80,29 +78,28 @@ export class MemberCalls {
 
   /** Starts a call, which the signal cancels. The listener is never called before this returns. */
   open(path: string, caller: Caller, signal: AbortSignal, listener: CallListener): MemberCall {
-    const requests = new PassThrough();
-    let upstream: Upstream | undefined;
+    let call: OutgoingCall<Buffer, Buffer> | undefined;
     const end = (error?: ConfetdError): void => {
       if (!this.#ends.delete(end)) return;
       signal.removeEventListener('abort', cancel);
-      upstream?.close();
+      call?.cancel();
       listener.end(error);
     };
     const cancel = (): void => end(new ConfetdError('cancelled', 'confetd: the call was cancelled'));
     this.#ends.add(end);
     signal.addEventListener('abort', cancel);
-    this.#deps.connections
+    const started = this.#deps.connections
       .ready()
       .then((connection) => {
         if (signal.aborted || !this.#ends.has(end)) cancel();
         else if (connection === undefined) end(unavailable(this.#deps.endpoints.unavailableReason));
-        else upstream = this.#start(connection, path, caller, requests, { message: listener.message, end });
+        else call = this.#start(connection, path, caller, { message: listener.message, end });
       })
       .catch((error: unknown) => end(unavailable(messageOf(error))));
     return {
-      send: (bytes) => void requests.write(framed(bytes)),
-      finish: () => void requests.end(),
-      setPaused: (isPaused) => upstream?.setPaused(isPaused),
+      send: (bytes) => void started.then(() => call?.request(bytes)),
+      finish: () => void started.then(() => call?.end()),
+      setPaused: (isPaused) => call?.setPaused(isPaused),
     };
   }
 
@@ -115,70 +112,57 @@ export class MemberCalls {
     connection: MemberConnection,
     path: string,
     caller: Caller,
-    requests: PassThrough,
     { message, end }: CallListener,
-  ): Upstream {
+  ): OutgoingCall<Buffer, Buffer> {
     const { endpoints, loopDetector, clock } = this.#deps;
     const token = forwardedToken(caller.credentials.token);
     const startMs = clock.monotonicMs();
-    const call = connection.call({
-      ':method': 'POST',
-      ':path': path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
+    const metadata = {
       via: loopDetector.next(undefined, '2.0'),
       token,
       ...(caller.claimedUser && { [USER_HEADER]: encodeURIComponent(caller.claimedUser) }),
+      ...(caller.encodedMessage && { [MESSAGE_HEADER]: caller.encodedMessage }),
       ...(caller.requiresLeader && { hasleader: 'true' }),
       ...(caller.restriction !== undefined && { [REQUIRE_AUTHENTICATION]: 'true' }),
-    });
-    const reader = new MessageReader(MAX_RESPONSE_BYTES);
-    let status: IncomingHttpHeaders = {};
-    for (const event of ['response', 'trailers'])
-      call.on(event, (headers: IncomingHttpHeaders) => {
-        connection.markReceived();
-        status = statusForCaller(headers, token);
-      });
-    call.on('data', (chunk: Buffer) => {
-      connection.markReceived();
-      try {
-        for (const bytes of reader.read(chunk)) if (!call.destroyed) message(bytes);
-      } catch (error) {
-        end(new ConfetdError('internal', `confetd: the member's response: ${messageOf(error)}`));
-      }
-    });
-    // One of the next two events follows.
-    call.on('error', () => {});
-    for (const event of ['end', 'close'])
-      call.on(event, () => {
-        const code = Number(status['grpc-status'] ?? Status.UNAVAILABLE);
-        const lost = `confetd: lost the member during the call: ${connection.failure}`;
-        const details = percentDecoded(String(status['grpc-message'] ?? lost));
-        end(code === Status.OK ? undefined : new ConfetdError(codeOfStatus(code), details));
-      });
-    requests.pipe(call);
-    return {
-      setPaused: (isPaused) => {
-        if (isPaused) call.pause();
-        else call.resume();
-      },
-      close: () => {
-        const isUnresponsive =
-          connection.lastReceivedMs < startMs && clock.monotonicMs() - startMs >= UNRESPONSIVE_MS;
-        if (isUnresponsive || Number(status['grpc-status']) === Status.UNAVAILABLE)
-          endpoints.deprioritize(connection.url);
-        if (call.readableEnded && call.writableEnded) return;
-        requests.unpipe(call);
-        call.close(constants.NGHTTP2_CANCEL);
-        call.destroy();
-      },
     };
+    let isUnavailable = false;
+    const call = new OutgoingCall(
+      { path, requestSerialize: unchanged, responseDeserialize: unchanged },
+      {
+        open: (headers) => {
+          const stream = connection.call({ ...headers, ...metadata });
+          for (const event of ['response', 'data', 'trailers']) stream.on(event, connection.markReceived);
+          return stream;
+        },
+        maxBytes: MAX_RESPONSE_BYTES,
+        onResponse: message,
+        errorOf: (failure) => {
+          isUnavailable = failure.type === 'status' && failure.status === Status.UNAVAILABLE;
+          return errorForCaller(failure, token, connection);
+        },
+      },
+    );
+    void call.ended.then((error) => {
+      const isUnresponsive =
+        connection.lastReceivedMs < startMs && clock.monotonicMs() - startMs >= UNRESPONSIVE_MS;
+      if (isUnresponsive || isUnavailable) endpoints.deprioritize(connection.url);
+      end(error);
+    });
+    return call;
   }
 }
 
-interface Upstream {
-  setPaused(isPaused: boolean): void;
-  close(): void;
+function unchanged(bytes: Buffer): Buffer {
+  return bytes;
+}
+
+function errorForCaller(failure: CallFailure, token: string, connection: MemberConnection): ConfetdError {
+  if (failure.type === 'incomplete')
+    return unavailable(`lost the member during the call: ${connection.failure}`);
+  if (failure.type === 'invalidResponse')
+    return new ConfetdError('internal', `confetd: the member's response: ${failure.message}`);
+  if (rejectsEmptyToken(failure.message, token)) return etcdError('userEmpty');
+  return new ConfetdError(codeOfStatus(failure.status), failure.message);
 }
 
 function unavailable(reason: string): ConfetdError {

@@ -9,12 +9,13 @@ import {
   LeaseService as Lease,
   MaintenanceService as Maintenance,
   type RequestOp,
-  TxnRequest,
+  type TxnRequest,
   WatchService as Watch,
 } from '../../proto/generated/etcd_rpc.js';
 import { HealthService as Health } from '../../proto/generated/grpc_health.js';
 import { HistoryService as History } from '../../proto/generated/history.js';
 import { RenderService as Render } from '../../proto/generated/render.js';
+import { deserializeRequest } from '../methods/nesting.js';
 
 export const READ_ONLY =
   'confetd: this proxy is read-only (--proxy readonly): send changes to a member, or to a proxy with --proxy on';
@@ -36,7 +37,8 @@ const REFLECTION = '/grpc.reflection.';
  * which throws if the message is invalid. An unknown method counts as `write`.
  */
 export function methodEffect(path: string): Effect | ((message: Buffer) => Effect) {
-  if (path === KV.txn.path) return (message) => (txnWrites(TxnRequest.decode(message)) ? 'write' : 'read');
+  if (path === KV.txn.path)
+    return (message) => (txnWrites(deserializeRequest(KV.txn, message)) ? 'write' : 'read');
   if (path === Maintenance.alarm.path)
     return (message) => (AlarmRequest.decode(message).action === AlarmAction.Get ? 'read' : 'write');
   return path.startsWith(REFLECTION) || READS.some((method) => method.path === path) ? 'read' : 'write';

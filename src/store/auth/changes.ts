@@ -95,7 +95,7 @@ function deleteUser(txn: AuthWrites, { name }: rpc.AuthUserDeleteRequest): void 
 
 function changePassword(txn: AuthWrites, request: rpc.AuthUserChangePasswordRequest): void {
   const user = requireUser(txn, request.name);
-  // etcd reports success here, and discards the password.
+  // etcd 3.6 reports success here, and discards the password.
   if (user.options?.noPassword === true) throw etcdError('noPassword');
   putUser(txn, { ...user, password: decodeHash(request.hashedPassword) });
   increaseRevision(txn);

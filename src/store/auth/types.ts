@@ -13,6 +13,8 @@ export interface Principal {
   readonly authRevision: number;
   /** Whether the member itself made the request, for example to expire a lease. */
   readonly isInternal: boolean;
+  /** The message to record with the change that the request makes. */
+  readonly message?: string | undefined;
 }
 
 export const ANONYMOUS: Principal = { user: '', certificate: '', authRevision: 0, isInternal: false };
@@ -45,6 +47,8 @@ export interface Caller {
   readonly restriction?: string | undefined;
   /** The user to whom the client says that its token belongs; not yet verified. Only a proxy needs it. */
   readonly claimedUser?: string | undefined;
+  /** The message of the caller's change as its header has it; not yet validated. */
+  readonly encodedMessage?: string | undefined;
   /** The token from the link that --demo prints, as the web page presents it; not yet verified. */
   readonly pageToken?: string | undefined;
   /** The name of the client's Unix account, if it runs on this host. Names an author, and must not grant anything. */

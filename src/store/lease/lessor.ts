@@ -2,15 +2,7 @@ import { type ByteString, etcdError, type Sliced, toBytes } from '../../lib/inde
 import type { Clock } from '../../lib/io/index.js';
 import type { V2Ttl } from '../../proto/generated/member.js';
 import { StoredLease } from '../../proto/generated/store.js';
-import {
-  isV2TtlLease,
-  type KeyValue,
-  leaseBytes,
-  type Store,
-  scanChunks,
-  ttlLease,
-  type WriteTxn,
-} from '../mvcc/index.js';
+import { isV2TtlLease, leaseBytes, type Store, scanChunks, ttlLease, type WriteTxn } from '../mvcc/index.js';
 import { DeadlineHeap } from './deadline-heap.js';
 
 /** etcd's limit. */
@@ -133,15 +125,6 @@ export class Lessor {
     this.#sweep();
   }
 
-  /** Removes the leases behind the v2 TTLs of deleted keys. */
-  *endTtls(txn: WriteTxn, deleted: readonly KeyValue[]): Sliced<void> {
-    for (const { lease } of deleted) {
-      if (lease === 0n) continue;
-      this.endTtl(txn, lease);
-      if (txn.budget.consume(1)) yield;
-    }
-  }
-
   #put(txn: WriteTxn, lease: StoredLease): void {
     txn.table('leases').put(leaseBytes(lease.id), StoredLease.encode(lease).finish());
     this.#add(lease.id, lease.ttl);
@@ -151,15 +134,14 @@ export class Lessor {
    * Applies a revocation: deletes the lease's keys, in order, in one revision. Until the entry ends, other readers
    * still see the lease and its keys. Throws `not_found`.
    */
-  *revoke(txn: WriteTxn, id: bigint): Sliced<KeyValue[]> {
+  *revoke(txn: WriteTxn, id: bigint): Sliced<void> {
     if (!this.#leases.has(id)) throw etcdError('leaseNotFound');
     txn.onCommit(() => {
       this.#leases.delete(id);
       this.#sweep();
     });
-    const deleted = yield* txn.deleteLeaseKeys(id);
+    yield* txn.deleteLeaseKeys(id);
     txn.table('leases').remove(leaseBytes(id));
-    return deleted;
   }
 
   /**

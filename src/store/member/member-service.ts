@@ -64,6 +64,8 @@ export interface MemberService {
   range(request: rpc.RangeRequest, principal?: Principal): Promise<rpc.RangeResponse>;
   /** Like {@link range}, in chunks, of which only the last one has a header, `more` and the count. */
   rangeStream(request: rpc.RangeRequest): AsyncIterable<rpc.RangeResponse>;
+  /** Whether all members can keep the message of a change. Only then may a principal have one. */
+  readonly keepsMessages: boolean;
   put(request: rpc.PutRequest, principal?: Principal): Thenable<rpc.PutResponse>;
   deleteRange(request: rpc.DeleteRangeRequest, principal?: Principal): Thenable<rpc.DeleteRangeResponse>;
   txn(request: rpc.TxnRequest, principal?: Principal): Thenable<rpc.TxnResponse>;

@@ -52,6 +52,7 @@ import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js'
 import type { LocalState } from './directory/local-state.js';
 import type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';
 import type { MemberOptions } from './options.js';
+import { peersKeepMessages } from './peers/admission.js';
 import type { ForeignClaims } from './peers/foreign-claims.js';
 import { readKeyHistory } from './services/history.js';
 import type { Leases } from './services/leases.js';
@@ -74,7 +75,7 @@ export interface MemberDeps {
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members'>;
   readonly transport: Pick<Transport, 'activeSince'>;
   readonly foreignClaims: Pick<ForeignClaims, 'claimedBy'>;
-  readonly localState: Pick<LocalState, 'caughtUp'>;
+  readonly localState: Pick<LocalState, 'caughtUp' | 'knownPeer'>;
   readonly catchUp: Pick<CatchUp, 'done'>;
   readonly healthNotifier: Pick<HealthNotifier, 'subscribe'>;
   readonly stall: Pick<StallMonitor, 'cause'>;
@@ -156,6 +157,10 @@ export class Member implements MemberService {
 
   onHealthChange(listener: () => void): () => void {
     return this.#deps.healthNotifier.subscribe(listener);
+  }
+
+  get keepsMessages(): boolean {
+    return peersKeepMessages(this.identity.memberId, this.#deps.cluster, this.#deps.localState);
   }
 
   get isLearner(): boolean {

@@ -260,7 +260,7 @@ function createConsensus(base: BaseComponents) {
   const statistics = new Statistics(identity, clock, options.heartbeatMs);
   const retention = new LogRetention(base);
   const authorizer = new ApplyAuthorizer(auth, (lease, from) => store.nextLeaseKey(lease, from));
-  const applier = new EntryApplier({ ...base, authorizer });
+  const applier = new EntryApplier({ ...base, authorizer, proposals });
   const installer = new SnapshotInstaller(base);
   const loop = new RaftLoop({ ...base, proposals, headers, statistics, retention, applier, installer });
   const quota = new Quota({ limitBytes: options.quotaBytes, clock, log, store });

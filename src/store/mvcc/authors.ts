@@ -24,15 +24,14 @@ export class Authors {
   #lastNumber = 0;
 
   /**
-   * Returns the time and the author's number, which the first event of a revision records, and stores the author if it
-   * is new.
+   * Returns what the first event of a revision records of its origin, and stores the author if it is new.
    */
   stamp(rows: TableAccess, origin: Origin): Stamp {
     if (this.#last === undefined || !isSameAuthor(this.#last, origin)) {
       this.#lastNumber = this.#intern(rows, origin);
       this.#last = origin;
     }
-    return { timeMs: origin.timeMs, author: this.#lastNumber };
+    return { timeMs: origin.timeMs, author: this.#lastNumber, message: origin.message };
   }
 
   #intern(rows: TableAccess, { user, certificate, account, member, isInternal }: Origin): number {
@@ -75,11 +74,14 @@ function numberKey(number: number): ByteString {
 }
 
 /**
- * Resolves the time and author number in a revision's first event; undefined if the revision has no recorded origin.
+ * Resolves the stamp in a revision's first event; undefined if the revision has no recorded origin.
  */
-export function readOrigin(rows: Pick<TableAccess, 'get'>, { timeMs, author }: Stamp): Origin | undefined {
+export function readOrigin(
+  rows: Pick<TableAccess, 'get'>,
+  { timeMs, author, message }: Stamp,
+): Origin | undefined {
   const row = timeMs === 0 ? undefined : rows.get('authors', numberKey(author));
   if (row === undefined) return undefined;
   const { user, certificate, account, member, byMember } = StoredAuthor.decode(row);
-  return { user, certificate, account, member, isInternal: byMember, timeMs };
+  return { user, certificate, account, member, isInternal: byMember, timeMs, message };
 }

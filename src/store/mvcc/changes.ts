@@ -91,9 +91,13 @@ export function* readChanges(
       if (budget.consume(1)) yield;
       continue;
     }
-    const size = (change.value?.length ?? 0) + (change.previous?.length ?? 0);
+    const cause = readCause(store, change);
+    const size =
+      (change.value?.length ?? 0) +
+      (change.previous?.length ?? 0) +
+      Buffer.byteLength(cause.origin?.message ?? '');
     bytes += size;
-    changes.push({ ...change, ...readCause(store, change) });
+    changes.push({ ...change, ...cause });
     if (budget.consume(CHANGE_ROWS, size)) yield;
   }
   return { changes, next: undefined };

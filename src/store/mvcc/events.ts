@@ -5,9 +5,9 @@ import {
   StoredEvent_Previous,
   type V2Record,
 } from '../../proto/generated/store.js';
-import { varintBytes, writeVarint } from '../../proto/index.js';
+import { varintBytes, WireType, writeVarint } from '../../proto/index.js';
 import { EMPTY_VALUE } from './record.js';
-import type { KeyValue, Origin, StoreEvent } from './types.js';
+import type { KeyValue, StoreEvent } from './types.js';
 
 /** One change as stored in table `events`; its values are stored with the key's versions. */
 export interface EventRecord {
@@ -19,18 +19,19 @@ export interface EventRecord {
   readonly expired: boolean;
 }
 
-/** When a revision was proposed, in Unix milliseconds, and its author's number in table `authors`. */
+/** When a revision was proposed, in Unix milliseconds, its author's number in table `authors`, and its message. */
 export interface Stamp {
   /** 0 if neither is known. */
   readonly timeMs: number;
   readonly author: number;
+  readonly message?: string | undefined;
 }
 
 export const NO_STAMP: Stamp = { timeMs: 0, author: 0 };
 
 /** `v2` and `stamp` belong to the first event of a revision. */
 export function encodeEvent(event: EventRecord, v2?: V2Record, stamp = NO_STAMP): Buffer {
-  if (v2 === undefined) return encodePlainEvent(event, stamp);
+  if (v2 === undefined && stamp.message === undefined) return encodePlainEvent(event, stamp);
   const { key, previous } = event;
   return StoredEvent.encode({ kind: storedKind(event), key: toBytes(key), previous, v2, ...stamp }).finish();
 }
@@ -39,6 +40,15 @@ function storedKind({ type, expired }: EventRecord): StoredEvent_Kind {
   if (type === 'put') return StoredEvent_Kind.PUT;
   return expired ? StoredEvent_Kind.EXPIRE : StoredEvent_Kind.DELETE;
 }
+
+/** The byte that precedes each field of a StoredEvent: its number in store.proto, and its wire type. */
+const TAG = {
+  kind: (1 << 3) | WireType.Varint,
+  key: (2 << 3) | WireType.LengthDelimited,
+  previous: (3 << 3) | WireType.Varint,
+  timeMs: (5 << 3) | WireType.Varint,
+  author: (6 << 3) | WireType.Varint,
+} as const;
 
 /** Encodes a StoredEvent by hand: every put writes one, and the generated encoder is slower. */
 function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer {
@@ -52,24 +62,24 @@ function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer
   );
   let at = 0;
   if (type === 'delete') {
-    row[at++] = 0x08;
+    row[at++] = TAG.kind;
     row[at++] = storedKind(event);
   }
   if (keyBytes > 0) {
-    row[at++] = 0x12;
+    row[at++] = TAG.key;
     at = writeVarint(row, at, key.length);
     at = writeByteString(row, at, key);
   }
   if (previousBytes > 0) {
-    row[at++] = 0x18;
+    row[at++] = TAG.previous;
     row[at++] = previous;
   }
   if (timeBytes > 0) {
-    row[at++] = 0x28;
+    row[at++] = TAG.timeMs;
     at = writeVarint(row, at, timeMs);
   }
   if (authorBytes > 0) {
-    row[at++] = 0x30;
+    row[at++] = TAG.author;
     writeVarint(row, at, author);
   }
   return row;
@@ -94,42 +104,4 @@ export function decodeEvent(row: Buffer): DecodedEvent {
 /** The key-value pair of a DELETE event, which has only the key and the revision. */
 export function deletedKeyValue(key: ByteString, revision: number): KeyValue {
   return { key, value: EMPTY_VALUE, createRevision: 0, modRevision: revision, version: 0, lease: 0n };
-}
-
-/** An event as it happens, with its current and previous values in memory. */
-export class LiveEvent implements StoreEvent {
-  readonly type: StoreEvent['type'];
-  readonly kv: KeyValue;
-  readonly expired: boolean;
-  v2: V2Record | undefined = undefined;
-  origin: Origin | undefined = undefined;
-  /** The key was changed again in the same revision, so this event is skipped. */
-  replaced = false;
-  /** The rows that the revision has added to the key's history. */
-  stored = StoredEvent_Previous.NONE;
-  readonly #previous: KeyValue | undefined;
-
-  constructor(type: StoreEvent['type'], kv: KeyValue, previous: KeyValue | undefined, expired = false) {
-    this.type = type;
-    this.kv = kv;
-    this.expired = expired;
-    this.#previous = previous;
-  }
-
-  previous(): KeyValue | undefined {
-    return this.#previous;
-  }
-
-  get key(): ByteString {
-    return this.kv.key;
-  }
-
-  load(): StoreEvent {
-    return this;
-  }
-
-  get record(): EventRecord {
-    const { type, kv, expired } = this;
-    return { type, key: kv.key, previous: this.stored, expired };
-  }
 }

@@ -1,5 +1,6 @@
 import type { ByteString } from '../../lib/index.js';
 import { type Row, type RowRange, TABLES, type TableName, type Write } from './backend/backend.js';
+import type { DerivedTable } from './derived-rows.js';
 import { type OrderedMap, orderedMap } from './ordered-map.js';
 import { EMPTY_VALUE } from './record.js';
 
@@ -9,7 +10,8 @@ const ROW_OVERHEAD_BYTES = 100;
 /** Ordered changes that aren't in the backend yet. `null` is a tombstone: it marks a removed row. */
 export class Memtable {
   readonly #tables = new Map<TableName, OrderedMap<Buffer | null>>();
-  /** Number of rows; a row written twice counts once. */
+  #derived: Map<TableName, DerivedTable> | undefined;
+  /** Number of stored rows; a row written twice counts once. */
   #rows = 0;
   #bytes = 0;
 
@@ -22,8 +24,20 @@ export class Memtable {
     return this.#bytes;
   }
 
+  /** Whether there are rows that {@link rows} and {@link bytes} don't count. Together, they may not fit into memory. */
+  get hasDerivedRows(): boolean {
+    return this.#derived !== undefined;
+  }
+
   get(table: TableName, key: ByteString): Buffer | null | undefined {
-    return this.#tables.get(table)?.get(key);
+    const stored = this.#tables.get(table)?.get(key);
+    return stored === undefined ? this.#derived?.get(table)?.get(key) : stored;
+  }
+
+  /** Adds rows that are computed when they are read. A stored row with the same key takes precedence. */
+  derive(table: TableName, rows: DerivedTable): void {
+    this.#derived ??= new Map();
+    this.#derived.set(table, rows);
   }
 
   set(name: TableName, key: ByteString, value: Buffer | null): void {
@@ -41,7 +55,7 @@ export class Memtable {
   }
 
   /**
-   * All rows as one batch, in the order of `TABLES`. A deletion moves a value from `latest` to `past`, and in this order, the
+   * The stored rows as one batch, in the order of `TABLES`. A deletion moves a value from `latest` to `past`, and in this order, the
    * copy reuses the pages of the original. Otherwise, deleting all keys would double the database.
    */
   writes(): Write[] {
@@ -55,26 +69,30 @@ export class Memtable {
   }
 
   /**
-   * The same rows one at a time, for callers that can't afford to build the whole list. Nothing may be set meanwhile.
+   * All rows one at a time, for callers that can't afford to build the whole list. Nothing may be set meanwhile.
    */
   *iterateWrites(): Generator<Write, void, void> {
     for (const table of TABLES) {
-      for (const [key, value] of this.#tables.get(table)?.entries() ?? [])
-        yield { table, key, value: value ?? undefined };
+      const stored = this.#tables.get(table);
+      for (const [key, value] of stored?.entries() ?? []) yield { table, key, value: value ?? undefined };
+      for (const [key, value] of this.#derived?.get(table)?.entries() ?? [])
+        if (!stored?.has(key)) yield { table, key, value: value ?? undefined };
     }
   }
 
-  /** A cursor over a table's rows; undefined if the table has none. */
-  cursor(
-    table: TableName,
-    start: ByteString,
-    end: ByteString | undefined,
-    reverse: boolean,
-  ): Cursor | undefined {
-    const rows = this.#tables.get(table);
-    return rows === undefined ? undefined : new MemtableCursor(rows, start, end, reverse);
+  /** Adds to `cursors` those over a table's stored and derived rows, unless the range has none. */
+  openCursors(table: TableName, { start, end, reverse = false }: RowRange, cursors: Cursor[]): void {
+    const add = (pairs: Pairs | undefined): void => {
+      const cursor = pairs && new MemtableCursor(pairs, start, end, reverse);
+      if (cursor?.key !== undefined) cursors.push(cursor);
+    };
+    const stored = this.#tables.get(table);
+    add(reverse ? stored?.entriesReversed(end, undefined, true) : stored?.entries(start));
+    add(this.#derived?.get(table)?.entries(reverse ? end : start, reverse));
   }
 }
+
+type Pairs = Iterator<[ByteString, Buffer | null]>;
 
 /** Iterates over rows in order. A `value` of null means that the row is removed here, hiding any row below. */
 export interface Cursor {
@@ -87,16 +105,11 @@ export interface Cursor {
 class MemtableCursor implements Cursor {
   key: ByteString | undefined;
   value: Buffer | null = null;
-  readonly #pairs: IterableIterator<[ByteString, Buffer | null]>;
+  readonly #pairs: Pairs;
   readonly #isPastEnd: (key: ByteString) => boolean;
 
-  constructor(
-    rows: OrderedMap<Buffer | null>,
-    start: ByteString,
-    end: ByteString | undefined,
-    reverse: boolean,
-  ) {
-    this.#pairs = reverse ? rows.entriesReversed(end, undefined, true) : rows.entries(start);
+  constructor(pairs: Pairs, start: ByteString, end: ByteString | undefined, reverse: boolean) {
+    this.#pairs = pairs;
     this.#isPastEnd = reverse ? (key) => key < start : (key) => end !== undefined && key >= end;
     this.advance();
   }
@@ -186,12 +199,9 @@ function openCursors(
   table: TableName,
   range: RowRange,
 ): readonly Cursor[] | undefined {
-  const { start, end, limit, reverse = false } = range;
+  const { limit, reverse = false } = range;
   const cursors: Cursor[] = [];
-  for (const memtable of memtables) {
-    const cursor = memtable.cursor(table, start, end, reverse);
-    if (cursor?.key !== undefined) cursors.push(cursor);
-  }
+  for (const memtable of memtables) memtable.openCursors(table, range, cursors);
   if (cursors.length === 0) return undefined;
   let ended = false;
   cursors.push(

@@ -4,13 +4,16 @@ import { type ByteString, loadPackage } from '../../lib/index.js';
 // imported.
 const { default: BTree } = loadPackage('sorted-btree');
 
-/** A map sorted by the bytes of its keys. */
-export type OrderedMap<V> = InstanceType<typeof BTree<ByteString, V>>;
+/** A map sorted by its keys, which by default are bytes. */
+export type OrderedMap<V, K = ByteString> = InstanceType<typeof BTree<K, V>>;
 
-export function orderedMap<V>(): OrderedMap<V> {
-  return new BTree<ByteString, V>(undefined, compareBytes);
+export function orderedMap<V, K = ByteString>(
+  compare: (a: K, b: K) => number = compareKeys,
+): OrderedMap<V, K> {
+  return new BTree<K, V>(undefined, compare);
 }
 
-function compareBytes(a: ByteString, b: ByteString): number {
+/** The order of byte strings, or of numbers. */
+export function compareKeys<K>(a: K, b: K): number {
   return a < b ? -1 : a === b ? 0 : 1;
 }

@@ -15,6 +15,7 @@ import { Compactor } from './compactor.js';
 import { HASH_STEP_MS, type StoreHash, VersionHash } from './hash.js';
 import { keyOfLeaseKey, leaseBounds, leaseKeyKey } from './keys.js';
 import { encodeCompacted, readCompacted } from './meta.js';
+import { KnownCounts } from './read/known-counts.js';
 import { LongReads } from './read/long-reads.js';
 import { RangeScan, SLICE_ROWS, singleKeyResult } from './read/range-scan.js';
 import { type ReadView, RevisionView } from './read/read-view.js';
@@ -53,6 +54,7 @@ export class Store implements TxnStore {
   #tables: Tables;
   #compactor: Compactor;
   #authors = new Authors();
+  #counts = new KnownCounts();
   #revision: number;
   #compacted: number;
   readonly #reads = new LongReads();
@@ -123,6 +125,10 @@ export class Store implements TxnStore {
     return this.#tables;
   }
 
+  get counts(): KnownCounts {
+    return this.#counts;
+  }
+
   get authors(): Authors {
     return this.#authors;
   }
@@ -184,7 +190,7 @@ export class Store implements TxnStore {
         keyValueAt(this.#tables, query.key, revision, this.#revision),
         this.#revision,
       );
-    const scan = new RangeScan(this.#tables, query, revision, this.#revision);
+    const scan = new RangeScan(this.#tables, query, revision, this.#revision, this.#counts);
     scan.slice(SLICE_ROWS, this.#revision);
     return scan.done ? scan.result() : this.#finishScan(scan, revision);
   }
@@ -294,6 +300,7 @@ export class Store implements TxnStore {
     this.#tables = this.#openTables();
     this.#compactor = this.#openCompactor();
     this.#authors = new Authors();
+    this.#counts = new KnownCounts();
     this.#revision = this.#tables.applied.revision;
     this.#compacted = readCompacted(this.#tables);
     this.#resumeCompaction();

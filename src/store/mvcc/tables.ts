@@ -137,6 +137,16 @@ export class Tables implements TableAccess {
     return undefined;
   }
 
+  /** A row as it was before the buffer of an entry. Once the backend has committed that buffer, the row as it is there. */
+  getBelow(buffer: Memtable, table: TableName, key: ByteString): Buffer | undefined {
+    // The buffer of an open entry isn't in the list, and lies above all of it.
+    for (let at = this.#memtables.indexOf(buffer) + 1; at < this.#memtables.length; at++) {
+      const value = this.#memtables[at]?.get(table, key);
+      if (value !== undefined) return value ?? undefined;
+    }
+    return this.#backend.get(table, key);
+  }
+
   /** `top` is the buffer of an open entry. */
   range(table: TableName, range: RowRange, top?: Memtable): Row[] {
     if (range.end !== undefined && range.end <= range.start) return [];
@@ -181,7 +191,7 @@ export class Tables implements TableAccess {
   endBufferedEntry(memtable: Memtable, applied: AppliedPosition): void {
     const before = this.#applied;
     this.#end(applied, 'buffered');
-    if (memtable.rows <= SMALL_BUFFER_ROWS) {
+    if (memtable.rows <= SMALL_BUFFER_ROWS && !memtable.hasDerivedRows) {
       for (const { table, key, value } of memtable.iterateWrites())
         this.#active.set(table, key, value ?? null);
     } else {
@@ -356,7 +366,8 @@ export class Tables implements TableAccess {
 /** A frozen memtable as one batch, which can be iterated again for a retry. */
 function toBatch({ memtable, applied }: FrozenMemtable): Iterable<Write> {
   const last: Write = { table: 'meta', key: 'applied', value: encodeApplied(applied) };
-  if (memtable.rows > LARGE_BATCH_ROWS) return { [Symbol.iterator]: () => iterateWrites(memtable, last) };
+  if (memtable.rows > LARGE_BATCH_ROWS || memtable.hasDerivedRows)
+    return { [Symbol.iterator]: () => iterateWrites(memtable, last) };
   const writes = memtable.writes();
   writes.push(last);
   return writes;

@@ -48,12 +48,13 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** The author of a revision, and its time. */
+/** The author of a revision, its time and its message. */
 export interface Origin extends Readonly<Omit<StoredAuthor, 'byMember'>> {
   /** Whether a member made the change itself rather than for a client, for example to expire a lease. */
   readonly isInternal: boolean;
   /** When it was proposed: Unix milliseconds, by the clock of that member. */
   readonly timeMs: number;
+  readonly message?: string | undefined;
 }
 
 /**
@@ -72,7 +73,7 @@ export interface StoreEvent {
   readonly v2?: V2Record | undefined;
   /** Only on the first event of a revision; undefined if it isn't known. */
   readonly origin?: Origin | undefined;
-  /** The previous pair; undefined if there was none or it was compacted. Read only when this is called. */
+  /** The previous pair; undefined if there was none or it was compacted. May be read from the disk. */
   previous(): KeyValue | undefined;
 }
 

@@ -11,7 +11,7 @@ import { assert, type ByteString } from '../../lib/index.js';
 import { StoredEvent_Previous as Previous } from '../../proto/generated/store.js';
 import type { Row } from './backend/backend.js';
 import { endOfRun, pastKey, runKey } from './keys.js';
-import { encodeRecord, modRevisionOf, NUMBER_BYTES, valueEndOf } from './record.js';
+import { decodeRecord, encodeRecord, modRevisionOf, NUMBER_BYTES, valueEndOf } from './record.js';
 import type { TableAccess } from './table-access.js';
 import type { KeyValue } from './types.js';
 
@@ -58,6 +58,19 @@ export function deleteVersion(
   return runBytes === 0 ? Previous.NONE : storeRun(rows, key, previous, revision, runBytes);
 }
 
+/** The row of `past` that a row of `latest` becomes when a later revision ends its version. */
+export function pastRow(record: Buffer): Buffer {
+  const valueEnd = valueEndOf(record);
+  return valueEnd === record.length ? record : record.subarray(0, valueEnd);
+}
+
+/** The row of `runs` that a row of `latest` leaves when a later revision deletes its key. */
+export function finalRunRow(record: Buffer): Buffer {
+  const row = Buffer.allocUnsafe(record.length - valueEndOf(record) + NUMBER_BYTES);
+  copyRun(row, record, row.length);
+  return row;
+}
+
 /** Removes the rows that a revision has added to a key's history. */
 export function removeHistory(
   rows: TableAccess,
@@ -74,10 +87,9 @@ export function removeHistory(
  * size of the key's run with it.
  */
 function moveToPast(rows: TableAccess, key: ByteString, record: Buffer, revision: number): number {
-  const valueEnd = valueEndOf(record);
-  const runBytes = record.length - valueEnd;
+  const runBytes = record.length - valueEndOf(record);
   if (modRevisionOf(record) === revision) return runBytes;
-  rows.put('past', pastKey(revision, key), runBytes === 0 ? record : record.subarray(0, valueEnd));
+  rows.put('past', pastKey(revision, key), pastRow(record));
   return runBytes + NUMBER_BYTES;
 }
 
@@ -141,6 +153,16 @@ export function recordEndedAt(rows: Pick<TableAccess, 'get'>, key: ByteString, r
   const record = rows.get('past', pastKey(revision, key));
   assert(record !== undefined, `the version that revision ${revision} ended is missing`);
   return record;
+}
+
+/** Like {@link recordEndedAt}, but decoded; undefined if compaction has removed the version. */
+export function pairEndedAt(
+  rows: Pick<TableAccess, 'get'>,
+  key: ByteString,
+  revision: number,
+): KeyValue | undefined {
+  const record = rows.get('past', pastKey(revision, key));
+  return record && decodeRecord(key, record);
 }
 
 /** The first run of a key that ends after a revision. `latest` is the key's row of that table. */

@@ -1,21 +1,27 @@
 import { assert, type ByteString, type SliceBudget, type Sliced } from '../../lib/index.js';
-import type { StoredEvent_Previous, V2Record } from '../../proto/generated/store.js';
+import { StoredEvent_Previous, type V2Record } from '../../proto/generated/store.js';
 import type { Authors } from './authors.js';
 import type { TableName } from './backend/backend.js';
-import { deletedKeyValue, encodeEvent, LiveEvent, NO_STAMP, type Stamp } from './events.js';
+import { deletedKeyValue, encodeEvent, NO_STAMP, type Stamp } from './events.js';
 import { checkKey, eventKey, keyOfLeaseKey, latestBounds, leaseBounds, leaseKeyKey } from './keys.js';
+import { type Deletion, DeletionEvent, type LiveEvent, LoadedEvent } from './live-event.js';
 import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.js';
 import { keyValueAt } from './read/single-key.js';
 import { decodeRecord } from './record.js';
 import { type RowAccess, scanChunks, type TableAccess, tableRows } from './table-access.js';
 import type { TxnBuffer } from './txn-buffer.js';
 import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
-import { deleteVersion, putVersion } from './versions.js';
+import { deleteVersion, pairEndedAt, putVersion, recordEndedAt } from './versions.js';
 
-/** Rows read at once while deleting keys; fewer if they are large. */
+/** Rows read at once while deleting keys. */
 const CHUNK_ROWS = 250;
-const INITIAL_CHUNK_ROWS = 32;
-const CHUNK_BYTES = 256 * 1024;
+/**
+ * The memory that a buffered transaction spends on the keys that it deletes first, which saves most entries from reading
+ * their values twice. It deletes further keys by reference. The resulting rows are the same.
+ */
+const MAX_KEPT_BYTES = 1024 * 1024;
+/** The approximate memory of a deleted key's rows and event, without its value. */
+const KEPT_OVERHEAD_BYTES = 1024;
 
 /** Tables that the MVCC store maintains itself. */
 type StoreTable = 'latest' | 'past' | 'runs' | 'events' | 'authors' | 'leaseKeys';
@@ -26,6 +32,7 @@ export type AuxiliaryTable = Exclude<TableName, StoreTable>;
 export interface TxnStore {
   readonly revision: number;
   readonly authors: Authors;
+  readonly tables: TableAccess;
 
   checkRevision(revision: number): void;
   compact(revision: number): Promise<void>;
@@ -83,6 +90,9 @@ export class WriteTxn {
   /** Number of events whose rows have been written, and the number of those rows. */
   #eventsWritten = 0;
   #rowsWritten = 0;
+  #keptBytes = 0;
+  /** Shared by the events of the keys that are deleted by reference. */
+  #deletion: Deletion | undefined;
   #v2: V2Record | undefined;
   #commitListeners: (() => void)[] | undefined;
   #ended = false;
@@ -153,7 +163,7 @@ export class WriteTxn {
     };
     const stored = putVersion(this.#rows, kv, record);
     this.#moveLease(key, previous?.lease ?? 0n, lease);
-    this.#addEvent(new LiveEvent('put', kv, previous), stored);
+    this.#addEvent(new LoadedEvent('put', kv, previous, stored));
     return previous;
   }
 
@@ -163,45 +173,36 @@ export class WriteTxn {
     return record === undefined ? undefined : this.#delete(key, record, expired);
   }
 
-  /** Deletes one key (`end` is '') or a range, and returns the previous pairs in key order. */
-  *deleteRange(key: ByteString, end: ByteString): Sliced<KeyValue[]> {
-    if (end === '') {
-      const previous = this.delete(key);
-      return previous === undefined ? [] : [previous];
-    }
-    const deleted: KeyValue[] = [];
-    const bounds = latestBounds(key, end);
-    const maxRows = Math.min(CHUNK_ROWS, this.budget.rows);
-    let limit = Math.min(INITIAL_CHUNK_ROWS, maxRows);
-    // Each chunk starts after the deleted keys: from the start of the range, it would step over all of them again.
-    for (let start: ByteString | undefined = bounds.start; start !== undefined; ) {
-      const { rows, resumeAfter } = this.#rows.chunk('latest', { ...bounds, start, limit });
-      let bytes = 0;
+  /** Deletes one key (`end` is '') or a range, and returns the number of keys. `onDeleted` gets their pairs in order. */
+  *deleteRange(key: ByteString, end: ByteString, onDeleted?: (previous: KeyValue) => void): Sliced<number> {
+    let count = 0;
+    const limit = Math.min(CHUNK_ROWS, this.budget.rows);
+    const range = { ...latestBounds(key, end === '' ? `${key}\0` : end), limit, omitsLargeValues: true };
+    for (const { rows, resumeAfter } of scanChunks(tableRows(this.#rows, 'latest'), range)) {
       for (const row of rows) {
-        bytes += row.value.length;
-        deleted.push(this.#delete(row.key, row.value, false));
+        const record = row.value.length > 0 ? row.value : this.#latest(row.key);
+        assert(record !== undefined, 'no other entry deletes a key meanwhile');
+        const previous = this.#delete(row.key, record, false);
+        onDeleted?.(previous);
+        count++;
+        if (this.budget.consume(1, record.length)) yield;
       }
-      if (this.budget.consume(resumeAfter === undefined ? rows.length : limit, bytes)) yield;
-      if (rows.length > 0)
-        limit = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), maxRows);
-      start = resumeAfter === undefined ? undefined : `${resumeAfter}\0`;
+      // The rest of a full chunk were rows that had been removed before.
+      if (resumeAfter !== undefined && this.budget.consume(limit - rows.length)) yield;
     }
-    return deleted;
+    return count;
   }
 
-  /** Deletes the keys attached to a lease, in order, and returns the previous pairs. */
-  *deleteLeaseKeys(lease: bigint): Sliced<KeyValue[]> {
-    const deleted: KeyValue[] = [];
+  /** Deletes the keys attached to a lease, in order. */
+  *deleteLeaseKeys(lease: bigint): Sliced<void> {
     const limit = Math.min(CHUNK_ROWS, this.budget.rows);
     const range = { ...leaseBounds(lease), limit, keysOnly: true };
     for (const { rows } of scanChunks(tableRows(this.#rows, 'leaseKeys'), range)) {
       for (const row of rows) {
         const previous = this.delete(keyOfLeaseKey(row.key), true);
-        if (previous !== undefined) deleted.push(previous);
         if (this.budget.consume(1, previous?.value.length)) yield;
       }
     }
-    return deleted;
   }
 
   /** The rows of a table without history, such as leases or members. */
@@ -259,7 +260,9 @@ export class WriteTxn {
   }
 
   #createV2Event(first: LiveEvent | undefined, v2: V2Record): LiveEvent {
-    const v2Event = first ?? new LiveEvent('delete', deletedKeyValue('', this.#newRevision), undefined);
+    const v2Event =
+      first ??
+      new LoadedEvent('delete', deletedKeyValue('', this.#newRevision), undefined, StoredEvent_Previous.NONE);
     v2Event.v2 = v2;
     if (first === undefined) {
       v2Event.origin = this.#origin;
@@ -277,6 +280,10 @@ export class WriteTxn {
       const event = this.#events[this.#eventsWritten] as LiveEvent;
       if (event.replaced) continue;
       const sub = this.#rowsWritten++;
+      if (sub > 0 && event instanceof DeletionEvent) {
+        this.#buffer?.putEventByReference(this.#newRevision, sub, event);
+        continue;
+      }
       const row = sub === 0 ? encodeEvent(event.record, this.#v2, this.#stamp()) : encodeEvent(event.record);
       this.#rows.put('events', eventKey(this.#newRevision, sub), row);
     }
@@ -288,12 +295,18 @@ export class WriteTxn {
 
   #delete(key: ByteString, record: Buffer, expired: boolean): KeyValue {
     const previous = decodeRecord(key, record);
-    const stored = deleteVersion(this.#rows, key, this.#newRevision, record);
-    this.#moveLease(key, previous.lease, 0n);
-    this.#addEvent(
-      new LiveEvent('delete', deletedKeyValue(key, this.#newRevision), previous, expired),
-      stored,
-    );
+    const revision = this.#newRevision;
+    if (this.#buffer !== undefined && this.#keptBytes >= MAX_KEPT_BYTES && previous.modRevision < revision) {
+      this.#buffer.deleteByReference(key, revision, record);
+      if (previous.lease !== 0n) this.#buffer.detachByReference(key, previous.lease);
+      if (this.#deletion?.expired !== expired) this.#deletion = liveDeletion(this.#store, revision, expired);
+      this.#addEvent(new DeletionEvent(key, this.#deletion));
+    } else {
+      this.#keptBytes += KEPT_OVERHEAD_BYTES + record.length;
+      const stored = deleteVersion(this.#rows, key, revision, record);
+      this.#addEvent(new LoadedEvent('delete', deletedKeyValue(key, revision), previous, stored, expired));
+      this.#moveLease(key, previous.lease, 0n);
+    }
     return previous;
   }
 
@@ -304,11 +317,10 @@ export class WriteTxn {
     if (to !== 0n) rows.put('leaseKeys', leaseKeyKey(to, key), LEASE_KEY_ROW);
   }
 
-  #addEvent(event: LiveEvent, stored: StoredEvent_Previous): void {
-    event.stored = stored;
+  #addEvent(event: LiveEvent): void {
     this.#wrote = true;
     this.#lastRead = undefined;
-    const { key } = event.kv;
+    const { key } = event;
     const at = this.#events.length;
     if (this.#sortedCount === at && (at === 0 || key > (this.#events[at - 1] as LiveEvent).key)) {
       // When a range is deleted, keys are ascending and unique, so events can be found without a map of a hundred
@@ -327,9 +339,12 @@ export class WriteTxn {
     // The second change of this key in this revision: the previous version is the one from before the revision.
     before.replaced = true;
     this.#anyReplaced = true;
-    const merged = new LiveEvent(event.type, event.kv, before.previous(), event.expired);
-    merged.stored = Math.max(before.stored, stored);
-    this.#events.push(merged);
+    const stored = Math.max(before.stored, event.stored);
+    const previous =
+      stored === StoredEvent_Previous.NONE
+        ? undefined
+        : decodeRecord(key, recordEndedAt(this.#rows, key, this.#newRevision));
+    this.#events.push(new LoadedEvent(event.type, event.kv, previous, stored, event.expired));
   }
 
   /** Returns −1 if the key isn't in the initial ascending run. */
@@ -345,6 +360,11 @@ export class WriteTxn {
     }
     return -1;
   }
+}
+
+/** Created outside of the transaction, so that a slow watcher's events don't keep its buffer in memory. */
+function liveDeletion(store: TxnStore, revision: number, expired: boolean): Deletion {
+  return { revision, expired, previous: (key) => pairEndedAt(store.tables, key, revision) };
 }
 
 /**

@@ -183,11 +183,11 @@ async function writeRetainedVersions(
 async function writeOrigins(options: ExportOptions, writer: BoltWriter): Promise<void> {
   for await (const rows of scanTable(options, 'events')) {
     for (const { key: rowKey, value } of rows) {
-      const { timeMs, author, expired } = decodeEvent(value);
+      const { timeMs, author, message, expired } = decodeEvent(value);
       if (timeMs === 0) continue;
       // PUT is 0, which isn't encoded: the type of other events is in etcd's rows.
       const kind = expired ? StoredEvent_Kind.EXPIRE : StoredEvent_Kind.PUT;
-      const origin = StoredEvent.encode(StoredEvent.fromPartial({ timeMs, author, kind })).finish();
+      const origin = StoredEvent.encode(StoredEvent.fromPartial({ timeMs, author, message, kind })).finish();
       await writer.put(toBytes(revisionBytes(revisionOfEvent(rowKey))), Buffer.from(origin));
     }
   }

@@ -113,7 +113,7 @@ async function checkFormat(database: BoltReader): Promise<void> {
   );
 }
 
-/** Adds the time and the author to the first event of a revision. */
+/** Adds the time, the author and the message to the first event of a revision. */
 function importOrigin(tables: Tables, { key, value }: Pair): void {
   const firstEventKey = eventKey(revisionAt(toByteString(key), 0), 0);
   const event = tables.get('events', firstEventKey);

@@ -13,6 +13,7 @@ export { connectError } from './calls/connect-error.js';
 export { connectHttp2, dial, type PeerTls } from './calls/dial.js';
 export { acceptUpgrade, requestedTicket, respondToPing } from './calls/direct.js';
 export { rejectionName } from './calls/handshake.js';
+export { type CalledMethod, type CallFailure, OutgoingCall } from './calls/outgoing-call.js';
 export { parsePeerUrl } from './calls/peer-url.js';
 export { unaryCall } from './calls/unary-call.js';
 export { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.js';

@@ -24,7 +24,7 @@ export function* deleteNode(
   deleteFile(context, path);
   if (isDirectory && recursive) {
     yield* deleteDirectoriesBelow(context, path);
-    yield* lessor.endTtls(txn, yield* txn.deleteRange(subtreePrefix(path), subtreeEnd(path)));
+    yield* txn.deleteRange(subtreePrefix(path), subtreeEnd(path), ({ lease }) => lessor.endTtl(txn, lease));
   }
   const { createdIndex } = previous;
   const node = isDirectory

@@ -1,4 +1,4 @@
-import { ALL_KEYS, type ByteString, isInRange, type KeyRange } from '../../lib/index.js';
+import { ALL_KEYS, type ByteString, isInRange, type KeyRange, RESERVED } from '../../lib/index.js';
 
 export interface Permission extends KeyRange {
   readonly read: boolean;
@@ -9,11 +9,17 @@ export interface Permission extends KeyRange {
  * A user's effective permissions. They only decide which controls the page shows; the daemon authorizes every request.
  */
 export interface Access {
-  allows(mode: 'read' | 'write', key: ByteString): boolean;
-  /** Whether there is any key that may be written. */
+  /** With `end`, for a whole range. */
+  allows(mode: 'read' | 'write', key: ByteString, end?: ByteString): boolean;
+  /** Whether there is any key that may be written, apart from confetd's own. */
   readonly canWrite: boolean;
   /** The readable ranges, which don't overlap. */
   readonly readable: readonly KeyRange[];
+}
+
+/** The page writes a key only if that hasn't changed, and the comparison needs permission to read it. */
+export function mayEdit(access: Access | undefined, key: ByteString): boolean {
+  return access?.allows('write', key) === true && access.allows('read', key);
 }
 
 export const FULL_ACCESS: Access = { allows: () => true, canWrite: true, readable: [ALL_KEYS] };
@@ -32,9 +38,9 @@ export function accessFromPermissions(permissions: readonly Permission[]): Acces
         otherIndex !== index && isInRange(range, other) && (otherIndex < index || !isInRange(other, range)),
     );
   return {
-    allows: (mode, key) =>
-      permissions.some((permission) => permission[mode] && isInRange({ key, end: '' }, permission)),
-    canWrite: permissions.some(({ write }) => write),
+    allows: (mode, key, end = '') =>
+      permissions.some((permission) => permission[mode] && isInRange({ key, end }, permission)),
+    canWrite: permissions.some((permission) => permission.write && !isInRange(permission, RESERVED)),
     readable: withoutOverlaps(readable.filter((range, index) => !isCovered(range, index))),
   };
 }

@@ -24,6 +24,19 @@ export function decodeUtf8(bytes: ByteString): string | undefined {
   }
 }
 
+/** Returns a test of whether bytes contain a text, ignoring case and the form of accented letters. */
+export function textMatcher(text: string): (bytes: ByteString) => boolean {
+  // Upper case comes last, because the lower case of Σ depends on its place in the word.
+  const fold = (one: string) => one.toLowerCase().toUpperCase().normalize();
+  const query = fold(text);
+  // Decoding is slow, and most keys are ASCII.
+  return (bytes) =>
+    (/[\x80-\xff]/.test(bytes)
+      ? fold(new TextDecoder().decode(toUint8Array(bytes)))
+      : bytes.toUpperCase()
+    ).includes(query);
+}
+
 /** Characters that are invisible, or that change the order of the text around them. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 /** Like {@link HIDDEN}, except for line feeds and tabs. */
@@ -63,14 +76,6 @@ function truncateBytes(bytes: ByteString, maxBytes: number): ByteString {
 /** Formats the first `maxBytes` of a value, keeping its line breaks. */
 export function displayMultiline(bytes: ByteString, maxBytes: number): string {
   return displayText(truncateBytes(bytes, maxBytes), HIDDEN_IN_LINES);
-}
-
-/**
- * Whether a value survives a round trip through a textarea, which normalizes line endings and loses control characters.
- */
-export function isEditable(bytes: ByteString): boolean {
-  const text = decodeUtf8(bytes);
-  return text !== undefined && !/[^\P{Cc}\n\t]/u.test(text);
 }
 
 /** Percent-encodes bytes for the fragment of the page's URL. */

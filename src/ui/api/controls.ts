@@ -16,7 +16,11 @@ import {
 } from '../../fleet/index.js';
 import { prefixEnd } from '../../lib/index.js';
 import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.js';
-import type { RenderAcceptResponse, RenderRetryResponse } from '../../proto/generated/render.js';
+import type {
+  RenderAcceptResponse,
+  RenderPauseResponse,
+  RenderRetryResponse,
+} from '../../proto/generated/render.js';
 import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.js';
 import { decode } from './decode.js';
 import { call, GRPC_CODE, RpcError } from './gateway.js';
@@ -32,6 +36,7 @@ export interface HostControl {
 
 export interface HostAnswer {
   readonly host: string;
+  readonly control: HostControl;
   /** Undefined if the host hasn't answered in time. */
   readonly answer: FleetAnswer<'control'> | undefined;
 }
@@ -47,13 +52,15 @@ export async function controlServingHost(controls: readonly HostControl[]): Prom
   const answers: HostAnswer[] = [];
   for (const control of controls) {
     const answer = await applyControl(toControl(control), status, {
-      pause: (dest = '', forMs) => call('/render/pause', { dest, for_ms: forMs }),
+      pause: async (dest = '', forMs) => ({
+        keptIn: (await call<RenderPauseResponse>('/render/pause', { dest, for_ms: forMs })).kept_in ?? '',
+      }),
       resume: (dest = '') => call('/render/resume', { dest }),
       retry: async (dest = '') => (await call<RenderRetryResponse>('/render/retry', { dest })).dests ?? [],
       accept: async (dest = '') =>
         decode('RenderAcceptResponse', await call<RenderAcceptResponse>('/render/accept', { dest })),
     });
-    answers.push(...control.hosts.map((host) => ({ host, answer })));
+    answers.push(...control.hosts.map((host) => ({ host, control, answer })));
   }
   return answers;
 }
@@ -77,7 +84,7 @@ export async function controlHosts(
       const key = toBase64(`${scopePrefix('control', SHARED_SCOPE)}${BigInt(lease).toString(16)}-${index}`);
       const value = toBase64(encodeUtf8(JSON.stringify({ ...toControl(control), hosts: patternFor(hosts) })));
       const { revision } = await txn({ success: [{ request_put: { key, value, lease } }] });
-      requests.push({ key, hosts, prefix: answerPrefix(revision) });
+      requests.push({ key, control, prefix: answerPrefix(revision) });
     }
     for (;;) {
       await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
@@ -94,7 +101,7 @@ export async function controlHosts(
 interface OpenRequest {
   /** In base64. */
   readonly key: string;
-  readonly hosts: readonly string[];
+  readonly control: HostControl;
   /** Where the hosts write their answers. */
   readonly prefix: string;
 }
@@ -102,12 +109,12 @@ interface OpenRequest {
 async function readAnswers(requests: readonly OpenRequest[], lease: string): Promise<readonly HostAnswer[]> {
   const ranges = await readRanges(requests.map(({ prefix }) => ({ key: prefix, end: prefixEnd(prefix) })));
   const pairs = new Map(ranges.flatMap((range) => range.pairs).map((pair) => [pair.key, pair]));
-  return requests.flatMap(({ hosts, prefix }) =>
-    hosts.map((host) => {
+  return requests.flatMap(({ control, prefix }) =>
+    control.hosts.map((host) => {
       const pair = pairs.get(encodeUtf8(prefix + host));
-      if (pair?.lease !== lease) return { host, answer: undefined };
+      if (pair?.lease !== lease) return { host, control, answer: undefined };
       const answer = parseRecord(ControlAnswerSchema, { ...pair, value: decodeUtf8(pair.value) ?? '' });
-      return { host, answer: answer instanceof IgnoredRecord ? undefined : answer };
+      return { host, control, answer: answer instanceof IgnoredRecord ? undefined : answer };
     }),
   );
 }

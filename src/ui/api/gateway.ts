@@ -1,7 +1,13 @@
 import { USER_HEADER } from '../../lib/index.js';
 
 /** The gRPC status codes that the page handles specially. */
-export const GRPC_CODE = { cancelled: 1, notFound: 5, permissionDenied: 7, unavailable: 14 } as const;
+export const GRPC_CODE = {
+  cancelled: 1,
+  deadlineExceeded: 4,
+  notFound: 5,
+  permissionDenied: 7,
+  unavailable: 14,
+} as const;
 
 /** A request that was rejected or got no response. `code` is a gRPC status code. */
 export class RpcError extends Error {
@@ -39,12 +45,17 @@ export function setUser(login: { readonly user: string; readonly token: string }
  *
  * @throws {RpcError} For every failure; with the code `unavailable` if there is no response.
  */
-export async function post(path: string, body: string, signal: AbortSignal): Promise<Response> {
+export async function post(
+  path: string,
+  body: string,
+  signal: AbortSignal,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<Response> {
   let response: Response;
   try {
     response = await fetch(`/v3${path}`, {
       method: 'POST',
-      headers: userHeaders ?? anonymousHeaders,
+      headers: { ...(userHeaders ?? anonymousHeaders), ...headers },
       body,
       signal,
     });
@@ -96,8 +107,9 @@ export async function call<Response>(
   path: string,
   request: object = {},
   timeoutMs = TIMEOUT_MS,
+  headers: Readonly<Record<string, string>> = {},
 ): Promise<GatewayJson<Response>> {
-  const response = await post(path, JSON.stringify(request), AbortSignal.timeout(timeoutMs));
+  const response = await post(path, JSON.stringify(request), AbortSignal.timeout(timeoutMs), headers);
   try {
     return (await response.json()) as GatewayJson<Response>;
   } catch {

@@ -19,6 +19,8 @@ export interface HistoryChange {
   readonly at: number | undefined;
   /** Undefined if it isn't known. */
   readonly author: NamedAuthor | undefined;
+  /** The author's message; empty if there is none. */
+  readonly message: string;
 }
 
 /** One page of the history of a key range. `cursor` fetches the next, older page; it is undefined on the last page. */
@@ -78,6 +80,7 @@ function toChange({
     previous: previous_value === undefined ? undefined : fromBase64(previous_value),
     at: origin?.time_ms === undefined ? undefined : toNumber(origin.time_ms),
     author: origin && toAuthor(origin),
+    message: origin?.message ?? '',
   } satisfies EveryField<KeyChange, 'previousValue' | 'origin'>;
 }
 
@@ -89,5 +92,5 @@ function toAuthor(origin: GatewayJson<ChangeOrigin>): NamedAuthor {
     account,
     isInternal,
     member: member_name ?? 'a removed member',
-  } satisfies EveryField<ChangeOrigin, 'timeMs' | 'memberName' | 'byMember'>;
+  } satisfies EveryField<ChangeOrigin, 'timeMs' | 'memberName' | 'byMember' | 'message'>;
 }

@@ -1,4 +1,4 @@
-import type { ByteString, KeyRange } from '../../lib/index.js';
+import { type ByteString, changeMessageHeaders, type KeyRange } from '../../lib/index.js';
 import type * as etcd from '../../proto/generated/etcd_kv.js';
 import type { RangeResponse, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { fromBase64, toBase64 } from './bytes.js';
@@ -44,25 +44,24 @@ export async function readRanges(
   return (await txn({ success })).ranges;
 }
 
-/** Returns those of the keys that were attached to a lease at a revision. */
-export async function findLeasedKeys(
+/** Reads keys as they were at a revision; 0 means the current one. The result has undefined for a missing key. */
+export async function readVersions(
   keys: readonly ByteString[],
   revision: number,
-): Promise<readonly ByteString[]> {
+): Promise<readonly (KeyValue | undefined)[]> {
   const success = keys.map((key) => ({ request_range: { ...rangeRequest({ key, end: '' }), revision } }));
-  const { responses = [] } = await call<{ responses: { responseRange: RangeResponse }[] }>('/kv/txn', {
-    success,
-  });
-  return responses
-    .flatMap(({ response_range }) => response_range?.kvs ?? [])
-    .flatMap(({ key, lease }) => (lease === undefined ? [] : [fromBase64(key)]));
+  return (await txn({ success })).ranges.map(({ pairs }) => pairs[0]);
 }
 
 /** Runs a transaction. `ranges` has one result for each operation of the branch that ran; those of writes are empty. */
-export async function txn(request: object): Promise<{
+export async function txn(
+  request: object,
+  message = '',
+): Promise<{
   readonly succeeded: boolean;
   readonly ranges: readonly RangeResult[];
   readonly revision: number;
+  readonly isMessageKept: boolean;
 }> {
   const {
     header,
@@ -72,9 +71,14 @@ export async function txn(request: object): Promise<{
     header: ResponseHeader;
     succeeded: boolean;
     responses: { responseRange: RangeResponse }[];
-  }>('/kv/txn', request);
+  }>('/kv/txn', request, undefined, changeMessageHeaders(message));
   const ranges = responses.map(({ response_range = {} }) => toRangeResult(response_range));
-  return { succeeded, ranges, revision: toNumber(header?.revision) };
+  return {
+    succeeded,
+    ranges,
+    revision: toNumber(header?.revision),
+    isMessageKept: header?.message_kept === true,
+  };
 }
 
 export function rangeRequest({ key, end }: KeyRange) {
@@ -98,32 +102,40 @@ export function toKeyValue(pair: GatewayJson<etcd.KeyValue>): KeyValue {
 export interface KeyWrite {
   readonly key: ByteString;
   readonly value: ByteString | undefined;
+  /** The lease to attach the key to; '0' for none. Undefined keeps the key's lease. */
+  readonly lease?: string | undefined;
   /** The version of the key that the user's change is based on; undefined if the key didn't exist. */
-  readonly base: Pick<KeyValue, 'modRevision'> | undefined;
+  readonly base: { readonly modRevision: number; readonly lease?: string } | undefined;
 }
 
 /** etcd's CompareTarget for the revision of a key's last change. */
 const MOD_REVISION = 2;
 
-/**
- * Writes all keys atomically, provided that none has changed since its `base`. A key keeps its lease. Returns undefined
- * on success. On a conflict, writes nothing and returns the current version of each key (undefined for a missing one).
- */
-export async function compareAndSwap(
-  writes: readonly KeyWrite[],
-): Promise<readonly (KeyValue | undefined)[] | undefined> {
-  const { succeeded, ranges } = await txn({
-    compare: writes.map(({ key, base }) => ({
-      key: toBase64(key),
-      target: MOD_REVISION,
-      mod_revision: base?.modRevision ?? 0,
-    })),
-    success: writes.map(({ key: name, value, base }) => {
-      const key = toBase64(name);
-      if (value === undefined) return { request_delete_range: { key } };
-      return { request_put: { key, value: toBase64(value), ignore_lease: base !== undefined } };
-    }),
-    failure: writes.map(({ key }) => ({ request_range: { key: toBase64(key) } })),
-  });
-  return succeeded ? undefined : ranges.map(({ pairs }) => pairs[0]);
+interface SwapResult {
+  /** Undefined on success. After a conflict, the current version of each key, or undefined for a missing one. */
+  readonly current: readonly (KeyValue | undefined)[] | undefined;
+  readonly isMessageKept: boolean;
+}
+
+/** Writes all keys atomically, provided that none has changed since its `base`. `message` says why. */
+export async function compareAndSwap(writes: readonly KeyWrite[], message = ''): Promise<SwapResult> {
+  const { succeeded, ranges, isMessageKept } = await txn(
+    {
+      compare: writes.map(({ key, base }) => ({
+        key: toBase64(key),
+        target: MOD_REVISION,
+        mod_revision: base?.modRevision ?? 0,
+      })),
+      success: writes.map(({ key: name, value, base, lease = base?.lease }) => {
+        const key = toBase64(name);
+        if (value === undefined) return { request_delete_range: { key } };
+        // Keeping a lease needs no permission for its other keys, but naming it does.
+        const attachment = base !== undefined && lease === base.lease ? { ignore_lease: true } : { lease };
+        return { request_put: { key, value: toBase64(value), ...attachment } };
+      }),
+      failure: writes.map(({ key }) => ({ request_range: { key: toBase64(key) } })),
+    },
+    message,
+  );
+  return { current: succeeded ? undefined : ranges.map(({ pairs }) => pairs[0]), isMessageKept };
 }

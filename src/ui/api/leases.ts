@@ -31,6 +31,21 @@ const MAX_LEASES = 50;
 /** Without TLS, a browser has six connections for all tabs. */
 const CONCURRENCY = 3;
 
+/** Turns a decimal ID into hexadecimal, as confetctl prints it. */
+export function formatLease(id: string): string {
+  return BigInt(id).toString(16).padStart(16, '0');
+}
+
+/** Returns those of the leases that have expired or were revoked. The ID '0', for no lease, never ends. */
+export async function findEndedLeases(ids: readonly string[]): Promise<ReadonlySet<string>> {
+  const ended = await mapConcurrently([...new Set(ids)], CONCURRENCY, async (ID) =>
+    ID !== '0' && toNumber((await call<LeaseTimeToLiveResponse>('/lease/timetolive', { ID })).TTL) < 0
+      ? [ID]
+      : [],
+  );
+  return new Set(ended.flat());
+}
+
 /**
  * Finds the leases of the keys in some ranges. It searches the keys, because etcd's own list of leases has no limit,
  * and is denied to users who may not read all leased keys.
@@ -55,8 +70,12 @@ export async function fetchLeases(ranges: readonly KeyRange[]): Promise<LeaseLis
   const listed = [...keysByLease].slice(0, MAX_LEASES);
   const leases = await mapConcurrently(listed, CONCURRENCY, async ([ID, keys]) => {
     const { TTL, grantedTTL } = await call<LeaseTimeToLiveResponse>('/lease/timetolive', { ID });
-    const id = BigInt(ID).toString(16).padStart(16, '0');
-    return { id, keys: [...keys], grantedTtl: toNumber(grantedTTL), remainingTtl: toNumber(TTL) };
+    return {
+      id: formatLease(ID),
+      keys: [...keys],
+      grantedTtl: toNumber(grantedTTL),
+      remainingTtl: toNumber(TTL),
+    };
   });
   // A lease that has ended meanwhile has no granted TTL.
   return {

@@ -10,19 +10,23 @@ import {
   Status_State,
 } from '../../proto/generated/render.js';
 import { type State, stateName } from '../../proto/index.js';
-import { findingOfProposal, isFailure } from '../../success/index.js';
+import { type Finding, fails, findingsOfCheck } from '../../success/index.js';
 import { toBase64 } from './bytes.js';
 import { decode } from './decode.js';
-import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum } from './gateway.js';
+import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.js';
 import type { KeyWrite } from './kv.js';
 
 /** The status of the renderer on the host that serves this page. */
 export async function fetchRenderStatus(): Promise<RenderStatusResponse> {
-  const status = decode('RenderStatusResponse', await call<RenderStatusResponse>('/render/status'));
-  return { ...status, resources: status.resources.map(withOwnState), hooks: status.hooks.map(withOwnState) };
+  const json = await call<RenderStatusResponse>('/render/status', { poll: true });
+  return decode('RenderStatusResponse', json);
 }
 
 /** Only other hosts see a failure as pending while a newer change is tried. The serving host still lists it as a problem. */
+export function withOwnStates(status: RenderStatusResponse): RenderStatusResponse {
+  return { ...status, resources: status.resources.map(withOwnState), hooks: status.hooks.map(withOwnState) };
+}
+
 function withOwnState<Item extends { readonly status: Status | undefined }>(item: Item): Item {
   const { status } = item;
   return status?.triesNewerChange ? { ...item, status: { ...status, triesNewerChange: false } } : item;
@@ -57,21 +61,20 @@ export type PreviewedFile = GatewayJson<PreviewedFileMessage>;
 
 export type Preview = GatewayJson<RenderPreviewResponse>;
 
-/** Whether `confetctl apply` would refuse the change. */
-export function isRejectedPreview({ files = [], errors = [] }: Preview): boolean {
-  const findings = files.flatMap(
-    ({ effect, skipped, check }) =>
-      findingOfProposal({
-        effect: toEnum(PreviewedFile_Effect, effect),
-        skipped,
-        check: check && {
-          result: toEnum(FileCheck_Result, check.result),
-          detail: check.detail ?? '',
-          unavailable: check.unavailable === true,
-        },
-      }) ?? [],
+/** The findings for which `confetctl put --check` would refuse the change. */
+export function refusalsOf({ files = [], errors = [], hidden }: Preview): readonly Finding[] {
+  const results = files.map(({ effect, skipped, check }) => ({
+    effect: toEnum(PreviewedFile_Effect, effect),
+    skipped,
+    check: check && {
+      result: toEnum(FileCheck_Result, check.result),
+      detail: check.detail ?? '',
+      unavailable: check.unavailable === true,
+    },
+  }));
+  return findingsOfCheck({ files: results, errors, hidden: toNumber(hidden) }).filter((finding) =>
+    fails(finding, 'check', { check: true }),
   );
-  return errors.length > 0 || findings.some((finding) => isFailure(finding, {}));
 }
 
 /** Longer than the serving host's own timeout for a preview. */

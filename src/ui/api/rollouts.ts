@@ -14,6 +14,6 @@ export async function sendRolloutAction(rollout: Rollout, action: RolloutAction)
   const origin = { author: pageAuthor(), at: serverTime() };
   const value = encodeUtf8(JSON.stringify(afterAction(rollout, action, store, origin)));
   const base = modRevision === 0 ? undefined : { modRevision };
-  if ((await compareAndSwap([{ key, value, base }])) !== undefined)
+  if ((await compareAndSwap([{ key, value, base }])).current !== undefined)
     throw new RpcError(GRPC_CODE.cancelled, 'the rollout has just changed: try again');
 }

@@ -1,7 +1,6 @@
-import { type Cause, hostState, isUnconfirmed } from '../../fleet/index.js';
-import { type HostView, isOffline } from './host.js';
-import { isOfHost } from './occurrences.js';
-import { allOccurrences, countingTitle, type Findings, hostsOf, titleText } from './problems.js';
+import { allOccurrences, type Cause, isOfHost, isUnconfirmed } from '../../fleet/index.js';
+import { describeHidden, type HostView, isOffline } from './host.js';
+import { countingTitle, type Findings, hostsOf, titleText } from './problems.js';
 
 /**
  * Summarizes all hosts in a few words: a single problem is described, and several are counted. `isRollingOut` is true
@@ -14,7 +13,7 @@ export function headline(
 ): string {
   const running = views.filter(({ isRunning }) => isRunning);
   const offline = namesOf(views.filter(isOffline));
-  const unlisted = namesOf(running.filter(hasUnlistedProblems));
+  const unlisted = namesOf(running.filter(({ omitted }) => omitted !== undefined));
   const affected = [
     ...problems
       .flatMap(allOccurrences)
@@ -48,12 +47,6 @@ export function warningCount(notices: readonly Cause[]): number {
   return notices.filter((cause) => allOccurrences(cause).some(({ reason }) => reason.severity)).length;
 }
 
-/** A host lists only its first problems, and the page reads only the details of the first hosts. */
-function hasUnlistedProblems({ host, details }: HostView): boolean {
-  if (details === undefined) return !['up_to_date', 'pending'].includes(hostState(host));
-  return details.unlistedProblem !== undefined;
-}
-
 function describeHealthy(
   running: readonly HostView[],
   notices: readonly Cause[],
@@ -61,11 +54,16 @@ function describeHealthy(
 ): string {
   const files = running.reduce((sum, { host }) => sum + (host.summary?.files ?? 0), 0);
   const hasHooks = running.some(({ host }) => (host.summary?.hooks ?? 0) > 0);
-  if (files === 0) return hasHooks ? 'No hook has failed' : 'No files yet';
   const hosts = describeHosts(namesOf(running));
+  const hasHidden = running.some((view) => describeHidden(view) !== '');
+  if (files === 0 && hasHidden) return `The state of ${hosts} is hidden from you`;
+  if (files === 0 && !hasHooks) return 'No files yet';
+  if (files === 0)
+    return describeWarnings(running, notices) === '' ? 'No hook has failed' : 'There are warnings';
   if (isRollingOut || running.some(({ isBehind }) => isBehind))
     return `A change is being applied on ${hosts}`;
-  const subject = files === 1 ? 'The file is' : `All ${files.toLocaleString('en')} files are`;
+  const which = hasHidden ? ' that you may see' : '';
+  const subject = files === 1 ? `The file${which} is` : `All ${files.toLocaleString('en')} files${which} are`;
   return `${subject} up to date on ${hosts}${describeWarnings(running, notices)}`;
 }
 

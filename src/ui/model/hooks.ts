@@ -15,7 +15,8 @@ export function groupHooks(views: readonly HostView[]): readonly FleetHook[] {
   for (const { host, isRunning, resources, details } of views)
     for (const { name, subtrees } of host.presence === 'stopped' ? [] : (resources?.hooks ?? [])) {
       const isListed = details !== undefined && details.hooks.length === details.hookCount;
-      const isUpToDate = isListed || host.summary?.state === 'up_to_date';
+      // The failure of an optional hook is only among the warnings of a summary.
+      const isUpToDate = isListed || (host.summary?.state === 'up_to_date' && host.summary.warnings === 0);
       const state =
         details?.hooks.find((hook) => hook.name === name)?.state ?? (isUpToDate ? 'up_to_date' : 'unknown');
       const key = JSON.stringify([name, subtrees]);

@@ -1,39 +1,25 @@
+import { cleanKey, inKeyRanges } from '../../backends/index.js';
 import {
-  buildReport,
-  type Host,
-  type HostDetails,
+  countedState,
   type HostResources,
   type HostState,
   hostState,
+  isOfHost,
   isSkipped,
+  type JoinedHost,
+  type Problem,
 } from '../../fleet/index.js';
+import { plural } from '../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { stateName } from '../../proto/index.js';
-import { cleanKey, inKeyRanges } from '../../render/backends/index.js';
 import type { Badge } from './badges.js';
-import {
-  hostOccurrences,
-  isCritical,
-  isOfHost,
-  listedOccurrences,
-  type ShownOccurrence,
-} from './occurrences.js';
-import { declaredPath } from './paths.js';
-
-/** A host's records. `details` and `resources` are undefined unless the page has read them. */
-export interface HostRecords {
-  readonly host: Host;
-  readonly details: HostDetails | undefined;
-  readonly resources: HostResources | undefined;
-}
+import { declaredPath, isDeclared } from './paths.js';
 
 /** A host's records, prepared for display. */
-export interface HostView extends HostRecords {
+export interface HostView extends JoinedHost {
   readonly isRunning: boolean;
   /** Set if the host's report may be outdated, because the store has no majority. Such a host doesn't count as running. */
-  readonly isUnknown?: boolean;
-  /** The host's problems, warnings and pending changes. */
-  readonly occurrences: readonly ShownOccurrence[];
+  readonly isUnknown: boolean;
   /** The paths of its resources; see paths.ts. Hosts with the same resources share the array. */
   readonly files: readonly string[];
   /** Whether some of its files have a pending change. */
@@ -42,24 +28,31 @@ export interface HostView extends HostRecords {
   readonly badges: ReadonlyMap<string, Badge>;
   /** Whether all other files are up to date. */
   readonly isComplete: boolean;
+  /** The files that only the host's status names, as it does the items of a `for_each`. */
+  readonly listed: ReadonlySet<string>;
 }
 
 const NO_FILES: readonly string[] = [];
 const pathsCache = new WeakMap<HostResources, readonly string[]>();
 
-export function toHostView({ host, details, resources }: HostRecords): HostView {
-  const isRunning = host.presence === 'running';
-  const listed = details?.files ?? [];
+/** `isAlone` is true if the serving host has no report. Beside other hosts, the files of a for_each share one column. */
+export function toHostView(joined: JoinedHost, { hasMajority = true, isAlone = false } = {}): HostView {
+  const { host, details, resources, status } = joined;
+  const isUnknown = !hasMajority && status === undefined;
+  const isRunning = host.presence === 'running' && !isUnknown;
+  // Unlike a report, a status has all files.
+  const states = status?.resources.map(({ dest, status }) => ({ dest, state: stateName(status) }));
+  const outdated = states?.filter(({ state }) => state !== 'up_to_date') ?? details?.files ?? [];
+  const declared = resources === undefined ? NO_FILES : pathsOf(resources);
   return {
-    host,
-    details,
-    resources,
+    ...joined,
     isRunning,
-    occurrences: hostOccurrences(host.name, details),
-    files: resources === undefined ? NO_FILES : pathsOf(resources),
+    isUnknown,
+    files: states && isAlone ? states.map(({ dest }) => dest).sort() : declared,
     isBehind: isRunning && (hostState(host) === 'pending' || Boolean(details?.counts.pending)),
-    badges: new Map(listed.map(({ dest, state }) => [dest, state])),
-    isComplete: host.summary?.problems === listed.length,
+    badges: new Map(outdated.map(({ dest, state }) => [dest, state])),
+    isComplete: status !== undefined || host.summary?.problems === outdated.length,
+    listed: new Set(states?.map(({ dest }) => dest)),
   };
 }
 
@@ -67,60 +60,6 @@ function pathsOf(resources: HostResources): readonly string[] {
   const paths = pathsCache.get(resources) ?? resources.files.map(({ dest }) => dest);
   pathsCache.set(resources, paths);
   return paths;
-}
-
-/**
- * The hosts as they are now. The serving host's status is newer than its report, which is named `ownName`, and so takes
- * its place. Only the report may tell of files that the user can't see in the status.
- */
-export function presentHosts(
-  reported: readonly HostView[],
-  status: RenderStatusResponse | undefined,
-  ownName: string,
-  hasMajority: boolean,
-): readonly HostView[] {
-  const views = hasMajority ? reported : reported.map(unknownHostView);
-  if (status === undefined) return views;
-  const own = views.find(({ host }) => host.name === ownName);
-  if (own === undefined)
-    return views.length === 0 || !hasMajority ? [localHostView(status), ...views] : views;
-  const isPartial = status.hidden + status.hiddenHooks > 0;
-  if (isPartial && hasMajority) return views;
-  return views.map((view) => (view === own ? localHostView(status, own) : view));
-}
-
-function unknownHostView(view: HostView): HostView {
-  return {
-    ...toHostView({ ...view, details: undefined }),
-    isRunning: false,
-    isBehind: false,
-    isUnknown: true,
-  };
-}
-
-/** Derives the serving host's records from its status, which lists all files. A single member has no `stored` ones. */
-function localHostView(status: RenderStatusResponse, stored?: HostView): HostView {
-  const { summary, details, resources } = buildReport(status);
-  const name = stored?.host.name ?? status.host;
-  const unnamed = { version: '', digest: '', details: '', resources: '', stopped: false };
-  const states = status.resources.map(({ dest, status }) => [dest, stateName(status)] as const);
-  return {
-    host: {
-      ...stored?.host,
-      name,
-      presence: 'running',
-      summary: { ...unnamed, ...stored?.host.summary, ...summary },
-    },
-    details,
-    resources,
-    isRunning: true,
-    occurrences: hostOccurrences(name, details, listedOccurrences(name, status)),
-    // Beside other hosts, the files of a for_each share one column.
-    files: stored ? pathsOf(resources) : status.resources.map(({ dest }) => dest).sort(),
-    isBehind: summary.state === 'pending' || details.counts.pending > 0,
-    badges: new Map(states.filter(([, state]) => state !== 'up_to_date')),
-    isComplete: true,
-  };
 }
 
 /** The state of a host as a whole. */
@@ -132,22 +71,67 @@ export function isOffline(view: HostView): boolean {
   return viewState(view) === 'offline';
 }
 
-/** The state of one of a host's files. */
+/** The state of a file on a host; `unknown` if the host doesn't say that it has the file. */
 export function fileBadge(view: HostView, dest: string): Badge {
-  const { isRunning, files, badges, isComplete } = view;
+  const { isRunning, files, badges, isComplete, listed } = view;
   if (!isRunning) return viewState(view);
-  return badges.get(dest) ?? badges.get(declaredPath(files, dest)) ?? (isComplete ? 'up_to_date' : 'unknown');
+  const exists = listed.has(dest) || isDeclared(files, dest);
+  return (
+    badges.get(dest) ??
+    badges.get(declaredPath(files, dest)) ??
+    (isComplete && exists ? 'up_to_date' : 'unknown')
+  );
+}
+
+/** Whether a host has no problem left with a file or a hook, or with any if `dest` is undefined. */
+export function hasRecovered(view: HostView, dest: string | undefined): boolean {
+  if (!view.isRunning) return false;
+  if (viewState(view) === 'up_to_date') return true;
+  if (dest === undefined || view.details === undefined || view.omitted !== undefined) return false;
+  // The details may leave out a file that is being tried.
+  if (!view.isComplete || view.badges.has(dest)) return false;
+  return !view.problems.some((one) => one.dest === dest && countedState(one) !== 'warning');
+}
+
+/** Whether a file or a hook is working on a change. That includes one that has failed, and is trying the repair. */
+export function isChanging({ resources, hooks }: RenderStatusResponse): boolean {
+  return [...resources, ...hooks].some(
+    ({ status }) => stateName(status) === 'pending' || status?.triesNewerChange,
+  );
+}
+
+/** Such as "2 files and 1 hook": what the host's status hides from this user; '' if nothing. */
+export function describeHidden({ status }: HostView): string {
+  const {
+    hidden = 0,
+    hiddenHooks = 0,
+    configErrorCount = 0,
+    configErrors = [],
+    problems = [],
+  } = status ?? {};
+  // The count includes the errors that are the reason of a file or a hook.
+  const hasHiddenError =
+    configErrorCount > 0 && hidden + hiddenHooks + configErrors.length + problems.length === 0;
+  const parts = [
+    hidden && plural(hidden, 'file'),
+    hiddenHooks && plural(hiddenHooks, 'hook'),
+    hasHiddenError && 'conf.d',
+  ];
+  return parts.filter(Boolean).join(' and ');
 }
 
 /** Returns what the badges of a host's files don't show about it; undefined if that is nothing. */
 export function hostBadge(view: HostView): Badge | undefined {
-  const { details, isRunning, isBehind, badges, occurrences } = view;
+  const { details, isRunning, isBehind, badges, problems } = view;
   if (!isRunning || (details === undefined && viewState(view) !== 'up_to_date')) return viewState(view);
-  const others = occurrences.filter((one) => !badges.has(one.dest) && isOfHost(one));
+  const others = problems.filter((one) => !badges.has(one.dest) && isOfHost(one));
   if (others.some(isCritical)) return 'critical';
-  if (others.some(({ state, reason }) => state === 'failed' || (state === 'warning' && reason.isError)))
-    return 'failed';
+  if (others.map(countedState).includes('failed')) return 'failed';
   return isBehind ? 'pending' : undefined;
+}
+
+export function isCritical({ reason }: Problem): boolean {
+  return reason.severity === 'critical';
 }
 
 /** The names of the running hosts on which a template or a `for_each` leaves out a key. */

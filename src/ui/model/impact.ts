@@ -1,5 +1,5 @@
+import { inKeyRanges } from '../../backends/index.js';
 import type { ByteString } from '../../lib/index.js';
-import { inKeyRanges } from '../../render/backends/index.js';
 import { decodeUtf8 } from '../api/bytes.js';
 import type { HistoryChange } from '../api/history.js';
 import type { KeyWrite } from '../api/kv.js';

@@ -44,6 +44,11 @@ export function declaredPath(files: readonly string[], dest: string): string {
   );
 }
 
+/** Whether a path or a pattern is itself among a host's paths. */
+export function isDeclared(files: readonly string[], path: string): boolean {
+  return indexOf(files).paths.has(path);
+}
+
 /** Returns the first of `dests` that is among a host's paths, or matches one of its patterns. */
 export function findFile(files: readonly string[], dests: Iterable<string>): string | undefined {
   const { paths } = indexOf(files);

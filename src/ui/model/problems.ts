@@ -1,42 +1,56 @@
 // Selects and names the problems of the hosts. Their explanations and next steps come from the daemons.
 
-import { buildReport, type Cause, groupByCause, type Occurrence, occurrencesOf } from '../../fleet/index.js';
+import {
+  allOccurrences,
+  buildReport,
+  type Cause,
+  groupByCause,
+  type HostProblem,
+  isOfHost,
+  problemsOfDetails,
+} from '../../fleet/index.js';
 import { plural } from '../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { warningLabel } from '../../proto/index.js';
-import type { HostView } from './host.js';
-import { isCritical, type ShownOccurrence } from './occurrences.js';
+import { fails } from '../../success/index.js';
+import { type HostView, isCritical } from './host.js';
 import { baseName, capitalize, shortPath } from './text.js';
-
-export type ShownCause = Cause<ShownOccurrence>;
 
 /** What gets a card. The most severe causes come first. */
 export interface Findings {
-  /** All that has failed, is blocked or is paused, and what the daemons call an error or critical. */
-  readonly problems: readonly ShownCause[];
+  /** All that fails `status`, and what is paused. */
+  readonly problems: readonly Cause[];
   /** The other warnings, and what is pending but can be released by an operator. */
-  readonly notices: readonly ShownCause[];
+  readonly notices: readonly Cause[];
 }
 
-/** `others` belong to none of the hosts. */
-export function findingsOf(views: readonly HostView[], others: readonly ShownOccurrence[] = []): Findings {
-  const all = (test: (view: HostView) => boolean) => [
-    ...others,
-    ...views.filter(test).flatMap(({ occurrences }) => occurrences),
-  ];
-  const isNotice = (one: Occurrence) =>
-    !isProblem(one) && (one.state === 'warning' || one.reason.steps?.length);
-  const problems = groupByCause(all(({ host }) => host.presence !== 'stopped').filter(isProblem));
+/** `all` is the joined list of problems. Only a running host, or a member, has notices. */
+export function findingsOf(all: readonly HostProblem[], views: readonly HostView[]): Findings {
+  const silent = new Set(views.flatMap(({ host, isRunning }) => (isRunning ? [] : host.name)));
+  // A daemon's list has the errors of conf.d and of the backend too, and with their steps.
+  const listing = new Set(
+    all.flatMap((one) => (isOfHost(one) && one.subject === '' && one.state === 'failed' ? one.host : [])),
+  );
+  const shown = all.filter(
+    ({ host, dest, state, reason }) =>
+      !(listing.has(host) && dest === '' && state === 'failed' && !reason.code),
+  );
+  const notices = shown.filter(
+    (one) =>
+      !isProblem(one) &&
+      (one.scope || !silent.has(one.host)) &&
+      (one.state === 'warning' || one.reason.steps?.length),
+  );
   return {
-    problems: problems.toSorted((a, b) => Number(hasCritical(b)) - Number(hasCritical(a))),
-    notices: groupByCause(all(({ isRunning }) => isRunning).filter(isNotice)),
+    problems: groupByCause(shown.filter(isProblem)).toSorted(
+      (a, b) => Number(hasCritical(b)) - Number(hasCritical(a)),
+    ),
+    notices: groupByCause(notices),
   };
 }
 
-function isProblem(one: Occurrence): boolean {
-  return (
-    (one.state !== 'warning' && one.state !== 'pending') || one.reason.isError === true || isCritical(one)
-  );
+function isProblem(one: HostProblem): boolean {
+  return fails(one, 'status') || one.state === 'paused';
 }
 
 export function hasCritical(cause: Cause): boolean {
@@ -55,13 +69,8 @@ export function problemOfFile(
   const { details } = status
     ? buildReport({ ...status, resources: status.resources.filter((file) => file.dest === dest) })
     : view;
-  const all = occurrencesOf(view.host.name, details);
+  const all = problemsOfDetails(view.host.name, details);
   return groupByCause(all.filter((one) => one.dest === dest && one.state !== 'warning'))[0];
-}
-
-/** The occurrences of a cause, and those of its consequences. */
-export function allOccurrences({ occurrences, consequences }: Cause): readonly Occurrence[] {
-  return [...occurrences, ...consequences.flatMap(allOccurrences)];
 }
 
 export function hostsOf({ occurrences }: Cause): readonly string[] {

@@ -1,20 +1,25 @@
+import { inKeyRanges, inSubtrees } from '../../backends/index.js';
+import { type HostProblem, isUnconfirmed, missedSubtrees } from '../../fleet/index.js';
 import type { ByteString } from '../../lib/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import { inKeyRanges } from '../../render/backends/index.js';
+import { fails, findingOf } from '../../success/index.js';
 import { decodeUtf8 } from '../api/bytes.js';
 import { type HostView, readsKey } from './host.js';
 import { findFile } from './paths.js';
 import { copiesOf } from './places.js';
+import { isFile } from './problems.js';
 import { baseName } from './text.js';
 
 /** How far a change has propagated to the hosts. */
 export interface Propagation {
-  /** Number of live hosts that have the files. */
+  /** Number of hosts that have the files, and aren't stopped or have left a service running with the keys. */
   readonly hosts: number;
   /** How many of those hosts have applied the change. */
   readonly done: number;
   /** Hosts on which a file began to fail with the change. */
   readonly failed: readonly string[];
+  /** What else is wrong with those files, or with the hooks of the keys. What would fail `put --wait` comes first. */
+  readonly objections: readonly HostProblem[];
 }
 
 /** The serving host's files whose templates may read one of the keys. */
@@ -46,30 +51,56 @@ export function changePropagation(
     isAffectedByFiles.set(view.files, cached);
     return cached;
   };
-  const affectedHosts = views.filter((view) => view.isRunning && isAffected(view));
+  const isCounted = ({ host }: HostView) =>
+    host.presence !== 'stopped' || names.some((name) => inSubtrees(missedSubtrees(host), name));
+  const affectedHosts = views.filter((view) => isCounted(view) && isAffected(view));
   // A file has applied the changes up to its revision, unless its problem began with one of them, as a failed reload does.
-  const isOutdated = ({ details }: HostView) =>
-    details?.files.some(
-      (file) =>
-        paths.has(file.dest) &&
-        (file.revision < revision || (file.cause !== undefined && file.cause.revision <= revision)),
+  const isOutdated = ({ problems }: HostView) =>
+    problems.some(
+      ({ dest, revision: applied = revision, cause }) =>
+        paths.has(dest) && (applied < revision || (cause !== undefined && cause.revision <= revision)),
     );
   const isDone = (view: HostView) =>
     view.isComplete && (view.host.summary?.revision ?? 0) >= revision && !isOutdated(view);
   const failed = views.filter(
-    ({ isRunning, details }) =>
-      isRunning &&
-      details?.files.some(({ state, cause }) => state === 'failed' && cause?.revision === revision),
+    ({ isRunning, problems }) =>
+      isRunning && problems.some(({ state, cause }) => state === 'failed' && cause?.revision === revision),
   );
+  const objections = views.flatMap(({ isRunning, problems, resources }) => {
+    const hooks = resources?.hooks.filter(({ subtrees }) =>
+      names.some((name) => inKeyRanges(subtrees, name)),
+    );
+    const isConcerned = ({ dest, state, cause }: HostProblem) =>
+      paths.has(dest)
+        ? state === 'warning' || (state === 'failed' && cause === undefined)
+        : state !== 'pending' && hooks?.some(({ name }) => name === dest);
+    return isRunning ? problems.filter((one) => isConcerned(one) && isObjection(one)) : [];
+  });
   return {
+    objections: objections.toSorted((a, b) => Number(fails(b, 'change')) - Number(fails(a, 'change'))),
     hosts: affectedHosts.length,
     done: affectedHosts.filter(isDone).length,
     failed: failed.map(({ host }) => host.name),
   };
 }
 
+/** A skipped value may be somebody else's: see `hostsThatSkip`. */
+function isObjection(problem: HostProblem): boolean {
+  if (findingOf(problem, 'change') === 'skipped') return false;
+  return fails(problem, 'change') || (isUnconfirmed(problem.reason) && !problem.reason.isExpected);
+}
+
+/** Such as "hook purge#1 is paused". */
+export function describeObjection({ dest, state, reason }: HostProblem): string {
+  if (isFile(dest)) return reason.summary || 'there is a problem';
+  return `hook ${dest} ${state === 'failed' ? 'has' : 'is'} ${state}`;
+}
+
 /** Returns '' if no host is known to have a file that the change alters. */
-export function describePropagation({ hosts, done }: Propagation, files: readonly string[]): string {
+export function describePropagation(
+  { hosts, done }: Pick<Propagation, 'hosts' | 'done'>,
+  files: readonly string[],
+): string {
   if (hosts === 0) return '';
   const name = files.length === 1 ? baseName(files[0] ?? '') : `${files.length} files`;
   if (done === 0) return `not yet in ${name}`;

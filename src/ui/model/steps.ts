@@ -2,6 +2,7 @@
 // which aren't trusted, so a button's label is made from the command and never from the step's text.
 
 import { listedHosts } from '../../fleet/index.js';
+import { groupsOf } from '../../lib/index.js';
 import type { Step } from '../../proto/index.js';
 import type { HostControl } from '../api/controls.js';
 import { countDests } from './problems.js';
@@ -14,15 +15,15 @@ const CONTROL_ACTIONS = ['retry', 'accept', 'resume'] as const;
 /** Each control is a request of its own. */
 const MAX_CONTROLS = 50;
 
-/** Joins the steps that ask the same of several files or hosts. */
+/** Joins the steps that ask the same of several files or hosts, and the rollbacks that differ only in their texts. */
 export function groupSteps(steps: readonly Step[]): readonly StepGroup[] {
-  const groups = new Map<string, StepGroup>();
-  for (const step of steps) {
-    const key = JSON.stringify(actionOf(step) === undefined ? step : [step.text, step.command]);
-    const group = groups.get(key);
-    groups.set(key, group === undefined ? [step] : [...group, step]);
-  }
-  return [...groups.values()];
+  const distinct = groupsOf(steps, (step) =>
+    step.command === 'rollback' ? JSON.stringify([step.operands?.toSorted(), step.revision]) : step,
+  );
+  return groupsOf(
+    distinct.map(([first]) => first),
+    (step) => JSON.stringify(actionOf(step) ? [step.text, step.command] : step),
+  );
 }
 
 function actionOf({ command }: Step): HostControl['action'] | undefined {

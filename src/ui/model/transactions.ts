@@ -21,10 +21,10 @@ export function commonDirectory(keys: readonly ByteString[]): ByteString {
   return first.slice(0, first.slice(0, length).lastIndexOf('/') + 1);
 }
 
-/** Combines the changes of each key, given newest first, into one. Omits a key that has its first value again. */
+/** Combines the changes of each key, given newest first, into one. */
 export function netChanges(changes: readonly HistoryChange[]): readonly HistoryChange[] {
   const byKey = new Map<ByteString, HistoryChange>();
   for (const change of changes)
     byKey.set(change.key, { ...(byKey.get(change.key) ?? change), previous: change.previous });
-  return [...byKey.values()].filter(({ value, previous }) => value !== previous);
+  return [...byKey.values()];
 }

@@ -1,8 +1,9 @@
 import { stateName } from '../../proto/index.js';
+import { fails } from '../../success/index.js';
 import { decodeUtf8, displayOutput } from '../api/bytes.js';
 import { fetchChangedFiles } from '../changed-files.js';
 import { hostsThatSkip } from '../model/host.js';
-import { changePropagation, describePropagation } from '../model/propagation.js';
+import { changePropagation, describeObjection, describePropagation } from '../model/propagation.js';
 import { formatList } from '../model/text.js';
 import { MAX_TXN_KEYS, type Transaction } from '../model/transactions.js';
 import { hosts, localStatus, servingHost } from '../state.js';
@@ -23,7 +24,7 @@ interface ChangeEffectProps {
 export function ChangeEffect({ changes, candidates }: ChangeEffectProps) {
   const [{ revision }] = changes;
   const keys = changes.map(({ key }) => key);
-  const { resources = [] } = localStatus.value ?? {};
+  const { resources = [], hidden = 0 } = localStatus.value ?? {};
   // A failure that no key has caused may be an error in conf.d, which would hide the file from the host's answer.
   const mayBeHidden = resources.some(
     ({ dest, status, cause }) => stateName(status) === 'failed' && !cause && candidates.includes(dest),
@@ -45,10 +46,23 @@ export function ChangeEffect({ changes, candidates }: ChangeEffectProps) {
   const on = (names: readonly string[]) => (hosts.value.length > 1 ? ` on ${formatList(names)}` : '');
   if (propagation.failed.length > 0) return <span class="failed">failed{on(propagation.failed)}</span>;
   if (skipping.length > 0) return <span class="warning">a value is skipped{on(skipping)}</span>;
+  const reach = displayOutput(describePropagation(propagation, files));
+  const [objection] = propagation.objections;
+  if (objection !== undefined) {
+    const text = describeObjection(objection);
+    const names = propagation.objections
+      .filter((one) => describeObjection(one) === text)
+      .map(({ host }) => host);
+    return (
+      <span class={fails(objection, 'change') ? 'failed' : 'warning'}>
+        {reach && `${reach}; `}
+        {displayOutput(text)}
+        {on([...new Set(names)])}
+      </span>
+    );
+  }
+  if (hidden > 0 && (candidates.length === 0 || changed?.length === 0))
+    return <span class="muted">unknown: files are hidden</span>;
   if (changed?.length === 0) return <span class="muted">changed no file{on([servingHost.value])}</span>;
-  return (
-    <span title={files.slice(0, 20).join('\n')}>
-      {displayOutput(describePropagation(propagation, files))}
-    </span>
-  );
+  return <span title={files.slice(0, 20).join('\n')}>{reach}</span>;
 }

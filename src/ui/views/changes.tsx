@@ -1,15 +1,18 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { displayLine } from '../api/bytes.js';
+import { shellOperand, shellQuote } from '../../lib/text/index.js';
+import { decodeUtf8, displayLine, displayOutput } from '../api/bytes.js';
 import type { HistoryChange } from '../api/history.js';
 import { loadOlderChanges } from '../live.js';
 import { candidateFiles } from '../model/propagation.js';
 import { commonDirectory, groupByRevision, MAX_TXN_KEYS, type Transaction } from '../model/transactions.js';
-import { localStatus } from '../state.js';
+import { measureRevision, type RevisionSize } from '../recent-changes.js';
+import { localStatus, session } from '../state.js';
 import { ChangeEffect } from './change-effect.js';
 import { Toggle } from './controls.js';
-import { useAction } from './hooks.js';
+import { useAction, useAsync } from './hooks.js';
 import { Author } from './hosts/cause.js';
+import { Commands, connectionFlags } from './hosts/commands.js';
 import { KeyLink } from './key-link.js';
 import { HistoricalDiff } from './keys/preview.js';
 import { UndoButton } from './keys/undo.js';
@@ -41,7 +44,7 @@ export function Changes({ list }: { readonly list: readonly HistoryChange[] }) {
         // An expired registration can't be reverted: its service either registers again or is gone.
         action={(changes) =>
           changes.some((change) => newest.get(change.key) === change) &&
-          changes[0].kind !== 'lease ended' && <UndoButton change={changes[0]} />
+          changes[0].kind !== 'lease ended' && <UndoButton changes={changes} />
         }
       />
       <LoadOlderButton load={showMore} />
@@ -77,7 +80,7 @@ interface ChangeTableProps {
   readonly action: (changes: Transaction) => ComponentChildren;
 }
 
-/** Changes with their times and authors. */
+/** Changes with their times, authors and messages. */
 export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProps) {
   const newest = new Map(
     list
@@ -123,11 +126,15 @@ interface ChangeRowProps {
 function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps) {
   const isOpen = useSignal(false);
   const listsKeys = useSignal(false);
-  const [{ revision, kind, at, author }] = changes;
+  const [{ revision, kind, at, author, message }] = changes;
   const keys = changes.map(({ key }) => key);
   const isTruncated = keys.length > MAX_TXN_KEYS;
-  // The keys that are missing may be in another directory.
-  const directory = isTruncated ? '' : commonDirectory(keys);
+  const { value: size } = useAsync(
+    async () =>
+      isTruncated ? await measureRevision(session.value?.access.readable ?? [], revision) : undefined,
+    [isTruncated],
+  );
+  const directory = isTruncated ? (size?.directory ?? '') : commonDirectory(keys);
   const candidates = candidateFiles(keys, localStatus.value);
   return (
     <>
@@ -136,9 +143,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
         <td>
           {changes.length > 1 ? (
             <>
-              <Toggle isOpen={listsKeys}>
-                {isTruncated ? `More than ${MAX_TXN_KEYS}` : keys.length} keys
-              </Toggle>
+              <Toggle isOpen={listsKeys}>{isTruncated ? describeSize(size) : keys.length} keys</Toggle>
               {directory.length > 1 && (
                 <span class="muted">
                   {' '}
@@ -150,6 +155,9 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
             <KeyChange change={changes[0]} />
           ) : (
             <ValueChange change={changes[0]} />
+          )}
+          {message !== '' && (
+            <p class="change-message">{displayOutput(message.trim().replaceAll('\r\n', '\n'))}</p>
           )}
         </td>
         <td class="meta author">{kind === 'lease ended' ? kind : author && <Author author={author} />}</td>
@@ -182,6 +190,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
                 ))}
               {isTruncated && <li class="muted">confetctl history lists all of them.</li>}
             </ul>
+            {isTruncated && kind !== 'lease ended' && <LargeUndo directory={directory} revision={revision} />}
           </td>
         </tr>
       )}
@@ -192,6 +201,28 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
           </td>
         </tr>
       )}
+    </>
+  );
+}
+
+function describeSize(size: RevisionSize | undefined): string {
+  if (size?.isComplete) return size.count.toLocaleString('en');
+  return `More than ${Math.max(MAX_TXN_KEYS, (size?.count ?? 0) - 1).toLocaleString('en')}`;
+}
+
+/** Says how to undo a revision that has too many changes for one transaction. */
+function LargeUndo({ directory, revision }: { readonly directory: string; readonly revision: number }) {
+  const prefix = directory.length > 1 ? decodeUtf8(directory) : undefined;
+  const flags = connectionFlags().map(shellQuote).join(' ');
+  return (
+    <>
+      <p class="muted">
+        The page undoes at most {MAX_TXN_KEYS} keys at once. To undo this change, and all later ones below the
+        prefix:
+      </p>
+      <Commands
+        lines={[`confetctl rollback ${flags} --revision ${revision - 1} ${shellOperand(prefix ?? 'PREFIX')}`]}
+      />
     </>
   );
 }

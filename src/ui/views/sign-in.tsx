@@ -26,7 +26,9 @@ export function SignIn() {
     <section>
       <h1>Sign in to see this cluster</h1>
       {session.value?.isExpired && (
-        <p>Your session has expired because of inactivity or a restart of confetd.</p>
+        <p>
+          Your session has expired or was ended, such as by a change of your password or a restart of confetd.
+        </p>
       )}
       <p class="muted">Use the same user name and password as for confetctl and etcdctl.</p>
       <form

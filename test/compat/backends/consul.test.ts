@@ -6,7 +6,7 @@ import { type DevServer, startConsul } from '../../support/hashicorp.js';
 import { KEYS_FORBIDDEN } from '../../support/messages.js';
 import { hashicorp } from '../../support/peers.js';
 import { reasonPattern } from '../../support/reasons.js';
-import { replayServer } from '../../unit/render/backends/replay-server.js';
+import { replayServer } from '../../unit/backends/replay-server.js';
 
 const program = hashicorp('consul');
 

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { EtcdV3Source } from '../../../src/backends/etcdv3/source.js';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
-import type { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
 import { peer } from '../../support/peers.js';
 import { expectFasterThan } from '../../support/timing.js';
-import { Recorder } from '../../unit/render/backends/recorder.js';
+import { Recorder } from '../../unit/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };

@@ -8,7 +8,7 @@ import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { etcdWithV2, peer } from '../../support/peers.js';
 import { claimPort } from '../../support/ports.js';
-import { Recorder } from '../../unit/render/backends/recorder.js';
+import { Recorder } from '../../unit/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
 
 const deps = { clock: new NodeClock(), random: new NodeRandom() };

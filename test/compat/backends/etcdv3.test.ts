@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { WatchPosition } from '../../../src/backends/etcdv3/position.js';
+import { readNewest } from '../../../src/backends/etcdv3/read.js';
+import { EtcdV3Source } from '../../../src/backends/etcdv3/source.js';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { Event } from '../../../src/proto/generated/etcd_kv.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
-import { WatchPosition } from '../../../src/render/backends/etcdv3/position.js';
-import { readNewest } from '../../../src/render/backends/etcdv3/read.js';
-import { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { FUTURE_REVISION } from '../../support/messages.js';
 import { etcdWithV2, peer } from '../../support/peers.js';
-import { Recorder } from '../../unit/render/backends/recorder.js';
+import { Recorder } from '../../unit/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };

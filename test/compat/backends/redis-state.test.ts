@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openSource } from '../../../src/render/backends/registry.js';
-import type { Source } from '../../../src/render/backends/source.js';
+import { openSource } from '../../../src/backends/registry.js';
+import type { Source } from '../../../src/backends/source.js';
 import { QuickClock } from '../../support/clocks.js';
 import { claimPort, eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { type Redis, startRedis } from '../../support/redis.js';
-import { deps } from '../../unit/render/backends/deps.js';
-import { Recorder } from '../../unit/render/backends/recorder.js';
+import { deps } from '../../unit/backends/deps.js';
+import { Recorder } from '../../unit/backends/recorder.js';
 
 const { signal } = new AbortController();
 

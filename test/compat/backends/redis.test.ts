@@ -1,12 +1,12 @@
 import { createClient } from '@redis/client';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { openSource } from '../../../src/backends/registry.js';
+import type { Source } from '../../../src/backends/source.js';
 import { bytesOf } from '../../../src/lib/text/byte-text.js';
-import { openSource } from '../../../src/render/backends/registry.js';
-import type { Source } from '../../../src/render/backends/source.js';
 import { peer } from '../../support/peers.js';
 import { type Redis, startRedis } from '../../support/redis.js';
-import { deps } from '../../unit/render/backends/deps.js';
-import { Recorder } from '../../unit/render/backends/recorder.js';
+import { deps } from '../../unit/backends/deps.js';
+import { Recorder } from '../../unit/backends/recorder.js';
 
 const { signal } = new AbortController();
 

@@ -153,7 +153,7 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
           '[template]\nsrc = "item.tmpl"\ndest = "{{name}}.item"\nfor_each = "/tree/*"\nprune = true\nmin_entries = 0\n',
         'templates/item.tmpl': 'item',
       });
-      const daemon = daemonIn(directory, [...args, '-interval=1'], env);
+      const daemon = daemonIn(directory, [...args, '-interval=1', '-state-dir=state'], env);
       await daemon.renders('a=1 \n');
       await setPolicy('one/*');
       const exists = (name: string) => existsSync(join(directory, name));

@@ -99,10 +99,10 @@ describe('with a certificate and a password,', () => {
   );
 });
 
-test('docs/how-to/program.md: a program with its own user reads and watches its keys', async () => {
+test('docs/how-to/keys.md: a program with its own user reads and watches its keys', async () => {
   // The page's commands would ask for the passwords.
   const passwords = { '--user root': '--user root:secret', 'user add shop': 'user add shop:hidden' };
-  const reader = await Reader.open('program', [], passwords);
+  const reader = await Reader.open('keys: Use the keys from a program', [], passwords);
   const daemon = await reader.startDaemon(['--no-render', '--bcrypt-cost', '4']);
   const setup = 'confetctl user add root:secret; confetctl user grant-role root root; confetctl auth enable';
   expect(await reader.run(setup)).toMatchObject({ code: 0 });

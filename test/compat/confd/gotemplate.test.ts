@@ -4,9 +4,9 @@ import { parse } from 'yaml';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../src/main/adapters/render-deps.js';
-import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
-import type { RenderSetup } from '../../unit/render/template/support.js';
+import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.js';
+import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.js';
+import type { RenderSetup } from '../../unit/templates/support.js';
 import { type RenderResult, recordedLookups, renderTemplate } from './render-template.js';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
@@ -26,7 +26,7 @@ interface Golden extends RenderResult {
   readonly tmpl: string;
 }
 
-/** The templates whose result changes with `lines`, the default syntax. docs/reference/compatibility/confd.md names them. */
+/** The templates whose result changes with `lines`, the default syntax. They print a NUL, or two lines after other text. */
 async function refusedByDefault(cases: readonly Golden[], setup: RenderSetup): Promise<string[]> {
   const refused: string[] = [];
   for (const { tmpl } of cases) {

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../src/lib/index.js';
-import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
-import { LookupCache } from '../../../src/render/template/lookups.js';
-import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/render/template/support.js';
+import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.js';
+import { LookupCache } from '../../../src/templates/lookups.js';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/templates/support.js';
 
 export interface RenderResult {
   readonly out: string | null;

@@ -77,9 +77,13 @@ export async function runWithConfetd(
 ): Promise<readonly ResourceResult[]> {
   const root = writeConfdir([...cases.entries()]);
   const [program, args] = withFixedEnv(CONFETD[0], CONFETD.slice(1));
-  const { code, stderr } = await run(program, [...args, ...flags(root, backend, endpoint)], {
-    timeoutMs: 100_000,
-  });
+  const { code, stderr } = await run(
+    program,
+    [...args, ...flags(root, backend, endpoint), '-state-dir=none'],
+    {
+      timeoutMs: 100_000,
+    },
+  );
   const errors = stderr.split('\n').filter((line) => line.includes(' ERROR '));
   const failed = cases.map((_, at) => errors.some((line) => new RegExp(`\\b${caseName(at)}\\b`).test(line)));
   if ((code !== 0) !== failed.includes(true)) throw new Error(`exit code ${code}:\n${stderr}`);

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
+import type { RangeResponse, TxnResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import { anyText } from '../../support/any-text.js';
 import { confetctl, RunningCommand } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
@@ -171,17 +172,25 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
   });
 
   test.each([
-    ['app: {web: {a: 1}}', [], '1 other key left in /app/web/'],
-    ['app: {web: {a: 1}, new: {a: 1}}', ['--dry-run'], '3 other keys left in /app/'],
-    ['{app: {l: []}, top: 2, else/b: 1}', [], '4 other keys left in /app/, /else/'],
-    ['app: {l: []}', ['--prefix=/app/l'], undefined],
-    ['app: {web: {a: 1}}', ['--prefix=/app', '--prune'], undefined],
-    ['top: 2', [], undefined],
-  ])('the summary of %j with %j counts the other keys', async (text, flags, others) => {
-    await put({ '/app/web/a': '1', '/app/web/b': '1', '/app/db/a': '1', '/app/l/0': '1', '/else/a': '1' });
-    await put({ '/app/web/up': '1' }, await newLease());
-    const end = others === undefined ? '' : `; ${others}, which --prune would delete`;
-    expect((await apply(text, ...flags)).stdout).toMatch(new RegExp(`unchanged${end}\n$`));
+    ['app: {a: new}', [], ['/app/a']],
+    ['app: [new]', [], ['/app/0', '/app/1']],
+    ['app: {a: new}', ['--prefix=/app', '--prune'], ['/app/0', '/app/1', '/app/7', '/app/a', '/app/b']],
+  ])('%j with %j downloads only the values of keys that it names or deletes', async (text, flags, keys) => {
+    await put({ '/app/0': 'v', '/app/1': 'v', '/app/7': 'v', '/app/a': 'v', '/app/b': 'v' });
+    await put({ '/app/alive': 'v' }, await newLease());
+    const [range, txn] = [vi.spyOn(Client.prototype, 'range'), vi.spyOn(Client.prototype, 'txn')];
+    onTestFinished(() => {
+      for (const spy of [range, txn]) spy.mockRestore();
+    });
+    expect((await apply(text, ...flags)).stdout).toMatch(/ unchanged\n$/);
+    const pages = [
+      ...range.mock.settledResults.map(({ value }) => value as RangeResponse),
+      ...txn.mock.settledResults
+        .flatMap(({ value }) => (value as TxnResponse).responses)
+        .flatMap(({ response }) => (response?.$case === 'responseRange' ? response.value : [])),
+    ];
+    const downloaded = pages.flatMap(({ kvs }) => kvs).filter(({ value }) => value.length > 0);
+    expect(downloaded.map(({ key }) => key.toString()).sort()).toEqual(keys);
   });
 
   test('--prune never deletes the keys of confetd', async () => {

@@ -22,6 +22,9 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
   }
   const all = async (): Promise<string[]> =>
     (await ctl('get', '--prefix', prefix)).stdout.trim().replaceAll(prefix, '').split('\n');
+  const grant = async () => /lease ([0-9a-f]+) /.exec((await ctl('lease', 'grant', '600')).stdout)?.[1] ?? '';
+  const leaseOf = async (key: string) =>
+    BigInt(/"Lease" : (\d+)/.exec((await ctl('get', `${prefix}${key}`, '-w', 'fields')).stdout)?.[1] ?? -1);
 
   test('restores changed and deleted keys and deletes newer ones, in one revision', async () => {
     await put('a', '1');
@@ -96,8 +99,6 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
   });
 
   test('keeps the lease of an existing key, and skips a key whose lease is gone', async () => {
-    const grant = async () =>
-      /lease ([0-9a-f]+) /.exec((await ctl('lease', 'grant', '600')).stdout)?.[1] ?? '';
     const [kept, revoked] = [await grant(), await grant()];
     await put('here', '1', `--lease=${kept}`);
     const revision = await put('gone', '1', `--lease=${revoked}`);
@@ -106,8 +107,44 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     const run = await ctl('rollback', prefix, `--revision=${revision}`);
     expect(run.stderr).toBe(`${prefix}gone was attached to a lease that is gone: it is not restored\n`);
     expect(await all()).toEqual(['here', '1']);
-    const { stdout } = await ctl('get', `${prefix}here`, '-w', 'fields');
-    expect(stdout).toContain(`"Lease" : ${BigInt(`0x${kept}`)}`);
+    expect(await leaseOf('here')).toBe(BigInt(`0x${kept}`));
+  });
+
+  test('gives each key back its lease, or its lack of one, also if its value is the same', async () => {
+    const [first, second] = [await grant(), await grant()];
+    await put('permanent', '1');
+    await put('same', '1');
+    await put('deleted', '1', `--lease=${first}`);
+    await put('detached', '1', `--lease=${first}`);
+    const revision = await put('moved', '1', `--lease=${first}`);
+    await put('permanent', '2', `--lease=${second}`);
+    await put('same', '1', `--lease=${second}`);
+    await ctl('del', `${prefix}deleted`);
+    await put('detached', '2');
+    await put('moved', '2', `--lease=${second}`);
+    const { stdout } = await ctl('rollback', prefix, `--revision=${revision}`, '--dry-run');
+    const preview = Buffer.from(stdout, 'latin1').toString();
+    expect(preview).toContain(`same  "1" → "1", lease ${second} → none\n`);
+    expect(preview).toContain(`moved  "2" → "1", lease ${second} → ${first}\n`);
+    const run = await ctl('rollback', prefix, `--revision=${revision}`);
+    expect(run).toMatchObject({ exitCode: 0, stderr: '', stdout: expect.stringContaining('5 put') });
+    const id = BigInt(`0x${first}`);
+    const keys = ['permanent', 'same', 'deleted', 'detached', 'moved'];
+    expect(await Promise.all(keys.map(leaseOf))).toEqual([0n, 0n, id, id, id]);
+  });
+
+  test('refuses if only keys whose lease has ended are left, but not for one that has registered again', async () => {
+    const ended = await grant();
+    await put('again', 'up', `--lease=${ended}`);
+    const revision = await put('changed', '1', `--lease=${ended}`);
+    await ctl('lease', 'revoke', ended);
+    await put('again', 'up', '--ttl=600');
+    await put('changed', '2');
+    const run = await ctl('rollback', prefix, `--revision=${revision}`);
+    expect(run.exitCode).toBe(1);
+    expect(run.stderr).toMatch(/^\S+changed was attached to a lease that is gone.*\n.*nothing was restored/);
+    expect(await all()).toEqual(['again', 'up', 'changed', '2']);
+    expect(await ctl('rollback', `${prefix}again`, `--revision=${revision}`)).toMatchObject({ exitCode: 0 });
   });
 
   test('leaves a leased key that is newer than the revision, such as a registered service', async () => {

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { SourcePosition } from '../../../src/backends/source.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { predecessorKey } from '../../../src/lib/store-history.js';
-import type { SourcePosition } from '../../../src/render/backends/source.js';
 import { run } from '../../support/child.js';
 import { Daemon, runConfetctl, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { STORE_FROZEN } from '../../support/messages.js';
 import { newestEtcd, peer } from '../../support/peers.js';
-import { Recorder } from '../../unit/render/backends/recorder.js';
+import { Recorder } from '../../unit/backends/recorder.js';
 import { etcdV3Source } from '../backends/relayed-source.js';
 
 const VERSIONS = [

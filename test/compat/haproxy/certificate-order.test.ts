@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseVersion } from '../../../src/render/service/drivers/haproxy/configuration/version.js';
+import { parseVersion } from '../../../src/services/drivers/haproxy/configuration/version.js';
 import { issue } from '../../support/certificates.js';
 import { claimPort } from '../../support/daemon.js';
 import { Instance } from './instance.js';

@@ -10,7 +10,7 @@
  * - A new server without a check may serve requests that were already queued (queues.test.ts).
  */
 import { expect } from 'vitest';
-import type { ServiceResult } from '../../../src/render/service/types.js';
+import type { ServiceResult } from '../../../src/services/types.js';
 import { type Files, Instance } from './instance.js';
 import type { Program } from './programs.js';
 

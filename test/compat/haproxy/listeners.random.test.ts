@@ -1,11 +1,11 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { findListeners } from '../../../src/render/service/drivers/haproxy/configuration/listeners.js';
-import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
+import { findListeners } from '../../../src/services/drivers/haproxy/configuration/listeners.js';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { claimPort } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { source } from '../../unit/render/service/drivers/haproxy/sources.js';
+import { source } from '../../unit/services/drivers/haproxy/sources.js';
 import { Instance } from './instance.js';
 import { haproxyPrograms } from './programs.js';
 

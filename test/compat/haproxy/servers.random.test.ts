@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import {
   allowlistOf,
   SERVER_KEYWORDS,
-} from '../../../src/render/service/drivers/haproxy/configuration/allowlist.js';
-import { parseVersion } from '../../../src/render/service/drivers/haproxy/configuration/version.js';
+} from '../../../src/services/drivers/haproxy/configuration/allowlist.js';
+import { parseVersion } from '../../../src/services/drivers/haproxy/configuration/version.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { run } from '../../support/child.js';
 import { eventually } from '../../support/daemon.js';

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { linuxProcesses } from '../../../src/render/service/os/linux/processes.js';
+import { linuxProcesses } from '../../../src/services/os/linux/processes.js';
 import { HAPROXY, resourceFiles } from '../../e2e/services/proxies.js';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';

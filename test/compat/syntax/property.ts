@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Syntax } from '../../../src/lib/syntax/index.js';
 import { repeats, SEED } from '../../support/nightly.js';
-import { compile as compileGo } from '../../unit/render/template/engines/gotemplate/support.js';
-import { compile as compileHandlebars, renderContext } from '../../unit/render/template/support.js';
+import { compile as compileGo } from '../../unit/templates/engines/gotemplate/support.js';
+import { compile as compileHandlebars, renderContext } from '../../unit/templates/support.js';
 
 /** Returns what a program reads in each of the files. */
 export type Reader = (files: readonly string[]) => readonly unknown[] | Promise<readonly unknown[]>;

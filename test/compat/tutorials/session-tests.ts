@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { runSession } from './run-session.js';
 import { type Command, outputPattern, parseSessions } from './transcript.js';
 
-export const sessions = parseSessions(readFileSync('docs/reference/compatibility/tutorials.md', 'utf8'));
+export const sessions = parseSessions(readFileSync('test/compat/tutorials/README.md', 'utf8'));
 
 /** Declares a test for each item of the sessions. Without a command for `etcdctl`, confetctl takes its place. */
 export function testSessions(selected: typeof sessions, etcdctl?: string): void {
@@ -18,7 +18,7 @@ export function testSessions(selected: typeof sessions, etcdctl?: string): void 
       for (const command of [...session.before, ...commands]) {
         const output = printed.get(command) ?? '';
         if (outputPattern(command.shown).test(output)) continue;
-        expect(output, `docs/reference/compatibility/tutorials.md:${command.line}: ${command.text}`).toBe(
+        expect(output, `test/compat/tutorials/README.md:${command.line}: ${command.text}`).toBe(
           command.shown,
         );
       }

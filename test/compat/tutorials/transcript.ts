@@ -1,4 +1,4 @@
-/** Parses docs/reference/compatibility/tutorials.md into sessions of commands with their expected output. */
+/** Parses test/compat/tutorials/README.md into sessions of commands with their expected output. */
 
 export interface Command {
   readonly text: string;

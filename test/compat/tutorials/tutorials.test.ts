@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { sessions, testSessions } from './session-tests.js';
 
-test('docs/reference/compatibility/tutorials.md has all 52 items', () => {
+test('test/compat/tutorials/README.md has all 52 items', () => {
   const numbers = sessions.flatMap(({ items }) => items.map(({ number }) => number));
   expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: 52 }, (_, at) => at + 1));
 });

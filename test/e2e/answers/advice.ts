@@ -41,7 +41,7 @@ export async function recover(operator: Operator): Promise<void> {
   await repeatFailedChange(operator);
   for (let round = 0; round < MAX_ROUNDS; round++) {
     if ((await operator.waitForAll(true)).succeeded || record.wrongAnswers.length > 0) return;
-    const status = await operator.status({ followsWait: true });
+    const status = await operator.status();
     const failed = failedIn(status);
     const isDueSoon = ({ retryAtMs = Number.POSITIVE_INFINITY }: TargetStatus) =>
       retryAtMs < Date.now() + PATIENCE_MS;

@@ -14,6 +14,10 @@ export interface Problem {
 
 export interface WaitAnswer {
   readonly succeeded: boolean;
+  /** False if a change was refused, and nothing was waited for. */
+  readonly isStored: boolean;
+  /** Of a drain: confetd can't tell what a load balancer does. */
+  readonly isUnobservable: boolean;
   readonly problems: readonly Problem[];
 }
 
@@ -42,10 +46,10 @@ interface ReasonJson {
 
 interface WaitJson {
   readonly wait?: {
-    readonly hosts: readonly Record<
+    readonly hosts: readonly ({ readonly state: string } & Record<
       'errors' | 'warnings',
       readonly { dest: string | null; reason: ReasonJson }[]
-    >[];
+    >)[];
   };
 }
 
@@ -77,7 +81,12 @@ export function readWait({ code, stdout }: Result, targets: readonly Target[]): 
           kind === 'warnings',
         ),
       );
-  return { succeeded: code === 0, problems: [...problems('errors'), ...problems('warnings')] };
+  return {
+    succeeded: code === 0,
+    isStored: wait !== undefined,
+    isUnobservable: wait?.hosts[0]?.state === 'unobservable',
+    problems: [...problems('errors'), ...problems('warnings')],
+  };
 }
 
 export function readStatus({ code, stdout, stderr }: Result, targets: readonly Target[]): StatusAnswer {

@@ -4,9 +4,9 @@ import { expect } from 'vitest';
 import { onFinished } from '../../support/cleanups.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { NGINX } from '../services/proxies.js';
-import { SAYS, Servers } from './http.js';
+import { get, SAYS, Servers } from './http.js';
 import { readIfPresent, Service } from './services.js';
-import { createTargets, type Keys, SNIPPET, type Target } from './targets.js';
+import { createTargets, createTls, type Keys, SNIPPET, type Target, TLS_NAME } from './targets.js';
 
 /** The line of nginx.conf that includes the sites. */
 export const INCLUDE_SITES = 'include sites-enabled/*;';
@@ -19,7 +19,8 @@ export async function startHost() {
   const nginx = new Service('nginx', directory, await claimPort());
   const haproxy = new Service('haproxy', directory, await claimPort());
   const backends = new Servers();
-  const named = await createTargets(directory, nginx, haproxy, backends);
+  const tls = await createTls();
+  const named = await createTargets(directory, nginx, haproxy, backends, tls);
   const targets: readonly Target[] = Object.values(named);
   const store = new Map<string, string>();
   const path = (name: string): string => join(directory, name);
@@ -27,10 +28,20 @@ export async function startHost() {
   for (const name of ['templates', 'run', 'sites-available', 'sites-enabled']) mkdirSync(path(name));
   writeFiles(directory, {
     [NGINX.file]: NGINX.config(
-      `server { listen 127.0.0.1:${nginx.port}; add_header ${SAYS} $pid; return 200; }\n${INCLUDE_SITES}`,
+      `server { listen 127.0.0.1:${nginx.port}; add_header ${SAYS} $pid; return 200; }
+server {
+  listen 127.0.0.1:${tls.sitePort} ssl;
+  server_name ${TLS_NAME};
+  ssl_certificate ${named.cert.dest};
+  ssl_certificate_key ${path('cert.key')};
+}
+${INCLUDE_SITES}`,
     ),
     [SNIPPET]: 'server_tokens off;\n',
     'routes.map': '',
+    'ca.pem': tls.authority.crt,
+    'cert.pem': tls.site.crt,
+    'cert.key': tls.site.key,
     ...named.hook.sources,
   });
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
@@ -38,11 +49,19 @@ export async function startHost() {
   const host = {
     ...named,
     targets,
-    sites: targets.filter(({ service }) => service === nginx),
+    sites: [named.shop, named.blog, named.wiki, named.pool],
     nginx,
     haproxy,
     daemon,
     backends,
+    /** The only server of a backend with health checks. */
+    application: {
+      start: () => backends.open(tls.applicationPort, tls.application),
+      stop: () => backends.close(tls.applicationPort),
+      isRunning: () => backends.has(tls.applicationPort),
+      /** Whether HAProxy runs, and takes the server for down. */
+      isMarkedDown: async () => (await get(haproxy.port, '/up'))?.says === '0',
+    },
     /** Other programs, on ports that a service is going to need. */
     strangers: new Servers(),
     paused: new Set<Target>(),
@@ -78,6 +97,7 @@ export async function startHost() {
     for (const [name, text] of Object.entries(sources)) host.write(name, text);
   await eventually(() => succeeds('wait'));
   for (const site of host.sites) host.link(site);
+  await host.application.start();
   await nginx.start();
   await haproxy.start();
   await eventually(() => succeeds('wait', '--strict'));

@@ -1,8 +1,14 @@
 import { once } from 'node:events';
-import { createServer, request, type Server } from 'node:http';
+import { createServer, type RequestListener, request, type Server } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import { connect } from 'node:tls';
+import type { Issued } from '../../support/certificates.js';
 
 /** The header in which each site, frontend and backend says what it is configured with. */
 export const SAYS = 'x-says';
+
+/** The only path that passes a health check. */
+export const HEALTH_PATH = '/health';
 
 /** A reload can close a connection that it has just accepted. */
 const MAX_ATTEMPTS = 5;
@@ -29,6 +35,22 @@ export async function get(port: number, path: string): Promise<Response | undefi
   return undefined;
 }
 
+/** The subject of the certificate that is presented on a port. Undefined if nothing answers. */
+export async function subjectAt(port: number): Promise<string | undefined> {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
+    try {
+      await once(socket, 'secureConnect');
+      return String(socket.getPeerCertificate().subject.CN);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ECONNREFUSED') break;
+    } finally {
+      socket.destroy();
+    }
+  }
+  return undefined;
+}
+
 /** Servers in the test's process, each of which says its own address. */
 export class Servers {
   readonly #byPort = new Map<number, Server>();
@@ -37,8 +59,15 @@ export class Servers {
     return this.#byPort.has(port);
   }
 
-  async open(port: number): Promise<void> {
-    const server = createServer((_, response) => response.setHeader(SAYS, `127.0.0.1:${port}`).end());
+  /** With a certificate, the server speaks TLS, and has only {@link HEALTH_PATH}. */
+  async open(port: number, certificate?: Issued): Promise<void> {
+    const respond: RequestListener = ({ url }, response) => {
+      const status = certificate === undefined || url === HEALTH_PATH ? 200 : 404;
+      response.writeHead(status, { [SAYS]: `127.0.0.1:${port}` }).end();
+    };
+    const server = certificate
+      ? createTlsServer({ cert: certificate.crt, key: certificate.key }, respond)
+      : createServer(respond);
     await once(server.listen(port, '127.0.0.1'), 'listening');
     this.#byPort.set(port, server);
   }

@@ -15,23 +15,28 @@ import type { Dice } from './dice.js';
 import type { Host } from './host.js';
 import { get } from './http.js';
 import { judgeAgreement } from './judge/agreement.js';
+import { Harms } from './judge/harms.js';
+import type { Question } from './judge/question.js';
 import { judgeStatus } from './judge/status.js';
-import { judgeWait, type Question } from './judge/wait.js';
+import { judgeWait } from './judge/wait.js';
 import type { RunRecord } from './record.js';
 import type { Service } from './services.js';
-import type { Target } from './targets.js';
+import { serversIn, type Target } from './targets.js';
 import { Evidence, isNginxValid, observe } from './truth.js';
 
 /** A bound for what hangs. */
 const WAIT_TIMEOUT = '--timeout=90s';
 /** The time that a trouble needs to begin. */
 const LULL_MS = 1_000;
+/** Most scripts don't pass `--strict`. */
+const STRICT_CHANCE = 0.3;
 
 /** Runs commands on the host. Each goes into the trace, and each answer goes to the judge. */
 export class Operator {
   readonly host: Host;
   readonly record: RunRecord;
-  readonly #dice: Dice;
+  readonly dice: Dice;
+  readonly #harms = new Harms();
   #texts = 0;
   /** How much of confetd's log is in the trace. */
   #logged: number;
@@ -39,16 +44,16 @@ export class Operator {
   constructor(host: Host, dice: Dice, record: RunRecord) {
     this.host = host;
     this.record = record;
-    this.#dice = dice;
+    this.dice = dice;
     this.#logged = host.daemon.process.stderr.length;
   }
 
-  /** Runs `put --wait`, or `del --wait` if there is no value. */
+  /** Runs `put --wait`, or `del --wait` if there is no value. `isForced` adds `--check=false`. */
   set(
     target: Target,
     name: string,
     value: string | undefined,
-    { isDrain = false } = {},
+    { isDrain = false, isForced = false } = {},
   ): Promise<WaitAnswer> {
     const { store } = this.host;
     const key = `/${target.name}/${name}`;
@@ -58,8 +63,11 @@ export class Operator {
     const args = [
       ...(value === undefined ? ['del', key] : ['put', key, value]),
       isDrain ? '--drain' : '--wait',
+      ...(isForced ? ['--check=false'] : []),
     ];
-    return this.#wait(args, { target, isChange, isDrain, isStrict: this.#dice.chance(0.5) });
+    const removesLastServer = name.startsWith('servers/') && serversIn(this.host.keysOf(target)).length === 0;
+    const isStrict = this.dice.chance(STRICT_CHANCE);
+    return this.#wait(args, { target, key: name, isChange, isDrain, isStrict, isForced, removesLastServer });
   }
 
   /** Gives the key `text` a value that no key has had. */
@@ -74,18 +82,18 @@ export class Operator {
     return name === undefined ? this.change(target) : this.set(target, name, keys.get(name));
   }
 
-  waitForAll(isStrict = this.#dice.chance(0.5)): Promise<WaitAnswer> {
+  waitForAll(isStrict = this.dice.chance(STRICT_CHANCE)): Promise<WaitAnswer> {
     return this.#wait(['wait'], { isChange: false, isDrain: false, isStrict });
   }
 
-  async status({ followsWait = false, flags = ['--local'] } = {}): Promise<StatusAnswer> {
+  async status(flags = ['--local']): Promise<StatusAnswer> {
     const before = await observe(this.host);
     const startMs = performance.now();
     const answer = readStatus(await this.confetctl('status', ...flags, '-w', 'json'), this.host.targets);
     const durationMs = performance.now() - startMs;
     this.record.log(`    ${summaryOf(answer)}`);
     const evidence = new Evidence(before, await observe(this.host));
-    this.record.judged(judgeStatus(answer, evidence, { durationMs, followsWait }), evidence);
+    this.record.judged(judgeStatus(answer, evidence, durationMs), evidence);
     return answer;
   }
 
@@ -110,27 +118,33 @@ export class Operator {
   /** Asks in every way how the host is. The answers must agree, unless confetd has done something meanwhile. */
   async survey(): Promise<void> {
     const wait = await this.waitForAll();
-    const local = await this.status({ followsWait: true });
-    const all = await this.status({ followsWait: true, flags: [] });
+    const local = await this.status();
+    const all = await this.status([]);
     const succeedsAsText = (await this.confetctl('status')).code === 0;
     const isReady = (await get(this.host.daemon.clientPort, '/readyz/render'))?.status === 200;
     const exported = await exportedProblems(this.host.daemon.endpoint);
+    const truth = await observe(this.host);
     if (isAtRest(local, await this.glance()))
-      this.record.judged(judgeAgreement({ wait, local, all, succeedsAsText, isReady, exported }));
+      this.record.judged(judgeAgreement({ wait, local, all, succeedsAsText, isReady, exported, truth }));
   }
 
   /** Runs an advised command, and learns what it has done to the keys. */
   async follow(advice: readonly string[]): Promise<Result> {
     this.record.count('followed advice');
     const result = await this.confetctl(...advice);
-    const lines = (await this.host.daemon.confetctl('get', '--prefix', '/')).stdout.split('\n');
-    this.host.store.clear();
-    for (let at = 1; at < lines.length; at += 2) this.host.store.set(lines[at - 1] ?? '', lines[at] ?? '');
+    await this.#readKeys();
     return result;
   }
 
-  async restartConfetd(): Promise<void> {
+  async #readKeys(): Promise<void> {
+    const lines = (await this.host.daemon.confetctl('get', '--prefix', '/')).stdout.split('\n');
+    this.host.store.clear();
+    for (let at = 1; at < lines.length; at += 2) this.host.store.set(lines[at - 1] ?? '', lines[at] ?? '');
+  }
+
+  async restartConfetd(meanwhile?: () => unknown): Promise<void> {
     await this.host.daemon.stop();
+    meanwhile?.();
     this.log('restart confetd');
     this.#logged = 0;
     await this.host.daemon.restart();
@@ -163,8 +177,10 @@ export class Operator {
     const before = await observe(this.host);
     const flags = [...(question.isStrict ? ['--strict'] : []), WAIT_TIMEOUT, '-w', 'json'];
     const answer = readWait(await this.confetctl(...command, ...flags), this.host.targets);
+    if (!answer.isStored) await this.#readKeys();
     const evidence = new Evidence(before, await observe(this.host));
-    this.record.judged(judgeWait(question, answer, evidence), evidence);
+    this.#harms.learn(question, evidence);
+    this.record.judged(judgeWait(question, answer, evidence, this.#harms), evidence);
     return answer;
   }
 }

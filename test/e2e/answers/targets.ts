@@ -1,8 +1,9 @@
-// What confetd manages on the host: four sites of nginx, HAProxy's configuration and its map, and a hook. Each of these
-// targets reads the keys below /NAME/, and shows their values to whoever asks the service.
+// What confetd manages on the host: four sites and a certificate of nginx, HAProxy's configuration with a map and a CA
+// file, and a hook. Each of these targets reads the keys below /NAME/, and shows their values to whoever asks the service.
+import { type Issued, issue } from '../../support/certificates.js';
 import { claimPort } from '../../support/daemon.js';
 import { HAPROXY } from '../services/proxies.js';
-import { get, SAYS, type Servers } from './http.js';
+import { get, HEALTH_PATH, SAYS, type Servers, subjectAt } from './http.js';
 import { readIfPresent, type Service } from './services.js';
 
 /** A target's keys, without /NAME/. Each has `text`, which may have any value or be missing. */
@@ -21,6 +22,9 @@ export interface Target {
   readonly servers?: readonly string[];
   /** The port that its probe asks. */
   readonly probedPort?: number;
+  readonly isCaFile?: true;
+  /** A value that passes all checks of the file, but does harm, and what the file then contains. */
+  readonly pitfall?: { readonly key: string; readonly value: string; readonly text: string };
   /** What {@link served} returns once the target has taken the keys. */
   wanted(keys: Keys): string;
   served(keys: Keys): Promise<string>;
@@ -33,13 +37,40 @@ export const HOOK_FAILS = 'hook-fails';
 /** A file that each site includes. */
 export const SNIPPET = 'snippet.conf';
 
+/** The name that nginx serves over TLS. */
+export const TLS_NAME = 'secure.test';
+
+const NOTHING = '(nothing)';
 const NO_TEXT = 'none';
 const SERVERS_PER_LIST = 3;
 
 export const serversIn = (keys: Keys): string[] =>
   [...keys].flatMap(([key, address]) => (key.startsWith('servers/') ? [address] : [])).sort();
 
-export async function createTargets(directory: string, nginx: Service, haproxy: Service, backends: Servers) {
+/** What the host has of TLS: an application whose health HAProxy checks, and a site in nginx.conf. */
+export async function createTls() {
+  const authority = await issue('Own CA', { ca: true });
+  const site = await issue(TLS_NAME, { hosts: [TLS_NAME] });
+  return {
+    authority,
+    otherAuthority: await issue('Other CA', { ca: true }),
+    application: await issue('application', { by: authority, hosts: ['127.0.0.1'] }),
+    applicationPort: await claimPort(),
+    site,
+    otherSite: await issue('other.test', { hosts: ['other.test'], privateKey: site.privateKey }),
+    sitePort: await claimPort(),
+  };
+}
+
+type Tls = Awaited<ReturnType<typeof createTls>>;
+
+export async function createTargets(
+  directory: string,
+  nginx: Service,
+  haproxy: Service,
+  backends: Servers,
+  tls: Tls,
+) {
   const backend = async (): Promise<string> => {
     const port = await claimPort();
     await backends.open(port);
@@ -56,8 +87,10 @@ export async function createTargets(directory: string, nginx: Service, haproxy: 
     blog: files.site('blog', await claimPort()),
     wiki: files.site('wiki', await claimPort()),
     pool: files.balancingSite('pool', await claimPort(), await list()),
-    lb: files.loadBalancer('lb', await claimPort(), await list(), 'routes'),
+    lb: files.loadBalancer('lb', await claimPort(), await list(), tls.applicationPort),
     routes: files.map('routes'),
+    ca: { ...files.certificate('ca', haproxy, tls.authority, tls.otherAuthority), isCaFile: true as const },
+    cert: files.certificate('cert', nginx, tls.site, tls.otherSite, tls.sitePort),
     hook: files.hook('hook'),
   };
 }
@@ -115,21 +148,47 @@ server {
     return withServers(site, servers);
   }
 
-  loadBalancer(name: string, port: number, servers: readonly string[], map: string): Target {
+  loadBalancer(name: string, port: number, servers: readonly string[], applicationPort: number): Target {
     const template = `global\n    nbthread 1\n${HAPROXY.config(`frontend fixed
     bind 127.0.0.1:${this.#haproxy.port}
     http-request return status 200 hdr ${SAYS} %pid if { path /worker }
-    http-request return status 200 hdr ${SAYS} %[str(text),map(${this.#directory}/${map}.map)]
+    http-request return status 200 hdr ${SAYS} %[nbsrv(application)] if { path /up }
+    http-request return status 200 hdr ${SAYS} %[str(text),map(${this.#directory}/routes.map)]
 frontend web
     bind 127.0.0.1:${value(name, 'port')}
     timeout client ${value(name, 'limit')}
     http-request return status 200 hdr ${SAYS} "${textOf(name)} ${value(name, 'limit')}" if { path /keys }
+    use_backend application if { path /application }
     default_backend web
+backend application
+    option httpchk GET ${value(name, 'health')}
+    timeout check 10s
+    default-server inter 2s fastinter 100ms downinter 100ms rise 2 fall 1
+    server only 127.0.0.1:${applicationPort} check ssl verify required ca-file ${this.#directory}/ca.pem
 backend web
     balance roundrobin
 ${eachServer(name, '    server {{base key}} {{value}}')}`)}`;
     const file = this.#file(name, HAPROXY.file, this.#haproxy, template);
-    return withServers({ ...file, ...TEXT_AND_LIMIT, firstKeys: { port: `${port}`, limit: '1m' } }, servers);
+    const firstKeys = { port: `${port}`, limit: '1m', health: HEALTH_PATH };
+    const pitfall = { key: 'health', value: '/helth', text: 'GET /helth' };
+    return withServers({ ...file, ...TEXT_AND_LIMIT, firstKeys, pitfall }, servers);
+  }
+
+  /** A file with the certificate that the key `subject` names. Only with a port can its service be asked for that. */
+  certificate(name: string, service: Service, right: Issued, wrong: Issued, port?: number): Target {
+    const choice = `{{#if (eq (getv "/${name}/subject") "${right.name}")}}\n${right.crt}{{else}}\n${wrong.crt}{{/if}}`;
+    const file = this.#file(name, `${name}.pem`, service, `# ${textOf(name)}\n${choice}\n`);
+    return {
+      ...file,
+      firstKeys: { subject: right.name },
+      pitfall: { key: 'subject', value: wrong.name, text: wrong.crt },
+      wanted: (keys) => `# ${keys.get('text') ?? NO_TEXT} ${keys.get('subject')}`,
+      async served() {
+        const text = readIfPresent(file.dest);
+        const written = [right, wrong].find(({ crt }) => text.includes(crt))?.name;
+        return `${text.split('\n')[0]} ${(port === undefined ? written : await subjectAt(port)) ?? NOTHING}`;
+      },
+    };
   }
 
   map(name: string): Target {
@@ -185,7 +244,7 @@ function withServers(target: Target, servers: readonly string[]): Target {
     ...target,
     servers,
     firstKeys: { ...target.firstKeys, 'servers/s0': servers[0] ?? '' },
-    wanted: (keys) => `${target.wanted(keys)} ${serversIn(keys).join()}`,
+    wanted: (keys) => `${target.wanted(keys)} ${serversIn(keys).join() || NOTHING}`,
     async served(keys) {
       const inUse = new Set<string>();
       for (let sent = 0; sent < 3 * servers.length; sent++)
@@ -195,8 +254,7 @@ function withServers(target: Target, servers: readonly string[]): Target {
   };
 }
 
-const ask = async (port: number, path: string): Promise<string> =>
-  (await get(port, path))?.says ?? '(nothing)';
+const ask = async (port: number, path: string): Promise<string> => (await get(port, path))?.says ?? NOTHING;
 
 const value = (name: string, key: string): string => `{{getv "/${name}/${key}"}}`;
 const textOf = (name: string): string => `{{getv "/${name}/text" "${NO_TEXT}"}}`;

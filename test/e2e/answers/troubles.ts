@@ -1,12 +1,13 @@
 // The ordinary things that go wrong on a host, and how an operator ends them without `retry` or `accept`.
 import { relative } from 'node:path';
-import { claimPort } from '../../support/daemon.js';
+import { expect } from 'vitest';
+import { claimPort, eventually } from '../../support/daemon.js';
 import { NGINX } from '../services/proxies.js';
 import { type Host, INCLUDE_SITES } from './host.js';
 import { SAYS } from './http.js';
 import type { Operator } from './operator.js';
 import { BAD_LIMIT, HOOK_FAILS, SNIPPET, type Target } from './targets.js';
-import { EDIT, FOREIGN_SITE, NEW_RESOURCE } from './truth.js';
+import { conditionsOf, EDIT, FOREIGN_SITE, NEW_RESOURCE } from './truth.js';
 
 /** Ends a trouble. */
 export type Repair = () => unknown;
@@ -80,13 +81,46 @@ export const TROUBLES: readonly Trouble[] = [
     begin: async (operator, shop) => setWrongly(operator, shop, 'backend', `127.0.0.1:${await claimPort()}`),
   },
   {
-    name: 'an empty list',
-    victims: (host) => [host.pool],
-    async begin(operator, pool) {
-      const servers = [...operator.host.keysOf(pool)].filter(([key]) => key.startsWith('servers/'));
-      for (const [key] of servers) await operator.set(pool, key, undefined);
+    name: 'a rejection that is corrected while nginx is stopped',
+    victims: (host) => [host.shop],
+    endsLast: true,
+    async begin(operator, shop) {
+      const correct = await setWrongly(operator, shop, 'backend', `127.0.0.1:${await claimPort()}`);
+      await operator.awaitLull();
+      await operator.host.nginx.stop();
+      await correct();
+      await operator.change(shop);
+      return () => operator.host.nginx.start();
+    },
+  },
+  { name: 'a wrong path of a health check', victims: (host) => [host.lb], begin: setHarmfully },
+  { name: 'a wrong CA file', victims: (host) => [host.ca], begin: setHarmfully },
+  { name: 'a certificate for another name', victims: (host) => [host.cert], begin: setHarmfully },
+  {
+    name: "an application's own outage",
+    victims: (host) => [host.lb, host.ca],
+    async begin({ host }) {
+      await host.application.stop();
+      await awaitHealthCheck(host);
       return async () => {
-        for (const [key, address] of servers.slice(-1)) await operator.set(pool, key, address);
+        await host.application.start();
+        await awaitHealthCheck(host);
+      };
+    },
+  },
+  {
+    name: 'the removal of the last server',
+    victims: (host) => [host.pool, host.lb],
+    async begin(operator, target) {
+      const servers = [...operator.host.keysOf(target)].filter(([key]) => key.startsWith('servers/'));
+      for (const [key] of servers) {
+        const { isStored } = await operator.set(target, key, undefined, {
+          isDrain: operator.dice.chance(0.3),
+        });
+        if (!isStored) await operator.set(target, key, undefined, { isForced: true });
+      }
+      return async () => {
+        for (const [key, address] of servers.slice(-1)) await operator.set(target, key, address);
       };
     },
   },
@@ -122,7 +156,19 @@ export const TROUBLES: readonly Trouble[] = [
     async begin(operator, site) {
       operator.host.remove(`sites-enabled/${site.name}`);
       await dropSites(operator);
+      await operator.change(site);
       return () => operator.host.link(site);
+    },
+  },
+  {
+    name: "a link that is missing only during somebody else's reload",
+    victims: (host) => host.sites.filter(({ name }) => host.has(`sites-enabled/${name}`)),
+    async begin(operator, site) {
+      operator.host.remove(`sites-enabled/${site.name}`);
+      await operator.reload(operator.host.nginx);
+      operator.host.link(site);
+      await operator.waitForAll();
+      return () => {};
     },
   },
   {
@@ -140,7 +186,14 @@ export const TROUBLES: readonly Trouble[] = [
     async begin(operator, target) {
       const { host } = operator;
       const edited = (text: string): string => `${text.replace(`${SAYS} "`, `${SAYS} "edited `)}${EDIT}\n`;
-      edit(host, relative(host.path('.'), target.dest), edited);
+      const makeEdit = () => edit(host, relative(host.path('.'), target.dest), edited);
+      // Two of the victims get an emergency edit, which must outlast a start and a wait.
+      if ((target === host.lb || target === host.shop) && target.service?.state === 'running') {
+        await operator.restartConfetd(makeEdit);
+        await operator.waitForAll();
+        if (target.service.state === 'running' && !conditionsOf(host, target).includes('edited'))
+          throw new Error(`the emergency edit of ${target.name} was overwritten`);
+      } else makeEdit();
       return () => operator.change(target);
     },
   },
@@ -166,6 +219,24 @@ export const TROUBLES: readonly Trouble[] = [
 async function setWrongly(operator: Operator, target: Target, key: string, value: string): Promise<Repair> {
   await operator.set(target, key, value);
   return () => operator.set(target, key, target.firstKeys[key]);
+}
+
+/** Stores the target's harmful value, and runs that deployment again. */
+async function setHarmfully(operator: Operator, target: Target): Promise<Repair> {
+  const { key = '', value = '' } = target.pitfall ?? {};
+  const correct = await setWrongly(operator, target, key, value);
+  if (operator.dice.chance(0.3)) await operator.restartConfetd();
+  await operator.set(target, key, value);
+  return correct;
+}
+
+/** Waits until HAProxy has noticed that the application has stopped or started, unless its check is wrong anyway. */
+async function awaitHealthCheck(host: Host): Promise<void> {
+  await eventually(async () => {
+    if (host.haproxy.state !== 'running' || conditionsOf(host, host.lb).includes('wrong health check'))
+      return;
+    expect(await host.application.isMarkedDown()).toBe(!host.application.isRunning());
+  });
 }
 
 /** Changes a file, and returns what undoes the change. An empty text stands for a missing file. */

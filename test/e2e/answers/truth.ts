@@ -17,21 +17,28 @@ const CONDITIONS = {
   crashed: (_, { service }) => service?.state === 'crashed',
   'check fails': (host, { service }) => service === host.nginx && !isNginxValid(host),
   'check fails without it': (host, { service }) => service === host.nginx && hasForeignError(host),
-  'not included': (host, target) => target.service === host.nginx && !isIncluded(host, target),
+  'not included': (host, target) => host.sites.includes(target) && !isIncluded(host, target),
+  'include is missing': (host, { service }) => service === host.nginx && lacksSnippet(host),
   edited: (_, { dest }) => readIfPresent(dest).includes(EDIT),
   paused: (host, target) => host.paused.has(target),
   unloadable: (host, { sources }) => Object.entries(sources).some(([name, text]) => host.read(name) !== text),
   'bad value': (host, target) => host.keysOf(target).get('limit') === BAD_LIMIT,
   'empty list': (host, target) => target.servers !== undefined && serversIn(host.keysOf(target)).length === 0,
+  'no server in place': (_, { dest, servers }) =>
+    servers?.every((address) => !readIfPresent(dest).includes(address)) === true,
   'port taken': (host, target) => host.strangers.has(Number(host.keysOf(target).get('port'))),
   'backend down': (host, target) => {
     const backend = host.keysOf(target).get('backend');
     return backend !== undefined && !host.backends.has(Number(backend.split(':')[1]));
   },
+  'harmful value': (_, target) => isHarmful(target),
+  'wrong health check': (host, { service }) => service === host.haproxy && [host.lb, host.ca].some(isHarmful),
+  'application down': (host, { service }) => service === host.haproxy && !host.application.isRunning(),
   'command fails': (host, target) => target === host.hook && host.has(HOOK_FAILS),
 } satisfies Record<string, (host: Host, target: Target) => boolean>;
 
-export type Condition = keyof typeof CONDITIONS;
+/** `no server up` is what HAProxy itself says. It follows a wrong health check or an outage after the next check. */
+export type Condition = keyof typeof CONDITIONS | 'no server up';
 
 export interface Facts {
   readonly wanted: string;
@@ -45,10 +52,12 @@ export interface Truth {
 }
 
 export async function observe(host: Host): Promise<Truth> {
+  const isMarkedDown = await host.application.isMarkedDown();
   const facts = await Promise.all(
     host.targets.map(async (target): Promise<[Target, Facts]> => {
       const keys = host.keysOf(target);
       const conditions = conditionsOf(host, target);
+      if (isMarkedDown && target.service === host.haproxy) conditions.push('no server up');
       return [target, { conditions, wanted: target.wanted(keys), served: await target.served(keys) }];
     }),
   );
@@ -56,7 +65,9 @@ export async function observe(host: Host): Promise<Truth> {
 }
 
 export function conditionsOf(host: Host, target: Target): Condition[] {
-  return (Object.keys(CONDITIONS) as Condition[]).filter((name) => CONDITIONS[name](host, target));
+  return (Object.keys(CONDITIONS) as (keyof typeof CONDITIONS)[]).filter((name) =>
+    CONDITIONS[name](host, target),
+  );
 }
 
 /** Reads the files instead of running `nginx -t`, which would open the ports and the PID file under confetd's eyes. */
@@ -72,6 +83,12 @@ export function isNginxValid(host: Host): boolean {
 function hasForeignError(host: Host): boolean {
   return host.read(NGINX.file).includes(INCLUDE_SITES) && (host.has(FOREIGN_SITE) || !host.has(SNIPPET));
 }
+
+const isHarmful = ({ dest, pitfall }: Target): boolean =>
+  pitfall !== undefined && readIfPresent(dest).includes(pitfall.text);
+
+const lacksSnippet = (host: Host): boolean =>
+  !host.has(SNIPPET) && host.sites.some((site) => isIncluded(host, site));
 
 function isIncluded(host: Host, { name }: Target): boolean {
   return host.read(NGINX.file).includes(INCLUDE_SITES) && host.has(`sites-enabled/${name}`);
@@ -104,6 +121,11 @@ export class Evidence {
 
   possibly(target: Target, ...anyOf: readonly Condition[]): boolean {
     return this.#both(target).some(({ conditions }) => conditions.some((one) => anyOf.includes(one)));
+  }
+
+  has(target: Target, when: 'before' | 'after', ...anyOf: readonly Condition[]): boolean {
+    const facts = (when === 'before' ? this.#before : this.#after).facts.get(target);
+    return facts?.conditions.some((one) => anyOf.includes(one)) === true;
   }
 
   /** Whether the target has served something else than its keys say. */

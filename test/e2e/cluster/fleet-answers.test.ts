@@ -5,8 +5,9 @@ import { packageVersion } from '../../../src/cli/version.js';
 import { Client } from '../../../src/client/client.js';
 import { clientApi } from '../../../src/fleet/api.js';
 import { NO_DETAILS } from '../../../src/fleet/hosts/details.js';
+import type { Problem } from '../../../src/fleet/index.js';
 import { ProcessLeases } from '../../../src/fleet/leases/process-leases.js';
-import type { AnswerMessage, FleetAnswer } from '../../../src/fleet/requests/records.js';
+import type { FleetAnswer } from '../../../src/fleet/requests/records.js';
 import { Responder } from '../../../src/fleet/requests/responder.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
@@ -71,11 +72,11 @@ async function addAbsentHosts(hosts: readonly FakeHost[]): Promise<void> {
 }
 
 function found(
-  state: AnswerMessage['state'],
+  state: Problem['state'],
   dest: string,
   message: string,
-  more: Partial<AnswerMessage['reason']> = {},
-): AnswerMessage {
+  more: Partial<Problem['reason']> = {},
+): Problem {
   return { dest, state, reason: { code: '', message, ...more } };
 }
 

@@ -98,9 +98,14 @@ test('init suggests a kind', async () => {
   });
 });
 
-test("init refuses the system's directory, and names the guide", async () => {
-  expect(await runConfetd(['init', 'haproxy', 'confetd/'], { cwd: '/etc' })).toMatchObject({
+test.each([
+  ['nginx', 'docs/how-to/nginx.md'],
+  ['haproxy', 'docs/how-to/haproxy.md'],
+  ['env', 'docs/how-to/containers.md'],
+  ['hook', 'docs/how-to/hooks.md'],
+])("init %s refuses the system's directory, and names the guide", async (kind, guide) => {
+  expect(await runConfetd(['init', kind, 'confetd/'], { cwd: '/etc' })).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('docs/how-to/load-balancer.md'),
+    stderr: expect.stringContaining(guide),
   });
 });

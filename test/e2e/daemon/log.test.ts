@@ -5,9 +5,9 @@ import { run } from '../../support/child.js';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { fencesOf } from '../docs/resource-page.js';
 
-/** Runs the search command from docs/how-to/undo.md on a log file instead of the journal. */
+/** Runs the search command from docs/how-to/keys.md on a log file instead of the journal. */
 async function search(log: string): Promise<string> {
-  const fence = fencesOf(readFileSync('docs/how-to/undo.md', 'utf8')).find(({ info }) => info === 'log');
+  const fence = fencesOf(readFileSync('docs/how-to/keys.md', 'utf8')).find(({ info }) => info === 'log');
   const command = (fence?.text ?? '').replace('journalctl -u confetd -o cat', `cat ${log}`);
   return (await run('sh', ['-ec', command])).stdout;
 }

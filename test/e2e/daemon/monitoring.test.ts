@@ -283,7 +283,7 @@ pid_file = "${directory}/pid"
   });
 
   test.skipIf(peer('prometheus') === undefined)(
-    'provides all series for the alerts and the dashboard, with Prometheus configured as in docs/how-to/monitor.md',
+    'provides all series for the alerts and the dashboard, with Prometheus configured as in docs/how-to/troubleshoot.md',
     async () => {
       const prometheus = await startPrometheus([daemon.endpoint]);
       const queries = dashboardQueries();

@@ -78,7 +78,7 @@ describe('the npm package built from a clean checkout', () => {
     for (const name of ['main/confetd.cjs', 'sbom.cdx.json', 'THIRD-PARTY-NOTICES'])
       expect(names).toContain(`dist/${name}`);
     expect(names.filter((name) => /(^|\/)(\.[^/]+|test|bench|sim)(\/|$)|\.map$/.test(name))).toEqual([]);
-    expect(names).toContain('docs/how-to/tls.md');
+    expect(names).toContain('docs/how-to/access.md');
     expect(names).not.toContain('docs/generator');
     expect(readdirSync(join(installed, 'src'))).toEqual(['assets']);
   });

@@ -31,6 +31,26 @@ test("notifies systemd of readiness after the first render, of liveness and of s
   await systemd.printed('STOPPING=1\n');
 });
 
+test('a template that runs within its timeout feeds the watchdog, and status names it', async () => {
+  const directory = scratch();
+  writeFiles(directory, {
+    'templates/a.tmpl': '{{$n := atoi (getv "/n" "1")}}{{range seq 1 $n}}{{range seq 1 $n}}{{end}}{{end}}',
+    'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/a.out"\nrender_timeout = "5m"\n`,
+  });
+  const env = { NOTIFY_SOCKET: join(directory, 'notify'), WATCHDOG_USEC: '200000' };
+  const systemd = await notifySocket(env.NOTIFY_SOCKET);
+  const daemon = await Daemon.start({ args: ['--confdir', directory], env });
+  await systemd.printed('READY=1', 60_000);
+  await daemon.confetctl('put', '/n', '90000');
+  const status = async (): Promise<string> =>
+    (await daemon.confetctl('status', '--command-timeout', '1m')).stderr;
+  await expect.poll(status, { timeout: 60_000 }).toContain('the slow template a.tmpl is running');
+  const keepAlives = (): number => systemd.stdout.split('WATCHDOG=1').length;
+  const before = keepAlives();
+  await expect.poll(keepAlives, { timeout: 30_000 }).toBeGreaterThan(before + 1);
+  await daemon.kill();
+});
+
 test('without a renderer, is ready once it serves clients; without a watchdog, sends no keep-alives', async () => {
   // A socket in the abstract namespace, as in some containers.
   const env = { NOTIFY_SOCKET: `@${scratch()}` };

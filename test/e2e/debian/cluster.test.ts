@@ -14,10 +14,9 @@ import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 
 const clusters = new Page('how-to/cluster.md');
-const addHost = new Page('how-to/add-a-host.md');
 const installation = new Page('how-to/install.md');
 const externalEtcd = new Page('how-to/external-etcd.md');
-const backup = new Page('how-to/backup.md');
+const backup = new Page('how-to/recover.md');
 const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
 const TIMEOUT = { timeout: 300_000 };
 
@@ -151,9 +150,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
   });
 
   test('a fourth host becomes a proxy', async () => {
-    await a.sh(addHost.block('certificates of a proxy'));
+    await a.sh(clusters.block('certificates of a proxy'));
     await copy(a, 'certs/d', d);
-    await d.sh(addHost.block('set up a proxy'));
+    await d.sh(clusters.block('set up a proxy'));
     await eventually(() => d.sh('confetctl put /services/third/a 127.0.0.1:8001'));
     for (const host of [a, d]) await expectServed(host, 'third');
     await expectMembers(d, ['a', 'b', 'c']);
@@ -183,7 +182,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await Promise.all(booted.map(async (host) => (await host).stop()));
     [a, b, c] = await Promise.all([install('a'), install('b'), install('c')]);
     // With the large value, a new member receives the first peer URL of `a` well before the corrected one.
-    await a.sh(`test -f /usr/share/doc/confetd/docs/how-to/add-a-host.md
+    await a.sh(`test -f /usr/share/doc/confetd/docs/how-to/cluster.md
       confetctl put /services/web/a 127.0.0.1:8001; seq 100000 | confetctl put /large
       confetctl role add root; confetctl user add root:secret; confetctl user grant-role root root
       confetctl role add b; confetctl user add b --no-password; confetctl user grant-role b b
@@ -227,9 +226,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
 
   test('a member with keys moves to a new address', async () => {
     await eventually(() => a.sh(asRoot('confetctl auth disable')));
-    await a.sh(addHost.block('certificates for the new address'));
+    await a.sh(clusters.block('certificates for the new address'));
     await copy(a, 'certs/c', c);
-    await a.sh(addHost.block('record the new address'));
+    await a.sh(clusters.block('record the new address'));
     await c.sh('ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0; confetd-setup ./c');
     await eventually(() => c.sh('confetctl put /services/second/a 127.0.0.1:8001'));
     for (const host of [b, c]) await expectServed(host, 'second');

@@ -22,8 +22,11 @@ test.skipIf(!peers('dh'))(
     const links = readdirSync(installed, { recursive: true, encoding: 'utf8' })
       .filter((path) => path.endsWith('.md'))
       .flatMap((page) => linksOf(read(page)).map((link) => ({ page, target: join(dirname(page), link) })));
-    expect(links).toContainEqual({ page: 'docs/how-to/monitor.md', target: 'packaging/alerts.yml' });
+    expect(links).toContainEqual({ page: 'docs/how-to/troubleshoot.md', target: 'packaging/alerts.yml' });
     expect(links.filter(({ target }) => !existsSync(join(installed, target)))).toEqual([]);
+    // /etc/confetd/confetd.yaml names these.
+    for (const page of ['tls', 'users'])
+      expect(read(`docs/how-to/${page}.md`)).toBe(read('docs/how-to/access.md'));
     // The guide only names this file in a command.
     expect(read('examples/docker/nginx.conf')).toBe(readFileSync('examples/docker/nginx.conf', 'utf8'));
     expect(statSync(join(installed, 'examples/dns/dns-servers')).mode & 0o111).toBe(0o111);

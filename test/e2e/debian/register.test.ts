@@ -3,11 +3,11 @@ import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/b
 import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 
-const page = new Page('how-to/register.md');
+const page = new Page('how-to/deploy.md');
 const UNIT = '/etc/systemd/system/app.service';
 const POLL = { timeout: 60_000, interval: 500 };
 
-describe.skipIf(!canBootHosts())('the unit of docs/how-to/register.md', { timeout: 300_000 }, () => {
+describe.skipIf(!canBootHosts())('the unit of docs/how-to/deploy.md', { timeout: 300_000 }, () => {
   const unit = page.block(UNIT).replace('/web/a', '/services/web/a');
   let host: BootedHost;
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
 import { Page } from '../operations/lan.js';
 
-const backup = new Page('how-to/backup.md');
+const backup = new Page('how-to/recover.md');
 /** Asks the renderer, which needs no certificate. */
 const CONFETCTL = 'confetctl --endpoints 127.0.0.1:2389';
 

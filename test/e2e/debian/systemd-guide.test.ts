@@ -46,7 +46,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
   });
 
   test('the hook of the guide to hooks restores its routes after a reboot', async () => {
-    const guide = new Page('how-to/hook.md');
+    const guide = new Page('how-to/hooks.md');
     const routes = () => host.sh('ip route show type blackhole');
     await host.sh('confetctl put /blocked/192.0.2.1 earlier');
     await host.write('/etc/confetd/conf.d/routes.toml', guide.block('routes'));

@@ -1,7 +1,7 @@
 import type { BootedHost } from '../../support/booted-host.js';
 import { Page } from '../operations/lan.js';
 
-export const page = new Page('how-to/systemd.md');
+export const page = new Page('how-to/install.md');
 
 /** The steps that the tests of the page share, on a host that may be booted later. */
 export function guideSteps(host: () => BootedHost) {

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { STATES, stateText } from '../../../src/proto/render-status.js';
 import { REASONS, type Reason, stateOf } from '../../../src/render/model/index.js';
-import { critical } from '../../../src/render/model/reasons/entry.js';
 import { DAEMON_REASONS } from '../../../src/server/problems/reasons.js';
+import { carriedGrades } from '../../../src/success/index.js';
 
 const page = readFileSync('docs/reference/states.md', 'utf8');
 
@@ -30,9 +30,8 @@ test('docs/reference/states.md lists each reason under its state', () => {
 });
 
 test('docs/reference/states.md names each reason that is always critical', () => {
-  const [, named = ''] = /These entries are \*\*critical\*\*:(.*)/.exec(page) ?? [];
-  const codes = Object.entries(REASONS).filter(([, row]) => row.severity === critical);
-  for (const [code] of codes) expect(named).toContain(`\`${code}\``);
+  const codes = Object.keys(REASONS).filter((code) => carriedGrades({ code }).severity === 'critical');
+  for (const code of codes) expect(page).toContain(`| \`${code}\` | critical |`);
 });
 
 test("docs/reference/states.md lists the daemon's own reasons with their severity", () => {
@@ -41,6 +40,6 @@ test("docs/reference/states.md lists the daemon's own reasons with their severit
     code,
     severity,
   ]);
-  expect(listed).toEqual(Object.entries(DAEMON_REASONS).map(([code, { severity }]) => [code, severity]));
+  expect(listed).toEqual(Object.keys(DAEMON_REASONS).map((code) => [code, carriedGrades({ code }).severity]));
   expect(Object.keys(DAEMON_REASONS).filter((code) => code in REASONS)).toEqual([]);
 });

@@ -8,11 +8,20 @@ import { mainFile } from '../how-to/nginx-host.js';
 import { Reader } from '../how-to/reader.js';
 import { Page } from '../operations/lan.js';
 
-/** Completes the page's part of the template, so that nginx needs nothing outside of its directory. */
-function template(part: string, directory: string, port: number): string {
+/** The template that the page describes. It doesn't validate the first setting, so that nginx gets a bad value. */
+function template(directory: string, port: number): string {
   return mainFile(
     directory,
-    `${part}\nserver { listen 127.0.0.1:${port}; location / { proxy_pass http://web; } }`,
+    `client_max_body_size {{getv "/upload-limit" "1m"}};
+upstream web {
+  {{#each (validGets "/web/*" "ip:port")}}
+  server {{value}};
+  {{else}}
+  server 127.0.0.1:9 down;
+  {{/each}}
+}
+
+server { listen 127.0.0.1:${port}; location / { proxy_pass http://web; } }`,
   );
 }
 
@@ -25,12 +34,8 @@ test.skipIf(!peers('nginx'))(
     // As in /etc. A file that others can't read is sensitive, so its errors would be redacted.
     chmodSync(directory, 0o755);
     writeFiles(directory, {
-      'conf.d/nginx.toml': reader.block('conf.d/nginx.toml').replace('/etc/nginx', directory),
-      'templates/nginx.conf.hbs': template(
-        reader.block('part of the template'),
-        directory,
-        await claimPort(),
-      ),
+      'conf.d/nginx.toml': `[template]\nsrc = "nginx.conf.hbs"\ndest = "${directory}/nginx.conf"\nservice = "nginx"\n`,
+      'templates/nginx.conf.hbs': template(directory, await claimPort()),
     });
     await reader.startDaemon(['--confdir', '.', '--name', 'lb1']);
     const succeed = async (commands: string) => expect(await reader.run(commands)).toMatchObject({ code: 0 });
@@ -62,6 +67,6 @@ test.skipIf(!peers('nginx'))(
       expect(await reader.run(`confetctl put --wait ${change}`)).toMatchObject({ code: 1 });
     await succeed('confetctl del --wait /upload-limit');
     await follow('guarantees.md', 'drain');
-    await follow('reference/exit-codes.md', 'typo', 1);
+    await follow('reference/states.md', 'typo', 1);
   },
 );

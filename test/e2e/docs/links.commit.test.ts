@@ -42,6 +42,24 @@ test.each(pages)('%s: every link points to an existing file and heading', (page)
   expect(broken).toEqual([]);
 });
 
+test('every page that a message, an alert, the web page or a comment names exists', () => {
+  const search = [
+    'grep',
+    '-ohE',
+    'docs/[[:alnum:]_./-]+\\.md(#[[:alnum:]_-]+)?',
+    'src',
+    'packaging',
+    'examples',
+  ];
+  const named = new Set(execFileSync('git', search, { encoding: 'utf8' }).trim().split('\n'));
+  expect(named).toContain('docs/reference/states.md');
+  const missing = [...named].filter((link) => {
+    const [page = '', anchor] = link.split('#');
+    return !existsSync(page) || (anchor !== undefined && !readAnchors(page).has(anchor));
+  });
+  expect(missing).toEqual([]);
+});
+
 test('no page has the markers of a merge conflict', () => {
   expect(pages.filter((page) => /^(<{7}|>{7}) /m.test(readFileSync(page, 'utf8')))).toEqual([]);
 });

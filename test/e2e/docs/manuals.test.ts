@@ -6,9 +6,11 @@ import { SETTINGS } from '../../../docs/generator/conf.d/settings.js';
 import { helpText, type Manual, section, terms } from '../../../docs/generator/manuals/manual.js';
 import { toMarkdown } from '../../../docs/generator/manuals/markdown.js';
 import { toRoff } from '../../../docs/generator/manuals/roff.js';
-import { COMMANDS } from '../../../src/cli/confetctl/registry.js';
+import { COMMANDS, COMMANDS_BY_HEADING } from '../../../src/cli/confetctl/registry.js';
 import { execSettings } from '../../../src/config/config-file.js';
 import { DAEMON_FLAGS } from '../../../src/config/flags.js';
+import { flagRows } from '../../../src/lib/flags/usage.js';
+import { SUBCOMMANDS } from '../../../src/main/subcommands.js';
 import { parseToml } from '../../../src/render/confdir/toml/parse.js';
 
 const confetd = readFileSync('docs/reference/confetd.md', 'utf8');
@@ -19,12 +21,34 @@ test('the page of confetd names every flag, also the hidden ones', () => {
   expect(missing).toEqual([]);
 });
 
+test('the page of confetd names the own flags of each command under that command', async () => {
+  for (const [name, entry] of Object.entries(SUBCOMMANDS)) {
+    const text = confetd.split(/^### /m).find((part) => part.startsWith(`confetd ${name}\n`));
+    expect(text, name).toBeDefined();
+    const own = Object.keys((await entry.load()).flags).filter((flag) => !(flag in DAEMON_FLAGS));
+    for (const flag of own) expect(text, name).toContain(`--${flag}`);
+  }
+});
+
 test('the page of confetctl names every flag of a command under that command', async () => {
   for (const [name, entry] of Object.entries(COMMANDS)) {
     const text = confetctl.split(/^### /m).find((part) => new RegExp(`^${name}\\s`).test(part));
     expect(text, name).toBeDefined();
     if (name === 'compact') continue;
     for (const flag of Object.keys((await entry.load()).flags)) expect(text, name).toContain(`--${flag}`);
+  }
+});
+
+test('the page of confetctl describes every flag of a command under that command, or at the top of its section', async () => {
+  for (const [heading, commands] of Object.entries(COMMANDS_BY_HEADING)) {
+    const text = confetctl.split(/^## /m).find((part) => part.startsWith(`${heading}\n`)) ?? '';
+    const [top = '', ...parts] = text.split(/^### /m);
+    for (const [name, entry] of Object.entries(commands)) {
+      if (name === 'compact') continue;
+      const own = parts.find((part) => new RegExp(`^${name}\\s`).test(part));
+      for (const [term] of flagRows((await entry.load()).flags))
+        expect(top + own, name).toContain(`- \`${term.trim()}\`: `);
+    }
   }
 });
 

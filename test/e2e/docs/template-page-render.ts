@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { host, keys, type Language, renderExample } from '../../../docs/generator/examples.js';
 import { SYNTAXES } from '../../../src/lib/syntax/index.js';
-import type { RenderSetup } from '../../unit/render/template/support.js';
+import type { RenderSetup } from '../../unit/templates/support.js';
 import { readPage } from './template-page.js';
 
 export const markdown = readFileSync('docs/reference/templates.md', 'utf8');

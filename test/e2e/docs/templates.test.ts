@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Language } from '../../../docs/generator/examples.js';
-import { goFunctions } from '../../../src/render/template/engines/gotemplate/functions.js';
-import { isKeyword } from '../../../src/render/template/engines/gotemplate/parse/tokens.js';
-import { functions } from '../../../src/render/template/functions/registry.js';
-import { renderError } from '../../unit/render/template/support.js';
+import { goFunctions } from '../../../src/templates/engines/gotemplate/functions.js';
+import { isKeyword } from '../../../src/templates/engines/gotemplate/parse/tokens.js';
+import { functions } from '../../../src/templates/functions/registry.js';
+import { renderError } from '../../unit/templates/support.js';
 import { blockNames, type Entry, type Example, readPairedExamples, signatures } from './template-page.js';
 import { fixture, markdown, render, renderSetup } from './template-page-render.js';
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { shownFile } from '../how-to/entrypoint-page.js';
+import { ENTRYPOINT_GUIDE, shownFile } from '../how-to/entrypoint-page.js';
 import { Reader } from '../how-to/reader.js';
 import { Page } from '../operations/lan.js';
 import { Container, canRunContainers, initOf } from './container.js';
@@ -14,14 +14,17 @@ describe.skipIf(!canRunContainers())(
   'the executable on a Debian without Node.js',
   { timeout: BUILD_TIMEOUT_MS },
   () => {
-    test('docs/how-to/entrypoint.md works as typed', async () => {
+    test('the entrypoint of docs/how-to/containers.md works as typed', async () => {
       const container = await Container.create();
       await container.sh('! command -v node && ! command -v nodejs');
-      const reader = await Reader.open('entrypoint');
+      const reader = await Reader.open(ENTRYPOINT_GUIDE);
       const stdout = shownFile(reader, 'output');
       await container.copy(reader.directory, '/home/app');
       expect(await container.sh(`cd /home/app\n${reader.block('run')}`)).toBe(stdout);
-      expect(await container.sh(`cd /home/app\n${reader.block('template')}`)).toBe(stdout);
+      const render =
+        'cd /home/app; APP_DB_URL=postgres://db/shop confetd render env --template templates/app.conf.hbs';
+      expect(await container.sh(render)).toBe(stdout);
+      expect(await container.sh(`export APP_WORKERS=8; ${render}:app.conf`)).toBe('');
       expect(await container.sh('cat /home/app/app.conf')).toContain('workers = 8');
     });
 
@@ -53,7 +56,7 @@ describe.skipIf(!canRunContainers())(
         const host = container.start(['sh', '-ec', `nginx; ${inPage(/^confetd --data-dir .*/m)} & wait`]);
         await container.sh(HEALTH);
         expect(await get(container)).toContain('404');
-        await container.sh(inPage(/^confetctl put --wait .*/m));
+        await container.sh(inPage(/^confetctl put --wait \/services\/.*/m));
         await host.printed('nginx uses the files');
         await eventually(async () => expect(await get(container)).toBe('hello'));
       });

@@ -86,7 +86,7 @@ listen web
 {{end}}`,
 };
 
-/** Its servers are the keys `/web/*`, with values such as `{"address": "127.0.0.1:80", "off": true}`. */
+/** Its servers are the keys `/web/*`, with values such as `{"address": "127.0.0.1:80", "off": true}`. The last one may be drained too. */
 export class Balancer {
   readonly directory = scratch();
   readonly name: keyof typeof TEMPLATES;
@@ -99,7 +99,7 @@ export class Balancer {
     const { directory } = this;
     const service = `{ name = "${name}", config = "${directory}/config", pid_file = "${directory}/pid" }`;
     writeFiles(directory, {
-      'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "${directory}/config"\nkeys = ["/web"]\nrole = "main"\nservice = ${service}\n`,
+      'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "${directory}/config"\nkeys = ["/web"]\nrole = "main"\nmin_entries = 0\nservice = ${service}\n`,
       'templates/web.tmpl': TEMPLATES[name](directory, port),
     });
     // These callbacks run in reverse order, so the daemons that use this directory end first. A daemon that sees its

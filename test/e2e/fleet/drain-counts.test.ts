@@ -132,6 +132,7 @@ listen web
   bind 127.0.0.1:${port}
   balance leastconn
   server a {{getv "/web/blue/a"}} maxconn 1 maxqueue 9
+  server spare {{getv "/web/other"}} backup
 `,
       }),
     });
@@ -355,6 +356,7 @@ listen web
       SERVERS_UPDATED,
     );
     await succeeds('wait', `--drain=${green.address}`, '--timeout=20s');
+    await succeeds('put', '--wait', '/web/blue/b', green.address);
     const drain = begin('put', '--drain', '/web/blue/a', `${blue.address} weight 0`);
     await drain.printedOnStderr('haproxy has 1 connection');
     blue.release();

@@ -240,13 +240,12 @@ describe.skipIf(!peers('nginx', 'haproxy'))('zero connections', () => {
 
   test.each(['nginx', 'haproxy'] as const)('are counted where %s reaches 0.0.0.0', async (name) => {
     const [balancer, a] = [await Balancer.create(name), await Backend.start()];
-    const { begin } = await hostOf(balancer, a.address.replace('127.0.0.1', '0.0.0.0'));
+    const { run, begin } = await hostOf(balancer, a.address.replace('127.0.0.1', '0.0.0.0'));
     await balancer.start();
     const { result } = await a.hold(balancer);
+    await run('put', '--wait', '/web/b', server('127.0.0.1:1'));
     const drain = begin('del', '--drain', '/web/a');
     await drain.printedOnStderr(`${name} has 1 connection`);
-    // The server was the last one, and the warning doesn't wait for its request.
-    if (name === 'haproxy') await drain.printedOnStderr('confetctl rollback');
     a.release();
     expect([await drain.result, await result]).toMatchObject([{ exitCode: 0 }, 'done']);
   });

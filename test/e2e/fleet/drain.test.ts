@@ -121,10 +121,11 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
 
   test("counts the requests of HAProxy's current worker, also after their server has moved", async () => {
     const { balancer, a, b, daemon, begin } = await singleHost('haproxy');
-    await daemon.confetctl('put', '--wait', '/web/b', server(b, true));
     for (const value of [server(a, true), server(b)]) {
-      await daemon.confetctl('put', '--wait', '/web/a', server(a));
+      await daemon.confetctl('put', '/web/a', server(a));
+      await daemon.confetctl('put', '--wait', '/web/b', server(b, true));
       await a.hold(balancer);
+      await daemon.confetctl('put', '--wait', '/web/b', server(b));
       const drain = begin('put', '--drain', '/web/a', value);
       await drain.printedOnStderr('haproxy has 1 connection');
       a.release();
@@ -134,16 +135,18 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
 
   test('txn, rollback and apply drain the servers that they remove', async () => {
     const { balancer, a, b, daemon, begin } = await singleHost('haproxy');
-    await daemon.confetctl('put', '/web/b', server(b, true));
+    await daemon.confetctl('put', '/web/b', server(b));
     await daemon.confetctl('del', '/web/a');
     const { header } = JSON.parse((await daemon.confetctl('get', '-w', 'json', '/web/b')).stdout);
     for (const [input, ...args] of [
       ['\ndel /web/a\n\n\n', 'txn'],
       ['', 'rollback', '/web/', `--revision=${header.revision}`],
-      [JSON.stringify({ '/web/b': server(b, true) }), 'apply', '--prefix=/web', '--prune', '-'],
+      [JSON.stringify({ '/web/b': server(b) }), 'apply', '--prefix=/web', '--prune', '-'],
     ]) {
-      await daemon.confetctl('put', '--wait', '/web/a', server(a));
+      await daemon.confetctl('put', '/web/a', server(a));
+      await daemon.confetctl('put', '--wait', '/web/b', server(b, true));
       const { result } = await a.hold(balancer);
+      await daemon.confetctl('put', '--wait', '/web/b', server(b));
       const drain = begin(...args, '--drain');
       drain.write(input ?? '');
       drain.end();
@@ -151,6 +154,30 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
       a.release();
       expect([await drain.result, await result]).toMatchObject([{ exitCode: 0 }, 'done']);
     }
+  });
+
+  test("fails at once for HAProxy's only server, and leaves its request running", async () => {
+    const { balancer, a, daemon } = await singleHost('haproxy');
+    const { result } = await a.hold(balancer);
+    expect(await daemon.confetctl('del', '--drain', '/web/a')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/no server is up in backend web.*confetctl rollback.*don't stop/s),
+    });
+    a.release();
+    expect(await result).toBe('done');
+  });
+
+  test('notices an unread key among more keys than one request can list', async () => {
+    const { a, b, begin } = await singleHost('nginx');
+    const idle = Array.from({ length: 1_001 }, (_, at) => [`/web/idle${at}`, server(b, true)]);
+    const drain = begin('apply', '--prefix=/web', '--batches', '--check=false', '--drain', '--strict', '-');
+    const keys = { '/web/a': server(a, true), '/web/b': server(b), '/web/c/typo': '1' };
+    drain.write(JSON.stringify({ ...keys, ...Object.fromEntries(idle) }));
+    drain.end();
+    expect(await drain.result).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringMatching(/reads "\/web\/c\/typo"\n.*a key is read by no file or hook/s),
+    });
   });
 
   test('ends when the load balancer dies', async () => {
@@ -236,6 +263,8 @@ test("what can't be drained or observed is a failure, and a warning for register
 
   await fails(1, 'web.conf has neither nginx nor haproxy', 'del', '--drain', '--prefix', '/web/a');
   await fails(1, "can't be observed", 'wait', '--drain=127.0.0.1:1');
+  const asJson = await daemon.confetctl('wait', '--drain=127.0.0.1:1', '-w', 'json');
+  expect(asJson.stderr).toMatch(/Error: .*web\.conf has neither nginx nor haproxy/);
   await daemon.confetctl('put', '/other', '127.0.0.1:1');
   await fails(1, 'no host has a file with service', 'del', '--drain', '/other');
 

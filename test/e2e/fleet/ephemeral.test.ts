@@ -68,6 +68,41 @@ async function startBalancer(name: Balancer['name'], ...flags: string[]) {
   return { ...store, balancer, host, service };
 }
 
+describe.skipIf(!peers('nginx'))('a host that has stopped its confetd', () => {
+  test('is waited for by changes that its running service lacks', async () => {
+    const { daemon, host, balancer, startHost } = await startBalancer('nginx');
+    const put = (key: string, timeout: string) =>
+      daemon.confetctl('put', '--wait', `--timeout=${timeout}`, key, '{"address":"127.0.0.1:3","off":true}');
+    await host.end('SIGTERM');
+    expect(await put('/other', '30s')).toMatchObject({ code: 0 });
+    expect(await daemon.confetctl('del', '--wait', '--prefix', '/other')).toMatchObject({ code: 0 });
+    expect(await put('/web/b', '1s')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/forget pod.*--hosts '!pod'/s),
+    });
+    expect(await daemon.confetctl('del', '--wait', '--timeout=1s', '--prefix', '/web/b')).toMatchObject({
+      code: 1,
+    });
+    const duringRestart = put('/web/c', '30s');
+    await eventually(async () => expect((await daemon.confetctl('get', '/web/c')).stdout).not.toBe(''));
+    await startHost(balancer.directory);
+    expect(await duringRestart).toMatchObject({ code: 0, stdout: expect.stringMatching(/pod +up to date/) });
+  });
+
+  test.each([
+    ['has just stopped its service', []],
+    ['has --ephemeral', ['--ephemeral']],
+  ])('fails no wait if it %s', async (_what, flags) => {
+    const { daemon, host, service } = await startBalancer('nginx', ...flags);
+    if (flags.length === 0) await service.end('SIGTERM');
+    const ended = host.end('SIGTERM');
+    await eventually(async () => expect((await daemon.confetctl('status')).stdout).toContain('stopped'));
+    expect(await daemon.confetctl('put', '--wait', '/web/b', '{}')).toMatchObject({ code: 0 });
+    if (flags.length > 0) await service.end('SIGTERM');
+    await ended;
+  });
+});
+
 describe.skipIf(!peers('nginx', 'haproxy'))('a host with --ephemeral', () => {
   // An image that is based on nginx's is stopped with SIGQUIT.
   test.each([

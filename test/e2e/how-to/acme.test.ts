@@ -16,7 +16,7 @@ const DOMAIN = 'localhost';
 
 /** A host with the page's files, and the ports that they have got. */
 async function openHost() {
-  const reader = await Reader.open('acme', [8080, 8443]);
+  const reader = await Reader.open('certificates: Get certificates by ACME', [8080, 8443]);
   chmodSync(reader.directory, 0o755);
   const portIn = (label: string): number => Number(/listen (\d+)/.exec(reader.block(label))?.[1]);
   return { reader, http: portIn('nginx.conf'), https: portIn('templates/site.conf.hbs') };

@@ -3,7 +3,7 @@ import { peers } from '../../support/peers.js';
 import { Reader } from './reader.js';
 
 test.skipIf(!peers('nginx'))('nginx presents the first certificate, and then the renewed one', async () => {
-  const reader = await Reader.open('certificates', [8443]);
+  const reader = await Reader.open('certificates: Store and renew a certificate', [8443]);
   const daemon = await reader.startDaemon();
   reader.stopServiceAfterTest();
   const response = async () => (await reader.run(reader.block('request'))).stdout;

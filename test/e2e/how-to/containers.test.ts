@@ -131,7 +131,10 @@ describe.skipIf(!CAN_ISOLATE || !peers('nginx'))('certificates are required', { 
     await (await network.add(init)).sh(`cd ${init.cwd}; confetd ${init.args}`);
     await startDaemons(new Map([[member, []]]));
 
-    expectShown(await member.sh(page.block('put').replace('docker exec confetd', '')), page.outputOf('put'));
+    expectShown(
+      await member.sh(page.block('greeting').replace('docker exec confetd', '')),
+      page.outputOf('greeting'),
+    );
     const copy = page.block('copy the certificate').replace('docker cp confetd:', 'cp -r ');
     const answer = await member.sh(`cd ${volume(IMAGE_USER)}\n${copy}${page.block('connect')}`);
     expectShown(answer, page.outputOf('connect'));
@@ -194,7 +197,7 @@ describe.skipIf(!CAN_ISOLATE || !peers('nginx'))('certificates are required', { 
   });
 
   test('in Kubernetes, where the sidecar has one', async () => {
-    const reader = await Reader.open('sidecar');
+    const reader = await Reader.open('containers: A sidecar for nginx in Kubernetes');
     const commands = KUBECTL + page.block("members' certificates") + reader.block('certificate');
     expect(await reader.run(commands)).toMatchObject({ code: 0 });
     const pods = ['confetd-0', 'confetd-1', 'confetd-2'];
@@ -224,7 +227,10 @@ describe.skipIf(!CAN_ISOLATE || !peers('nginx'))('certificates are required', { 
       for (const { httpGet } of [container.startupProbe, container.livenessProbe, container.readinessProbe])
         await client.sh(`${CURL} http://${host}:${containerPort}${httpGet.path}`);
     }
-    const pagePort = (await Reader.open('containers')).inline('kubectl port-forward').split(':').at(-1);
+    const pagePort = (await Reader.open('containers: Three members in Kubernetes'))
+      .inline('kubectl port-forward')
+      .split(':')
+      .at(-1);
     await members[0].sh(`${CURL} http://127.0.0.1:${pagePort}/ui`);
     expect((await client.run(`${CURL} http://confetd:${pagePort}/ui`)).code).not.toBe(0);
 

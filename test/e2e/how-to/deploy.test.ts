@@ -42,7 +42,13 @@ test.skipIf(!peers('haproxy'))(
         await delay(10);
       }
     })();
-    const badRoll = reader.block('roll').replace('v2-', 'bad-').replace('--timeout 30s', '--timeout 5s');
+    // Without the loop's own health check, the bad release gets as far as HAProxy's.
+    const healthCheck = /^ +curl .*\/health .*\n/m.exec(reader.block('roll'))?.[0] ?? '';
+    const badRoll = reader
+      .block('roll')
+      .replace(healthCheck, 'until curl -fso /dev/null http://127.0.0.1:$port/; do sleep 0.1; done\n')
+      .replace('v2-', 'bad-')
+      .replace('--timeout 30s', '--timeout 5s');
     const stopped = await reader.runWithJobs(`exec 2>&1\n${badRoll}`);
     traffic.abort();
     await client;
@@ -53,9 +59,9 @@ test.skipIf(!peers('haproxy'))(
     const repeated = await reader.run(`${reader.block('bad release').trim()} --hosts lb1 --timeout 2s`);
     expect(repeated).toMatchObject({ code: 1, stderr: expect.stringContaining('L7STS 500') });
 
-    const ready = reader.block('ready').replace('--retry 30', '--retry 0');
+    const ready = healthCheck.replace('--retry 30', '--retry 0');
     const tested = await reader.run(`${badRoll.split('\n')[0]}\n${ready}echo added\ndone`);
-    expect(tested).toMatchObject({ stdout: '', stderr: expect.stringContaining('500') });
+    expect(tested.stdout).toMatch(/^\d+ is unhealthy\n$/);
 
     // The loop puts the last healthy server back, instead of stopping it.
     const refusal = await reader.run(badRoll.replace(/in \d+/, 'in'));
@@ -79,8 +85,11 @@ test.skipIf(!peers('haproxy'))(
     expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
 
     // Green has no server yet.
-    const refused = await daemon.confetctl('put', '--drain=127.0.0.1:1', '/active', 'green');
-    expect(refused).toMatchObject({ code: 1, stdout: expect.stringContaining('failed') });
+    const toGreen = ['put', '--drain=127.0.0.1:1', '/active', 'green'];
+    const refused = await daemon.confetctl(...toGreen);
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('nothing was stored') });
+    const rolledBack = await daemon.confetctl(...toGreen, '--check=false');
+    expect(rolledBack).toMatchObject({ code: 1, stdout: expect.stringContaining('failed') });
     expect(await versions()).toBe('v2 v2 ');
     expect(await daemon.confetctl('put', '--wait', '/active', 'blue')).toMatchObject({ code: 0 });
 

@@ -2,11 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { writeFiles } from '../../support/daemon.js';
-import { shownFile } from './entrypoint-page.js';
+import { expectShown } from '../../support/shown-output.js';
+import { ENTRYPOINT_GUIDE, shownFile } from './entrypoint-page.js';
 import { Reader } from './reader.js';
 
 test('the program starts with its rendered file, and not at all without its variable', async () => {
-  const reader = await Reader.open('entrypoint');
+  const reader = await Reader.open(ENTRYPOINT_GUIDE);
   const stdout = shownFile(reader, 'output');
   await reader.follow('run');
   await reader.follow('missing', 1);
@@ -25,20 +26,39 @@ test('the program starts with its rendered file, and not at all without its vari
     stdout: '',
     stderr: expect.stringContaining('APP_DB_URL'),
   });
+});
 
-  await reader.follow('template');
+test('a template needs no resource, and can be a file, a directory or standard input', async () => {
+  const reader = await Reader.open(ENTRYPOINT_GUIDE);
+  const file = shownFile(reader, 'output');
+  async function expectPrinted(command: string, shown: string): Promise<void> {
+    const env = { APP_DB_URL: 'postgres://db/shop', USER: 'you' };
+    const { code, stdout } = await reader.run(`exec 2>&1\n${command}`, env);
+    expectShown(stdout, shown);
+    expect(code).toBe(0);
+  }
+  const render = 'confetd render env --template';
+  await reader.follow('run');
+  await expectPrinted(`${render} templates/app.conf.hbs`, file);
+  await expectPrinted(`APP_WORKERS=8 ${render} templates/app.conf.hbs:app.conf`, 'app.conf  written  rev 1');
   expect(readFileSync(join(reader.directory, 'app.conf'), 'utf8')).toContain('workers = 8');
-  const more = await reader.run(`exec 2>&1\n${reader.block('more templates')}`, { USER: 'you' });
-  expect(more.code).toBe(0);
-  reader.expectOutput('more templates', more.stdout);
+  await expectPrinted(
+    `${render} templates:out -- cat out/app.conf`,
+    `out/app.conf  created  2 lines\n${file}`,
+  );
+  await expectPrinted(`echo 'debug = {{APP_DEBUG}}' | APP_DEBUG=true ${render} -`, 'debug = true');
+  await expectPrinted(`echo 'user = {{getenv "USER" "app"}}' | confetd render --template -`, 'user = you');
 });
 
 test('functions check and convert the variables', async () => {
-  const reader = await Reader.open('entrypoint');
-  expect((await reader.run(reader.block('one line'))).stdout).toBe(reader.block('output of one line'));
+  const reader = await Reader.open(ENTRYPOINT_GUIDE);
   await reader.follow('defaults');
   await reader.follow('functions');
-  await reader.follow('invalid', 1);
+  expect(await reader.run(`${reader.inline('APP_PORT=')} ${reader.block('functions')}`)).toMatchObject({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/server\.conf\.hbs:2:10: valid: .* from 1 to 65535 .*variable APP_PORT/),
+  });
   expect(await reader.run(reader.block('functions').replace('=shop', '='))).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('set APP_NAME'),
@@ -46,7 +66,7 @@ test('functions check and convert the variables', async () => {
 });
 
 test('a password with quotes gives valid JSON, and a malformed file keeps the program from starting', async () => {
-  const reader = await Reader.open('entrypoint');
+  const reader = await Reader.open(ENTRYPOINT_GUIDE);
   const { stdout, stderr } = await reader.run(reader.block('json'));
   expect(stderr + stdout).toBe(reader.block('json output'));
   expect(stdout).toBe(shownFile(reader, 'json output'));
@@ -56,6 +76,11 @@ test('a password with quotes gives valid JSON, and a malformed file keeps the pr
     writeFiles(reader.directory, { 'json/templates/config.json.hbs': text });
   replaceTemplate(reader.inline('{{toJson (compact'));
   expect(await reader.run(reader.block('json'))).toMatchObject({ code: 0, stdout: '[]' });
+  writeFiles(reader.directory, { token: 'a"b' });
+  replaceTemplate(
+    `[${reader.inline('{{escape (file').replace('/run/secrets/api_token', join(reader.directory, 'token'))}]`,
+  );
+  expect(await reader.run(reader.block('json'))).toMatchObject({ code: 0, stdout: JSON.stringify(['a"b']) });
   replaceTemplate('{"password": "{{getv "/app/password"}}" }');
   expect(await reader.run(reader.block('json'))).toMatchObject({ code: 1, stdout: '' });
 });

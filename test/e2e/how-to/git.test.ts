@@ -9,6 +9,8 @@ import { NGINX } from '../services/proxies.js';
 import { serve } from './nginx-host.js';
 import { Reader } from './reader.js';
 
+const GUIDE = 'keys: Keep the keys in git';
+
 /** A step of the guide has up to four commands. */
 const STEP_TIMEOUT_MS = 60_000;
 
@@ -27,7 +29,7 @@ test.skipIf(!peers('nginx', 'rsync')).each(eachStore())(
   'good keys are stored in $name, and nginx refuses bad ones in both steps',
   { timeout: 120_000 },
   async ({ etcd }) => {
-    const reader = await Reader.open('git', [8080]);
+    const reader = await Reader.open(GUIDE, [8080]);
     const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
     await reader.follow('pull request');
     const cluster = etcd === undefined ? undefined : await EtcdCluster.start(3, etcd);
@@ -56,7 +58,7 @@ test.skipIf(!peers('nginx', 'rsync'))(
   'commits that change keys and templates together fail no request',
   { timeout: 300_000 },
   async () => {
-    const reader = await Reader.open('git', [8080]);
+    const reader = await Reader.open(GUIDE, [8080]);
     const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
     const [port, shop, api] = [await claimPort(), await claimPort(), await claimPort()];
     await serve('shop', '127.0.0.1', shop);
@@ -153,7 +155,7 @@ test.skipIf(!peers('nginx', 'rsync'))(
 );
 
 test.skipIf(!peers('nginx'))('the command for a container needs no namespaces', async () => {
-  const reader = await Reader.open('git', [8080]);
+  const reader = await Reader.open(GUIDE, [8080]);
   writeFiles(reader.directory, { 'bin/unshare': '#!/bin/sh\nexit 1\n' });
   chmodSync(join(reader.directory, 'bin/unshare'), 0o755);
   const commands = `PATH=$PWD/bin:$PATH\n${reader.block('container')}`;
@@ -170,7 +172,7 @@ test.skipIf(!peers('nginx'))('the command for a container needs no namespaces', 
 test.skipIf(!peers('nginx'))(
   'a site in sites-available is checked once the runner has its link',
   async () => {
-    const reader = await Reader.open('git', [8080], { '/etc/nginx/': '' });
+    const reader = await Reader.open(GUIDE, [8080], { '/etc/nginx/': '' });
     const { directory } = reader;
     const resource = (name: string) =>
       `[template]\nsrc = "${name}.hbs"\ndest = "sites-available/${name}"\nservice = { name = "nginx", config = "nginx.conf" }\n`;
@@ -247,7 +249,7 @@ http {
 });
 
 test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, and one by one', async () => {
-  const reader = await Reader.open('git');
+  const reader = await Reader.open(GUIDE);
   const run = async (commands: string) => {
     const { code, stdout, stderr } = await reader.run(commands);
     return `${stdout}${stderr}exit ${code}`;
@@ -270,7 +272,7 @@ test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, an
   const merge = `confetctl apply test-certs.yaml --wait; confetctl apply keys.yaml --prefix /sites/ --wait`;
   expect(await run(`cd edge; ${merge}`)).toMatch(/exit 0$/);
   // Only nginx finds that an upstream has no server.
-  expect(await run(`confetctl put --wait /sites/shop '${site('')}'`)).toMatch(/exit 1$/);
+  expect(await run(`confetctl put --wait --check=false /sites/shop '${site('')}'`)).toMatch(/exit 1$/);
   expect(await run(`confetctl put --check --wait /sites/blog '${site('10.0.0.9:80')}'`)).toMatch(
     /: 1 passed.*exit 0$/s,
   );

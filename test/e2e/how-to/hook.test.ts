@@ -7,7 +7,7 @@ import { peers } from '../../support/peers.js';
 import { Reader } from './reader.js';
 
 test('a hook that fails says why, and gets its change once it is repaired', async () => {
-  const reader = await Reader.open('hook');
+  const reader = await Reader.open('hooks');
   await reader.startDaemon();
   const status = () => reader.run(reader.inline('confetctl status'));
   // Keys that were written before the hook has started don't trigger it.
@@ -26,7 +26,7 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
 });
 
 test('the variants run for each change, or once for a batch', async () => {
-  const reader = await Reader.open('hook', [], { 'app --reload': 'wc -l >> reloads.txt' });
+  const reader = await Reader.open('hooks', [], { 'app --reload': 'wc -l >> reloads.txt' });
   await reader.startDaemon();
   await expect.poll(() => reader.run('confetctl wait')).toMatchObject({ code: 0 });
   await reader.run(`echo '{jobs: {a: 1, b: 2}, app: {a: 1, b: 2}}' | confetctl apply --wait -`);
@@ -45,11 +45,18 @@ test.skipIf(!peers('jq'))(
     onTestFinished(() => void chat.close());
     await once(chat, 'listening');
     const url = `http://127.0.0.1:${(chat.address() as AddressInfo).port}`;
-    const reader = await Reader.open('hook', [], { 'https://chat.example.com': url });
+    const reader = await Reader.open('hooks', [], { 'https://chat.example.com': url });
     await reader.startDaemon();
     await expect.poll(() => reader.run('confetctl wait')).toMatchObject({ code: 0 });
-    await reader.run(`confetctl put --wait /announcements/a '"new"'`);
+    expect(await reader.run(`confetctl put --wait /announcements/a '"new"'`)).toMatchObject({ code: 0 });
     expect(await reader.run('confetctl del --wait /announcements/a')).toMatchObject({ code: 0 });
-    expect(bodies).toEqual(Array(2).fill({ text: '/announcements/a is now "new"' }));
+    await expect
+      .poll(async () => JSON.parse((await reader.run('confetctl status -w json')).stdout).hooks, {
+        timeout: 30_000,
+      })
+      .toContainEqual(expect.objectContaining({ name: 'chat#1', runs: 3 }));
+    expect(bodies).toEqual(
+      Array(2).fill({ text: expect.stringMatching(/^account \S+ set \/announcements\/a to "new"$/) }),
+    );
   },
 );

@@ -21,7 +21,7 @@ function start(program: string, ...args: string[]): Child {
 
 test.skipIf(!nginx || !dnsmasq)('a client keeps its connection while its server is replaced', async () => {
   const etc = scratch();
-  const reader = await Reader.open('nginx-resolve', [8080, 8001, 53], {
+  const reader = await Reader.open('nginx: Change servers without reloads', [8080, 8001, 53], {
     '/etc/': `${etc}/`,
     '10.0.0.': '127.0.0.',
   });

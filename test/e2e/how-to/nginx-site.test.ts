@@ -9,18 +9,25 @@ import { Reader } from './reader.js';
 
 const nginx = peer('nginx');
 
-/** A host whose nginx serves the page's site, and whose confetd has no files yet. Its /etc is a private directory. */
-async function existingHost() {
+const TAKEOVER = 'nginx: Take over an existing site';
+
+/**
+ * A host whose nginx serves the page's existing site, and whose confetd has no files yet, with a reader of `section`.
+ * Its /etc is a private directory.
+ */
+async function existingHost(section = TAKEOVER) {
   const etc = scratch();
   // As in /etc. A file that others can't read is sensitive, so its diff isn't shown.
   chmodSync(etc, 0o755);
   const root = join(etc, 'nginx');
-  const reader = await Reader.open('nginx-site', [3001, 3002, 8080, 8001, 8002, 8003], {
+  const replacements = {
     '/etc/': `${etc}/`,
     'listen 80;': `listen ${await claimPort()};`,
     'service = "nginx"': `service = { name = "nginx", config = "${root}/nginx.conf" }`,
-  });
-  const before = reader.block('before');
+  };
+  const shop = await Reader.open(TAKEOVER, [8080, 8001, 8002, 8003], replacements);
+  const reader = section === TAKEOVER ? shop : await Reader.open(section, [3001, 3002], replacements);
+  const before = shop.block('before');
   const site = join(root, 'sites-available/shop');
   writeFiles(root, {
     'nginx.conf': mainFile(root, 'include conf.d/*.conf; include sites-enabled/*;'),
@@ -29,10 +36,10 @@ async function existingHost() {
   for (const name of ['nginx/conf.d', 'nginx/sites-enabled', 'confetd/conf.d', 'confetd/templates'])
     mkdirSync(join(etc, name), { recursive: true });
   symlinkSync(site, join(root, 'sites-enabled/shop'));
-  writeFiles(reader.directory, { 'templates/shop.hbs': reader.block('templates/shop.hbs') });
+  writeFiles(shop.directory, { 'templates/shop.hbs': shop.block('templates/shop.hbs') });
 
   const [web, api, front] = [...before.matchAll(/(\d+);/g)].map(([, port]) => Number(port));
-  const added = Number(/:(\d+)/.exec(reader.block('change'))?.[1]);
+  const added = Number(/:(\d+)/.exec(shop.block('change'))?.[1]);
   for (const [name, port = 0] of Object.entries({ web, api, added })) await serve(name, '127.0.0.1', port);
   const master = new Child(nginx ?? '', ['-p', root, '-c', `${root}/nginx.conf`, '-g', 'daemon off;']);
   onTestFinished(async () => {
@@ -51,7 +58,7 @@ async function existingHost() {
 test.skipIf(!nginx)(
   'a new site gets its servers, refuses a wrong one, and leaves the other site alone',
   async () => {
-    const { reader, get, etc, before, content } = await existingHost();
+    const { reader, run, get, etc, before, content } = await existingHost('nginx: Add a site');
     writeFiles(etc, {
       'confetd/templates/web.conf.hbs': reader.block('new template'),
       'confetd/conf.d/web.toml': reader.block('new resource'),
@@ -59,14 +66,39 @@ test.skipIf(!nginx)(
     const port = Number(/listen (\d+)/.exec(reader.block('new template'))?.[1]);
     for (const [, name = '', at] of reader.block('add').matchAll(/(\w) \S+:(\d+)/g))
       await serve(name, '127.0.0.1', Number(at));
-    await eventually(() => reader.follow('status'));
-    expect(await get('/', port)).toContain('502');
 
     await reader.follow('add');
     await expect.poll(() => get('/', port)).toBe('a');
+    await eventually(() => reader.follow('status'));
     await reader.follow('wrong', 1);
+
+    // The guide to deployments builds on this site. The test's server needs no restart.
+    const deploy = await Reader.open('deploy: Replace a server', [], {
+      '/etc/': `${etc}/`,
+      '127.0.0.1:3001': /127\S+/.exec(reader.block('add'))?.[0] ?? '',
+      'systemctl restart app': 'true',
+    });
+    deploy.expectOutput('replace', (await run(`exec 2>&1\n${deploy.block('replace')}`)).stdout);
+
     await reader.follow('remove');
     expect([await get('/', port), await get('/', port)]).toEqual(['b', 'b']);
+
+    const policy = async () =>
+      (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).headers.get(
+        'content-security-policy',
+      );
+    writeFiles(etc, {
+      'confetd/templates/web.conf.hbs': reader
+        .block('new template')
+        .replace(/^(?= +location)/m, reader.block('header')),
+    });
+    await expect.poll(policy).toBe("default-src 'self'");
+    await reader.follow('policy');
+    await expect.poll(policy).toBe("default-src 'self'; img-src *");
+
+    expect(await run('confetctl del --wait /web/b')).toMatchObject({ code: 1 });
+    await run('confetctl del /web/b');
+    await expect.poll(() => get('/', port)).toContain('502');
     expect([content(), await get('/')]).toEqual([before, 'web']);
   },
 );

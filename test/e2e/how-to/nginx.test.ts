@@ -1,25 +1,24 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';
 import { expectShown } from '../../support/shown-output.js';
-import { fencesOf } from '../docs/resource-page.js';
 import { exec, pathWith } from '../docs/terminal.js';
 import { Page } from '../operations/lan.js';
 import { Reader } from './reader.js';
 
 const page = new Page('how-to/nginx.md');
-const fences = fencesOf(readFileSync('docs/how-to/nginx.md', 'utf8'));
+const SECTION = 'Manage all of nginx.conf';
 
 test('the preview shows the change and writes nothing, and the next step installs both files', async () => {
   const etc = scratch();
   // As in /etc. A file that others can't read is sensitive, so its diff isn't shown.
   chmodSync(etc, 0o755);
   writeFiles(etc, { 'nginx/nginx.conf': '# original\n' });
-  const reader = await Reader.open('nginx', [], { '/etc/': `${etc}/` });
+  const reader = await Reader.open(`nginx: ${SECTION}`, [], { '/etc/': `${etc}/` });
   expect(await reader.follow('preview')).toMatch(/-# original.*\+ +server 127.0.0.1:8001;/s);
   expect(readFileSync(join(etc, 'nginx/nginx.conf'), 'utf8')).toBe('# original\n');
 
@@ -42,14 +41,10 @@ test.skipIf(!peers('nginx'))('the example passes its own check, and its nginx is
   const port = await claimPort();
   mkdirSync(join(host, 'etc/nginx'), { recursive: true });
   const dest = join(host, 'etc/nginx/nginx.conf');
-  for (const { language, info, text } of fences.filter(
-    ({ language }) => !['sh', 'text'].includes(language),
-  )) {
-    expect([language, dirname(info)]).toEqual(
-      info.endsWith('.toml') ? ['toml', 'conf.d'] : ['hbs', 'templates'],
-    );
+  for (const name of ['templates/nginx.conf.hbs', 'conf.d/nginx.toml']) {
     writeFiles(host, {
-      [info]: text
+      [name]: page
+        .block(name)
         .replace('/etc/nginx/nginx.conf', dest)
         .replace('listen 80;', `listen 127.0.0.1:${port};`)
         .replace(
@@ -70,7 +65,7 @@ test.skipIf(!peers('nginx'))('the example passes its own check, and its nginx is
   expect((await run('nginx', [], { env: { PATH } })).code).toBe(0);
   const { code, stdout, stderr } = await own.confetctl('put', '--wait', '/services/store/a', own.endpoint);
   expect([code, stderr]).toEqual([0, '']);
-  expectShown(stdout.replaceAll(host, ''), page.outputOf('add'));
+  expectShown(stdout.replaceAll(host, ''), page.section(`## ${SECTION}`).outputOf('add'));
   await eventually(async () => {
     const response = await fetch(`http://127.0.0.1:${port}/store/health`);
     expect(await response.text()).toBe('{"health":"true"}');
@@ -91,9 +86,7 @@ test('both documented ways to run confetd work', async () => {
   const store = await Daemon.start({ cwd: directory, args: ['--confdir', '.'] });
   await store.confetctl('put', '/a', 'from the store');
   const other = scratch();
-  const flags = words(
-    remote.replace('http://10.0.0.1:2379', store.url).replace('/var/lib/confetd', join(other, 'state')),
-  );
+  const flags = words(remote.replace('http://10.0.0.1:2379', store.url));
   const { code, stderr } = await runConfetd(['--onetime', ...flags, '--confdir', directory], { cwd: other });
   expect(code, stderr).toBe(0);
   expect(readFileSync(join(other, 'a.out'), 'utf8')).toBe('from the store\n');

@@ -1,4 +1,4 @@
-// The table of docs/how-to/secrets.md that says how to write a password for each program.
+// The table of docs/how-to/access.md that says how to write a password for each program.
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { renderExample } from '../../../docs/generator/examples.js';
@@ -16,7 +16,9 @@ export interface PasswordForm {
 export type PasswordTrial = (text: string, password: string) => Promise<boolean>;
 
 const [, section = ''] =
-  /^## Passwords with punctuation\n(.*?)^## /ms.exec(readFileSync('docs/how-to/secrets.md', 'utf8')) ?? [];
+  /^### Passwords with punctuation\n(.*?)(?:^#|(?!.))/ms.exec(
+    readFileSync('docs/how-to/access.md', 'utf8'),
+  ) ?? [];
 
 export const FORMS: readonly PasswordForm[] = section
   .split('\n')

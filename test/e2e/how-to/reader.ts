@@ -13,6 +13,16 @@ export function withoutDrainProgress(output: string): string {
   return output.replace(/^draining .*: waiting for .*\n/gm, '');
 }
 
+/** The text of a guide such as `nginx`, or of its section with a heading of level two, as in `nginx: One site`. */
+function readGuide(name: string): string {
+  const [page, heading] = name.split(/: (.*)/);
+  const text = readFileSync(`docs/how-to/${page}.md`, 'utf8');
+  if (heading === undefined) return text;
+  const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
+  if (section === undefined) throw new Error(`${page}.md has no heading "## ${heading}"`);
+  return section;
+}
+
 /** A user who follows a how-to page in an empty directory. Everything that they start ends with the test. */
 export class Reader {
   readonly directory = scratch();
@@ -30,15 +40,15 @@ export class Reader {
   }
 
   /**
-   * Saves each block that is labeled with a file name. The page's `ports` are replaced by free ones, and `replacements`
-   * adapts other text to the test, such as `/etc/`.
+   * Opens a guide or one of its sections, and saves each block that is labeled with a file name. The page's `ports` are
+   * replaced by free ones, and `replacements` adapts other text to the test, such as `/etc/`.
    */
   static async open(
     name: string,
     ports: readonly number[] = [],
     replacements: Readonly<Record<string, string>> = {},
   ): Promise<Reader> {
-    let text = readFileSync(`docs/how-to/${name}.md`, 'utf8');
+    let text = readGuide(name);
     for (const port of ports)
       text = text.replaceAll(new RegExp(`\\b${port}\\b`, 'g'), `${await claimPort()}`);
     for (const [from, to] of Object.entries(replacements)) text = text.replaceAll(from, to);

@@ -9,7 +9,9 @@ import { serve } from './nginx-host.js';
 import { Reader, withoutDrainProgress } from './reader.js';
 
 test.skipIf(!peers('haproxy'))('a server joins HAProxy, and is drained before it stops', async () => {
-  const reader = await Reader.open('register', [8001], { '10.0.0.5': '127.0.0.1' });
+  const reader = await Reader.open('deploy: Let a server register itself', [8001], {
+    '10.0.0.5': '127.0.0.1',
+  });
   const { daemon, directory } = await startLoadBalancer(reader);
   appendFileSync(join(directory, 'conf.d/haproxy.toml'), reader.block('keep the servers'));
 

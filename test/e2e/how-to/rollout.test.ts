@@ -66,7 +66,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
   test('a wrong value halts at one host and reaches no new one, and the right one reaches all', {
     timeout: 180_000,
   }, async () => {
-    const reader = await Reader.open('rollout');
+    const reader = await Reader.open('deploy: Change hosts one after another');
     const store = await start();
     onTestFinished(async () => {
       await store.stop();
@@ -75,7 +75,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
     const control = (action: string) => type(reader.inline(`confetctl rollout ${action}`));
     const status = async () => (await type(reader.block('status'))).stdout;
     await store.confetctl('put', '/app/address', 'first');
-    const resource = reader.block('conf.d/nginx.toml');
+    const resource = reader.block('resource with a rollout');
     const hosts = await Promise.all(['a', 'b'].map((name) => startHost(name, resource, store)));
     const backends = () => hosts.map((backend) => backend());
     await expect
@@ -84,7 +84,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
 
     await store.confetctl('put', '/app/address', 'wrong');
     await expect.poll(status, POLL).toMatch(/^nginx +rev \d+ +HALTED\n +[ab]: /);
-    const halt = new Page('how-to/rollout.md').outputOf('status');
+    const halt = new Page('how-to/deploy.md').outputOf('status');
     await eventually(async () => expectShown(onAnyHost(await status()), onAnyHost(halt)));
     hosts.push(await startHost('c', resource, store));
     expect(backends()).toEqual(['first', 'first', 'first']);

@@ -1,8 +1,9 @@
 import { createPrivateKey } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
+import { renderExample } from '../../../docs/generator/examples.js';
 import { Child, run } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
@@ -13,7 +14,7 @@ import { expectPasswordsArrive, FORMS, formsOf, type PasswordTrial, renderForm }
 import { Reader } from './reader.js';
 
 test('the output of a check shows a password only with --reveal', async () => {
-  const reader = await Reader.open('secrets');
+  const reader = await Reader.open('access: Keep secrets out of the output');
   expect(await reader.follow('hidden', 1)).not.toContain('hunter2');
   expect(await reader.follow('revealed', 1)).toContain('hunter2');
 });
@@ -131,7 +132,27 @@ const TRIALS: Readonly<Record<string, PasswordTrial>> = {
   },
 };
 
+test.skipIf(!peers('nginx'))("the reference's recipe gets a dollar sign through nginx", async () => {
+  const page = readFileSync('docs/reference/templates.md', 'utf8');
+  const [, geo, tag] = /`(geo .+?)`.*?`("\{\{replace .+?)`/.exec(page) ?? [];
+  const notice = String.raw`Only $5; "$host" \$ 5$`;
+  const setup = { keys: { '/app/notice': notice }, syntax: 'nginx' } as const;
+  const line = await renderExample('hbs', `return 200 ${tag};`, setup, {});
+  expect(await answerOf(NGINX, (address) => `${geo}\nserver { listen ${address}; ${line} }`)).toBe(notice);
+});
+
 describe('the table of passwords', () => {
+  test.each(formsOf('Node.js'))('is right about $place', async (form) => {
+    await expectPasswordsArrive(form, async (text, password) => {
+      const cwd = scratch();
+      writeFiles(cwd, { '.env': `SECRET=${text}\n` });
+      const { stdout } = await run(process.execPath, ['--env-file=.env', '-p', 'process.env.SECRET'], {
+        cwd,
+      });
+      return stdout === `${password}\n`;
+    });
+  });
+
   test.each(FORMS)('has a valid template for $place of $program', async (form) => {
     expect(await renderForm(form, 'abc')).toMatch(/^(["']?)abc\1$/);
   });

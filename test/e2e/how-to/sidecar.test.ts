@@ -15,7 +15,7 @@ import { Reader } from './reader.js';
 test.skipIf(!canEnterMachine() || !peers('nginx'))(
   'a sidecar reloads the nginx of another container, and leaves after it',
   async () => {
-    const reader = await Reader.open('sidecar', [8080]);
+    const reader = await Reader.open('containers: A sidecar for nginx in Kubernetes', [8080]);
     const store = await reader.startDaemon(['--no-render']);
     const [deployment] = parseAllDocuments(readFileSync(join(reader.directory, 'web.yaml'), 'utf8'));
     const { initContainers, containers } = deployment?.toJS().spec.template.spec ?? {};

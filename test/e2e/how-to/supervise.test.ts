@@ -38,7 +38,7 @@ listen web
 for (const [program, without] of [['nginx'], ['haproxy'], ['haproxy', /-S \S+ /]] as const) {
   const title = `${program}${without ? ' without a master socket' : ''} takes a change during a download, which completes`;
   test.skipIf(!peers(program))(title, async () => {
-    const reader = await Reader.open('supervise', [8080]);
+    const reader = await Reader.open('containers: Run a program under confetd', [8080]);
     const [, port = ''] = /listen [\d.]+:(\d+)/.exec(reader.block('templates/nginx.conf.hbs')) ?? [];
     if (program === 'haproxy') {
       const files = haproxyFiles(port);
@@ -50,13 +50,14 @@ for (const [program, without] of [['nginx'], ['haproxy'], ['haproxy', /-S \S+ /]
     const daemon = await reader.startDaemon(words.stdout.trimEnd().split('\n'));
     const get = (path: string) =>
       fetch(`http://127.0.0.1:${port}${path}`, { headers: { connection: 'close' } });
-    const put = (address: string) => reader.run(reader.block('put').replace('127.0.0.1:8001', address));
+    const put = (address: string) =>
+      reader.run(reader.block('add a server').replace('127.0.0.1:8001', address));
     await eventually(() => get('/'), { what: () => daemon.process.output });
 
     const [a, b] = [await server('a'), await server('b')];
     const first = await put(a.address);
     expect(first).toMatchObject({ code: 0, stderr: '' });
-    if (program === 'nginx') reader.expectOutput('put', first.stdout);
+    if (program === 'nginx') reader.expectOutput('add a server', first.stdout);
     const download = await get('/download');
     expect(await put(b.address)).toMatchObject({ code: 0, stderr: '' });
     expect(await (await get('/')).text()).toBe('b');

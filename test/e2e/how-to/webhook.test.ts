@@ -2,10 +2,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually, waitForFile } from '../../support/daemon.js';
+import { expectShown } from '../../support/shown-output.js';
 import { Reader } from './reader.js';
 
 test('a webhook gets each of 1,000 changes across a restart, and a refused one can be skipped', async () => {
-  const reader = await Reader.open('webhook', [9099]);
+  const reader = await Reader.open('hooks: Post changes to a URL', [9099]);
   const orders = join(reader.directory, 'orders.txt');
   const daemon = await reader.startDaemon();
   await reader.runWithJobs(reader.block('receiver'));
@@ -16,12 +17,25 @@ test('a webhook gets each of 1,000 changes across a restart, and a refused one c
 
   const [url = ''] = /http:[^"]+/.exec(reader.block('conf.d/orders.toml')) ?? [];
   await eventually(async () => expect(await (await fetch(url)).text()).toBe('wrong token'));
-  for (const label of ['status', 'first', 'bodies', 'changes']) await reader.follow(label);
+  const idle = await status();
+  expectShown(
+    idle.stdout + idle.stderr,
+    'host …\nsource embedded: used by hooks\nup to date hook orders#1  rev 1',
+  );
+  expect(idle.code).toBe(0);
+  for (const label of ['first', 'bodies']) await reader.follow(label);
+
+  expect(
+    await reader.run(`: >orders.txt; seq 1000 | sed 's|.*|/orders/&: new|' | confetctl apply - 2>&1`),
+  ).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/: 1000 added, 0 changed, 0 deleted, 0 unchanged\n$/),
+  });
   await waitForFile(orders, (text) => text.split('\n').length > 100, { timeoutMs: 60_000 });
   await daemon.kill();
   await daemon.restart();
-  const count = await reader.run(`exec 2>&1\n${reader.block('count')}`, {}, 130_000);
-  reader.expectOutput('count', count.stdout);
+  const count = await reader.run('confetctl wait --timeout 2m 2>&1; wc -l <orders.txt', {}, 130_000);
+  expectShown(count.stdout, 'host …\nall hooks are up to date at revision …\n1000');
   expect(count.code).toBe(0);
   expect(new Set(readFileSync(orders, 'utf8').match(/\/orders\/\d+/g)).size).toBe(1_000);
 

@@ -4,14 +4,14 @@ import { canEnterMachine } from '../../support/new-machine.js';
 import { etcdVersion, peers } from '../../support/peers.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
-const page = new Page('how-to/backup.md');
+const page = new Page('how-to/recover.md');
 const HOSTS = ['a', 'b', 'c'];
 const FILE = '/var/backups/confetd/2026-12-17.db';
 const DATABASE = '/var/backups/confetd/database';
 const RESTORE_DATABASE = page.block('restore on each host').replace(FILE, `${DATABASE} --skip-hash-check`);
 const hasEtcd = peers('etcd', 'etcdutl', 'etcdctl') && etcdVersion()?.startsWith('3.4.') === false;
 
-describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
+describe.skipIf(!canEnterMachine())('docs/how-to: snapshots', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
   beforeAll(async () => {
     lan = await Lan.start(...HOSTS);
@@ -37,7 +37,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
 
   test('hosts with data are restored from the snapshot, and their files are blocked until they are released', async () => {
     await clusterWithMistake();
-    await lan.follow('b', page, 'check');
+    await lan.follow('b', page, 'check the snapshot');
     for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
       await Promise.all([lan.follow('a', page, step), lan.runOnAll(['b', 'c'], page.block(step))]);
     await lan.followUntilShown('a', page, 'check the cluster');

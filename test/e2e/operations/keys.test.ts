@@ -20,7 +20,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
   afterAll(() => lan?.close());
 
   test.skipIf(!peers('nginx'))('the author of a change can be found, and the change undone', async () => {
-    const page = new Page('how-to/undo.md');
+    const page = new Page('how-to/keys.md');
     await lan.cluster(['a']);
     await manageNginx(lan, 'a', UPSTREAM);
     for (const user of ['root', 'alice'])
@@ -35,7 +35,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
   });
 
   test('the metrics port serves metrics and health checks', async () => {
-    const page = new Page('how-to/monitor.md');
+    const page = new Page('how-to/troubleshoot.md');
     await lan.cluster(['a'], page.block('metrics port'));
     for (const label of ['metrics', 'ready']) await lan.followUntilShown('a', page, label);
   });
@@ -44,7 +44,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
     'a store over its quota accepts writes again after the commands in "%s"',
     async (block) => {
       if (block !== 'space' && !peers('etcdctl')) return;
-      const page = new Page('how-to/space.md');
+      const page = new Page('how-to/recover.md');
       await lan.cluster(['a'], 'ETCD_QUOTA_BACKEND_BYTES=500000\n');
       const fill = `value=$(head -c 100000 /dev/zero | tr '\\0' x)
       for at in 1 2 3 4 5 6 7 8 9 10; do confetctl put /old/$at "$value" || exit 0; done 2>&1`;

@@ -18,7 +18,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
   const configureC = (printed: string) => lan.append('c', printed.replace(/^(?!ETCD_).*\n/gm, ''));
 
   test('a rolling upgrade loses no write', async () => {
-    const upgrade = new Page('how-to/upgrade.md');
+    const upgrade = new Page('how-to/install.md');
     await lan.follow('a', upgrade, 'before the upgrade');
     const endpoints = [1, 2, 3].map((number) => `10.0.0.${number}:2379`).join();
     const writer = lan.run(
@@ -50,7 +50,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
     await lan.follow('a', page, 'remove c');
     await configureC(await lan.follow('a', page, 'add c'));
     await lan.follow('c', page, 'on c');
-    await lan.followUntilShown('c', page, 'check');
+    await lan.followUntilShown('c', page, 'check the cluster');
     expect(
       (await lan.run('c', 'confetctl endpoint status --cluster -w table')).match(
         /http:\/\/10\.0\.0\.\d:2379/g,

@@ -121,7 +121,7 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       const hosts = [...MEMBERS, PROXY];
       lan = await Lan.start(...MEMBERS, ...ETCD, PROXY);
       await lan.cluster(MEMBERS);
-      const proxySettings = new Page('how-to/add-a-host.md').block('/etc/default/confetd on a proxy');
+      const proxySettings = new Page('how-to/cluster.md').block('/etc/default/confetd on a proxy');
       await lan.configure(PROXY, `${proxySettings}ETCD_NAME=${PROXY}`);
       await lan.run(PROXY, 'systemctl start confetd');
       await Promise.all(hosts.map(deploy));

@@ -139,8 +139,8 @@ describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
 
   test.each([
     ['cluster', 'set up a', ['a'], WITH_OTHERS],
-    ['add-a-host', 'set up a', ['a'], ALONE],
-    ['add-a-host', 'set up a proxy', ['--proxy', 'a'], WITH_OTHERS],
+    ['cluster', 'set up a alone', ['a'], ALONE],
+    ['cluster', 'set up a proxy', ['--proxy', 'a'], WITH_OTHERS],
     ['external-etcd', 'set up a host', ETCD, ALONE],
   ])('prints what docs/how-to/%s.md shows for "%s"', async (name, label, args, members) => {
     const { stdout } = await host('', members).setUp(...args);

@@ -12,16 +12,16 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
   });
   afterAll(() => lan?.close());
 
-  test('docs/how-to/add-a-host.md: a proxy serves and renders the keys of the members', async () => {
+  test('docs/how-to/cluster.md: a proxy serves and renders the keys of the members', async () => {
     await lan.cluster(MEMBERS);
-    const settings = new Page('how-to/add-a-host.md').block('/etc/default/confetd on a proxy');
+    const settings = new Page('how-to/cluster.md').block('/etc/default/confetd on a proxy');
     await lan.configure('d', settings);
     await lan.run('d', 'systemctl start confetd; confetctl put --wait /app/a 1');
     for (const host of ['a', 'd']) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
   });
 
   test('docs/how-to/cluster.md: members find each other through a discovery service', async () => {
-    const section = new Page('how-to/cluster.md').section('## Discovery');
+    const section = new Page('how-to/cluster.md').section('### Discovery');
     const here = (text: string): string => text.replaceAll('10.0.0.9', '10.0.0.4');
     await lan.cluster(['d']);
     await lan.follow('d', section, 'size of the cluster', { adapt: here });
@@ -29,8 +29,8 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     expect((await lan.run('a', 'confetctl member list')).match(/started/g)).toHaveLength(3);
   });
 
-  test('docs/how-to/add-a-host.md: a single member gets certificates, and announces a second one', async () => {
-    const page = new Page('how-to/add-a-host.md');
+  test('docs/how-to/cluster.md: a single member gets certificates, and announces a second one', async () => {
+    const page = new Page('how-to/cluster.md');
     await lan.runOnAll(MEMBERS, 'systemctl stop confetd');
     await lan.cluster(['a']);
     await lan.run('a', 'confetctl certs init a=10.0.0.1');
@@ -43,7 +43,7 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
 
   /** Starts a new cluster, whose certificates are created on `d` as the page says. */
   async function clusterWithCertificates(page: Page): Promise<void> {
-    const tls = new Page('how-to/tls.md');
+    const tls = new Page('how-to/access.md');
     await lan.cluster(MEMBERS);
     await lan.runOnAll([...MEMBERS, 'd'], 'systemctl stop confetd; echo 10.0.0.3 c.example.com >>/etc/hosts');
     await lan.run('d', 'rm -rf certs certs.old');
@@ -59,8 +59,8 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     await lan.runOnAll(MEMBERS, 'systemctl start confetd');
   }
 
-  test('docs/how-to/tls.md: the CA is replaced, and new connections work after each step on each host', async () => {
-    const tls = new Page('how-to/tls.md');
+  test('docs/how-to/access.md: the CA is replaced, and new connections work after each step on each host', async () => {
+    const tls = new Page('how-to/access.md');
     await clusterWithCertificates(tls);
     await lan.followUntilShown('d', tls, 'connect');
     await lan.follow('d', tls, 'renew');
@@ -88,16 +88,15 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     ).rejects.toThrow();
   });
 
-  test('docs/how-to/tls.md and users.md: certificates, users, a lost password, and a restore with all of them', async () => {
-    const tls = new Page('how-to/tls.md');
-    const page = new Page('how-to/users.md');
+  test('docs/how-to/access.md: certificates, users, a lost password, and a restore with all of them', async () => {
+    const page = new Page('how-to/access.md');
     const cluster = new Page('how-to/cluster.md');
     await clusterWithCertificates(cluster);
     await lan.followUntilShown('a', cluster, 'check the new cluster');
 
     // etcdctl and curl can use the cluster too, but only with a certificate.
     const asAdmin = (script: string): string => `. certs/admin/env; ${script}`;
-    await lan.followUntilShown('d', tls, 'curl', { adapt: asAdmin });
+    await lan.followUntilShown('d', page, 'curl', { adapt: asAdmin });
     expect(await lan.run('d', asAdmin(`${peer('etcdctl') ?? 'confetctl'} put /a b`))).toBe('OK\n');
     const curl = 'curl -s --cacert $ETCDCTL_CACERT https://10.0.0.2:2379/v2/keys/a?quorum=true';
     expect(await lan.run('d', asAdmin(`${curl} --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`))).toContain(
@@ -126,7 +125,7 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     const snapshot = '/var/backups/confetd/2026-12-17.db';
     await lan.run('a', `confetctl --user root:second snapshot save ${snapshot}`);
 
-    const restore = new Page('how-to/backup.md');
+    const restore = new Page('how-to/recover.md');
     const copy = await lan.run('a', `base64 ${snapshot}`);
     for (const host of MEMBERS) {
       await lan.write(host, '/home/copy', copy);
@@ -135,20 +134,17 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
       await lan.runOnAll(MEMBERS, restore.block(step));
     await lan.expectOutput('c', 'confetctl --user web:w get /web/a', /^\/web\/a\n1\n$/);
-    const withCertificates = tls.block('with certificates');
+    const withCertificates = page.block('with certificates');
     const health = 'confetctl --user root:second endpoint health --cluster';
     expect((await lan.run('c', `${withCertificates}${health}`)).match(/is healthy/g)).toHaveLength(3);
   });
 
-  test('docs/how-to/register.md: a service has a key as long as it runs', async () => {
+  test('docs/how-to/deploy.md: a service has a key as long as it runs', async () => {
     await lan.cluster(['a']);
     const server = `#!/usr/bin/env node
       require('node:http').createServer((_, response) => response.end('well')).listen(8001)`;
     await lan.write('a', '/home/server', server);
-    const register = new Page('how-to/register.md')
-      .block('register')
-      .replaceAll('10.0.0.5', '10.0.0.1')
-      .trim();
+    const register = new Page('how-to/deploy.md').block('register').replaceAll('10.0.0.5', '10.0.0.1').trim();
     await lan.run(
       'a',
       `chmod +x server; setsid ${register} >/var/log/register.log 2>&1 </dev/null & echo $! >registered`,

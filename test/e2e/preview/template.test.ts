@@ -155,7 +155,7 @@ test('a mistake in a template starts no program, but a false word in a condition
     stderr: expect.stringContaining('counts as false'),
   });
   for (const template of ['words.tmpl', 'words.hbs'])
-    expect((await sh(`DEBUG=false render env --strict --template ${template}`)).code).toBe(1);
+    expect((await sh(`DEBUG=false render env --strict --template ${template}`)).code).toBe(0);
 });
 
 test('a directory can be rendered into itself repeatedly', async () => {

@@ -41,6 +41,11 @@ describe('the error of a sensitive file', () => {
     expect(errors).not.toMatch(/hunter2|strconv/);
   });
 
+  test('says that --reveal belongs before the command', async () => {
+    const errors = await errorsOf('{{app.x}}', `${SENSITIVE}\ncheck_cmd = "cat {{.src}}; false"`);
+    expect(errors).toContain('with --reveal before the --]');
+  });
+
   test("doesn't confirm a guess from another backend", async () => {
     const errors = await errorsOf('{{app.x}}{{valid guess "port"}}', SENSITIVE, ['file=keys.yaml', 'env']);
     expect(errors).toContain('must be a whole number');

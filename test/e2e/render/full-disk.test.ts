@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { smallDisk } from '../../support/small-disk.js';
 
@@ -12,10 +12,10 @@ describe.skipIf(disk === undefined)('a disk that fills up during a verification 
   afterAll(() => void execFileSync('umount', ['-l', mounted]));
 
   test.each([
-    ['without a state directory', [], ''],
+    ['without a state directory', ['--state-dir', 'none'], ''],
     ['with the state directory on it', ['--state-dir', join(mounted, 'state')], ''],
     ['with the state directory elsewhere', ['--state-dir', 'state'], ''],
-    ['with in_place', [], 'in_place = true'],
+    ['with in_place', ['--state-dir', 'none'], 'in_place = true'],
   ])('gets its previous file back %s', async (_name, args, setting) => {
     for (const name of readdirSync(mounted)) rmSync(join(mounted, name), { recursive: true });
     const directory = scratch();
@@ -41,3 +41,29 @@ ${setting}
     expect(readdirSync(join(mounted, 'out'))).toEqual(['a.conf']);
   });
 });
+
+test.skipIf(disk === undefined)(
+  'a one-shot goes on if the disk of its default directory is full',
+  async () => {
+    const home = smallDisk(1) ?? '';
+    onTestFinished(() => void execFileSync('umount', ['-l', home]));
+    const cwd = scratch();
+    writeFiles(cwd, {
+      'templates/a.tmpl': '{{getv "/a"}}',
+      'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a"\nreload_cmd = "test -e ok && cp a loaded"\n',
+    });
+    const render = async (A: string) =>
+      (
+        await runConfetd(['env', '--onetime', '--confdir', cwd], {
+          cwd,
+          env: { A, CONFETD_STATE_HOME: home },
+        })
+      ).code;
+    const loaded = () => readFileSync(join(cwd, 'loaded'), 'utf8');
+    expect(await render('1')).toBe(1);
+    expect(() => writeFileSync(join(home, 'filler'), Buffer.alloc(2 ** 20))).toThrow('ENOSPC');
+    writeFiles(cwd, { ok: '' });
+    expect([await render('1'), loaded()]).toEqual([0, '1']);
+    expect([await render('2'), loaded()]).toEqual([0, '2']);
+  },
+);

@@ -1,5 +1,10 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
@@ -17,8 +22,8 @@ async function start(keys: string, ...args: readonly string[]) {
     await daemon.stop();
   });
   await waitForFile(join(daemon.dataDir, 'render/hooks.json'), (text) => text.includes('checkpoint'));
-  const events = () =>
-    readFileSync(join(cwd, 'log'), 'utf8')
+  const events = (file = 'log') =>
+    readFileSync(join(cwd, file), 'utf8')
       .split('\n')
       .filter(Boolean)
       .map((line): unknown => JSON.parse(line));
@@ -46,6 +51,51 @@ test('a hook with a pattern is told what has happened to its keys, and of nothin
     ]),
   );
   expect((await daemon.confetctl('why', '--local', 'h#1')).stdout).toContain('/sites/*/cert');
+});
+
+test('hooks get the author, time and message of each change, also from their backlogs after a restart', async () => {
+  const posted: Record<string, unknown[]> = { '/each': [], '/batch': [] };
+  const server = createServer((request, response) => {
+    void json(request).then((body) => {
+      posted[request.url ?? '']?.push(...[body].flat());
+      return response.end();
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { cwd, daemon, events } = await start('/app');
+  const targets = [
+    `command = "cat >> ${cwd}/batch"\nbatch = true`,
+    `command = 'echo "$CONFETD_AUTHOR|$CONFETD_TIME|$(printenv CONFETD_MESSAGE || echo unset)" >> ${cwd}/variables'`,
+    `url = "${url}/each"`,
+    `url = "${url}/batch"\nbatch = true`,
+  ];
+  writeFiles(cwd, { 'conf.d/i.toml': targets.map((one) => `[[hook]]\nkeys = ["/app"]\n${one}\n`).join('') });
+  const hooks = ['h#1', 'i#1', 'i#2', 'i#3', 'i#4'];
+  const messages = ['first', '$(id) "é"\nsecond line', undefined];
+  await daemon.confetctl('wait', '--local');
+  await daemon.confetctl('put', '--wait', `--message=${messages[0]}`, '/app/a', '1');
+  for (const hook of hooks) await daemon.confetctl('pause', hook);
+  await daemon.confetctl('del', `--message=${messages[1]}`, '/app/a');
+  await daemon.confetctl('put', '/app/b', '2');
+  await daemon.stop();
+  await daemon.restart();
+  for (const hook of hooks) await daemon.confetctl('resume', hook);
+  expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
+
+  const history = (await daemon.confetctl('history', '--prefix', '/app', '-w', 'json')).stdout;
+  const times = [...history.matchAll(/"time": ?"([^"]+)"/g)].map(([, time]) => time).reverse();
+  expect(times).toHaveLength(3);
+  const author = `account ${userInfo().username}`;
+  const origins = times.map((time, index) => ({ author, time, message: messages[index] }));
+  for (const received of [events(), events('batch'), ...Object.values(posted)])
+    expect(
+      (received as typeof origins).map(({ author, time, message }) => ({ author, time, message })),
+    ).toEqual(origins);
+  expect(readFileSync(join(cwd, 'variables'), 'utf8')).toBe(
+    origins.map(({ time, message = 'unset' }) => `${author}|${time}|${message}\n`).join(''),
+  );
 });
 
 test('a truncated file blocks a hook, also after a restart, until it has a key again', async () => {

@@ -22,7 +22,7 @@ import { eachEtcd } from '../../support/stores.js';
 function confdir() {
   const directory = directoryWith({ 'conf.d/.keep': '', 'templates/.keep': '' });
   const log = join(directory, 'log');
-  const command = `command = "grep -o '/[a-z]/[a-z]*' >> ${log}"`;
+  const command = `command = "grep -o '/[a-z]/[a-z]*' >> ${log} || test x$CONFETD_GAP != x"`;
   return {
     directory,
     args: ['--confdir', directory],
@@ -203,7 +203,7 @@ test('a wait fails for a change that precedes the start of its hook', async () =
   for (const keys of [[], [btoa('/h/old')]]) {
     const { problems } = await post(endpoint, 'render/wait', { revision, keys });
     expect(problems).toMatchObject([
-      { dest: 'notify#1', reason: { message: expect.stringContaining('started after this change') } },
+      { subject: 'notify#1', reason: { message: expect.stringContaining('started after this change') } },
     ]);
   }
   expect((await post(endpoint, 'render/wait', { revision: unrelated })).problems).toBeUndefined();

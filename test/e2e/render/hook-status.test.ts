@@ -171,6 +171,88 @@ sleep 0.1; echo "$input" >> log
   });
 });
 
+describe('hooks beside a file', () => {
+  const directory = scratch();
+  let daemon: Daemon;
+  const ctl = (...args: string[]) => daemon.confetctl(...args);
+  const apply = (yaml: string, ...flags: string[]) => {
+    writeFiles(directory, { 'keys.yaml': yaml });
+    return ctl('apply', '--wait', ...flags, join(directory, 'keys.yaml'));
+  };
+  const HANGS = 'while test -d conf.d -a ! -e end; do sleep 0.2; done';
+  const scopes = ['--local', '--hosts=*'];
+
+  beforeAll(async () => {
+    const hook = (keys: string, command: string, more = '') =>
+      `[[hook]]\nkeys = ["${keys}"]\ncommand = "cd ${directory}; ${command}"\n${more}`;
+    writeFiles(directory, {
+      'conf.d/chat.toml': hook('/chat', 'test -e repaired && cat >> log', 'optional = true\n'),
+      'conf.d/hangs.toml': hook('/hangs', HANGS, 'optional = true\nonce = "cluster"\n'),
+      'conf.d/required.toml': hook('/app/fails', 'false') + hook('/app/slow', HANGS),
+      'conf.d/app.toml': `[template]\nsrc = "app.tmpl"\ndest = "${directory}/app"\nkeys = ["/app"]\nreload_cmd = "! grep bad ${directory}/app"\n`,
+      'templates/app.tmpl': '{{range gets "/app/*"}}{{.Value}}\n{{end}}end\n',
+    });
+    daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+    await ctl('put', '/app/first', '1');
+    await eventually(async () => expect((await ctl('wait', '--local')).code).toBe(0));
+  });
+  afterAll(() => {
+    writeFiles(directory, { end: '' });
+    return daemon?.stop();
+  });
+
+  test('no wait waits for an optional hook, and its failure is a warning', async () => {
+    for (const scope of scopes)
+      for (const key of ['/chat/a', '/hangs/a'])
+        expect(await ctl('put', '--wait', '--strict', scope, '--', key, scope)).toMatchObject({ code: 0 });
+    await eventually(async () =>
+      expect(await ctl('status')).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(/warning +hook chat#1 .*2 changes to deliver.*\n +hook failed on/),
+      }),
+    );
+    for (const scope of scopes)
+      expect(await ctl('wait', '--strict', scope)).toMatchObject({
+        code: 0,
+        stderr: expect.stringMatching(/chat#1.*hook failed/s),
+      });
+    expect((await fetch(`${daemon.url}/readyz/render`)).status).toBe(200);
+    expect(await (await fetch(`${daemon.url}/metrics`)).text()).toContain(
+      'confetd_problem{reason="HookFailed",severity="warning",subject="chat#1"} 1',
+    );
+    expect(await ctl('del', '--wait', '--prefix', '/chat/')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('chat#1'),
+    });
+    await ctl('put', '/other/a', '1');
+    expect(await ctl('del', '--wait', '--prefix', '/other/')).toMatchObject({ code: 0, stderr: '' });
+    writeFiles(directory, { repaired: '' });
+    await ctl('retry', 'chat#1');
+    await waitForFile(join(directory, 'log'), (text) => /--local.*--hosts/s.test(text));
+  });
+
+  test('an error in the file of an optional hook fails no change of its keys', async () => {
+    writeFiles(directory, { 'conf.d/typo.toml': '[[hook]]\nkeys = ["/app"]\noptional = true\nurl = "x"\n' });
+    expect((await ctl('wait', '--local')).code).toBe(1);
+    expect(await ctl('put', '--wait', '--strict', '/app/first', '2')).toMatchObject({ code: 0 });
+    rmSync(join(directory, 'conf.d/typo.toml'));
+    expect((await ctl('wait', '--local')).code).toBe(0);
+  });
+
+  test('apply advises a rollback only if a file lacks the change', async () => {
+    for (const [index, scope] of scopes.entries())
+      for (const [key, timeout] of [
+        ['fails', '30s'],
+        ['slow', '1s'],
+      ])
+        expect(await apply(`app: {${key}: v${index}}`, scope, `--timeout=${timeout}`)).toMatchObject({
+          code: 1,
+          stderr: expect.stringMatching(/is stored, but(?!.*rollback)/s),
+        });
+    expect((await apply('app: {fails: bad}')).stderr).toContain('To undo the change, and any later one');
+  });
+});
+
 test("a daemon that has only hooks reports that it can't reach its store", async () => {
   const directory = scratch();
   writeFiles(directory, { 'conf.d/notify.toml': '[[hook]]\ncommand = "true"\n', 'templates/.keep': '' });

@@ -149,11 +149,13 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     await expectResponse('200 emil');
   });
 
-  test('a manually edited file is restored by the next reconcile', async () => {
+  test('a file that was edited while confetd was stopped is restored by resume', async () => {
     expect((await daemon.stop()).code).toBe(0);
     const good = readFileSync(file, 'utf8');
     writeFiles(directory, { 'nginx.conf': `${good}# by hand\n` });
     await daemon.restart();
+    expect(readFileSync(file, 'utf8')).toContain('# by hand');
+    await daemon.confetctl('resume', file);
     await waitForFile(file, (text) => text === good);
     await expectResponse('200 emil');
   });

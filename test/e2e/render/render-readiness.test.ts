@@ -50,6 +50,23 @@ test('/readyz/render and /metrics reflect the state of the files, while /readyz 
   await daemon.stop();
 });
 
+test('a paused file is ready for as long as its keys give the text that it has', async () => {
+  const directory = createConfdir();
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+  const ready = async () => (await get(`${daemon.url}/readyz/render`))[0];
+  await daemon.confetctl('put', '--wait', '/b', 'good');
+  await daemon.confetctl('pause', `${directory}/b.out`);
+  await eventually(async () =>
+    expect((await get(`${daemon.url}/readyz/render?verbose`))[1]).toContain('Paused'),
+  );
+  expect(await ready()).toBe(200);
+  await daemon.confetctl('put', '--wait', '/b', 'good too');
+  expect(await ready()).toBe(503);
+  await daemon.confetctl('put', '--wait', '/b', 'good');
+  expect(await ready()).toBe(200);
+  await daemon.stop();
+});
+
 test('a daemon without a member serves /readyz/render too, but one with --no-render does not', async () => {
   const directory = createConfdir();
   const url = `http://127.0.0.1:${await claimPort()}`;

@@ -89,6 +89,25 @@ test('apply and validate name what they skip, which is no problem', async () => 
   expect(readFileSync(join(cwd, 'out'), 'utf8')).toBe('a c ');
 });
 
+test('a one-shot names a file with a wrong extension, but no backup, hidden file or README', async () => {
+  const names = [
+    'env.tml',
+    'list.toml~',
+    'list.toml.bak',
+    'old.toml.off',
+    '.gitkeep',
+    'README',
+    'a/notes.md',
+  ];
+  const others = Object.fromEntries(names.map((name) => [`conf.d/${name}`, '']));
+  const { cwd, run } = directoryWith({ ...LIST, ...POOL, ...others });
+  const { code, stderr } = await run('--onetime', '--backend', 'file=keys');
+  expect([code, stderr.match(/skipped .*/g)]).toEqual([
+    0,
+    [`skipped ${cwd}/conf.d/env.tml: its name doesn't end in .toml`],
+  ]);
+});
+
 test('extensions match in any case', async () => {
   const { cwd, run, read } = directoryWith({
     'conf.d/B.TOML': resource('b.HBS'),

@@ -85,7 +85,8 @@ test.each([
     'conf.d/hook.toml': `[[hook]]\nkeys = ["/c"]\ncommand = ${fail}`,
   });
   const program = ['--', 'sh', '-c', `${PRINT} > seen; exec sleep 600`];
-  const args = ['--backend=etcdv3', '--node', store.url, '--confdir=.', '--debug', ...flags, ...program];
+  const own = ['--confdir=.', '--state-dir=state', '--debug'];
+  const args = ['--backend=etcdv3', '--node', store.url, ...own, ...flags, ...program];
   const host = spawnConfetd(args, { cwd, env: ENV });
   onTestFinished(async () => {
     await host.end('SIGTERM');

@@ -12,7 +12,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { type Exchange, replayServer } from '../../unit/render/backends/replay-server.js';
+import { type Exchange, replayServer } from '../../unit/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
 /** Every secret begins with this. */

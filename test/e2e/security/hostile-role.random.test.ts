@@ -170,8 +170,9 @@ describe.skipIf(!peers('nginx')).each(eachStore())(`on $name, with the seed ${SE
       expect(await as('root', `${action} ${file('jobs')} --hosts lb`)).toMatch(/exit 0$/);
     expect(await as('root', 'put --wait /batch/last 1')).not.toMatch(/exit 0$/);
     await waitForFile(file('jobs'), (text) => text.includes('last'));
-    const status = await as('deployer', 'status');
-    for (const secret of [VALUE_SECRET, TEMPLATE_SECRET]) expect(status).toContain(secret);
+    // The host's report has both secrets, so the client could have learned them there.
+    const reports = await as('deployer', 'get --prefix /_confetd/');
+    for (const secret of [VALUE_SECRET, TEMPLATE_SECRET]) expect(reports).toContain(secret);
     expect.soft(readFileSync(file('paused'), 'utf8')).toBe(pausedText);
     expect.soft([...hostile.controlled]).toEqual([]);
     expect.soft(receivedWith(VALUE_SECRET)).toEqual([]);

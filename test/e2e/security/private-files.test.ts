@@ -3,7 +3,7 @@ import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Daemon, directoryWith, eventually, runConfetd, writeFiles } from '../../support/daemon.js';
-import { replayServer } from '../../unit/render/backends/replay-server.js';
+import { replayServer } from '../../unit/backends/replay-server.js';
 
 const MARKER = 'hunter2';
 /** Indented, so that the guard for certificates doesn't try to parse it. */
@@ -131,7 +131,7 @@ describe('a file that reads a password', () => {
     await run({ port: 1, password: MARKER, b: 'good' }, line);
     const keys = { port: 'x', password: MARKER, b: 'bad' };
     expect(await run(keys, line)).not.toContain(MARKER);
-    expect(await run(keys, `${line} --reveal`)).toContain(MARKER);
+    expect(await run({ ...keys, b: 'bad too' }, `${line} --reveal`)).toContain(MARKER);
   });
 
   test('is shown with sensitive = false', async () => {

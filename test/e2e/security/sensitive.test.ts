@@ -27,7 +27,7 @@ import {
   reloadFailed,
 } from '../../support/reasons.js';
 import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
-import { replayServer } from '../../unit/render/backends/replay-server.js';
+import { replayServer } from '../../unit/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
 /** Occurs in every secret of these tests, and nowhere else. */

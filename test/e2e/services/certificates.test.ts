@@ -20,18 +20,20 @@ interface FileStatus {
 
 /**
  * Starts a proxy with one TLS site, and a daemon that manages its main file, its certificate and its key as separate
- * resources without a `[[group]]`. Each directory below /sites adds a site with a certificate of its own.
+ * resources without a `[[group]]`. Each directory below /sites adds a certificate, and each
+ * name in the list `sites` a site with that certificate.
  */
 async function startSite(
   proxy: ProxyKind,
   certificateService = proxy.service,
   env: Record<string, string> = {},
+  sites = 'lsdir "/sites"',
 ) {
   const directory = scratch();
   const port = await claimPort();
   const first = await issueKeyPair();
   const site = (text: string) => proxy.tlsSite(port, `${directory}/site.crt`, text);
-  const moreSites = `{{range lsdir "/sites"}}${proxy.tlsSite('{{.}}', `${directory}/{{.}}.crt`)}{{end}}`;
+  const moreSites = `{{range ${sites}}}${proxy.tlsSite('{{.}}', `${directory}/{{.}}.crt`)}{{end}}`;
   const service = certificateService(directory);
   const perSite = (file: string, key: string) => `[[template]]
 src = "${key}.tmpl"
@@ -222,6 +224,28 @@ test.skipIf(peer('haproxy') === undefined)(
 );
 
 describe.skipIf(peer('nginx') === undefined)('certificates of nginx', () => {
+  test("a new site is refused until the key that was stored earlier is its certificate's", async () => {
+    const { daemon, load, put, untilUpToDate, untilServed } = await startSite(
+      NGINX,
+      undefined,
+      {},
+      'ls "/enabled"',
+    );
+    await load.stop();
+    const [port, { crt, key, serial }] = [await claimPort(), await issueKeyPair()];
+    // nginx's own check accepts a key of another type than the certificate's.
+    await put({ [`/sites/${port}/crt`]: crt, [`/sites/${port}/key`]: rsaKey() });
+    await untilUpToDate();
+    for (const flag of ['--check', '--wait']) {
+      const { code, stdout, stderr } = await daemon.confetctl('put', flag, `/enabled/${port}`, 'yes');
+      expect([code, stdout + stderr]).toEqual([1, expect.stringMatching(/don't\s+belong\s+together/)]);
+    }
+
+    await put({ [`/sites/${port}/key`]: key });
+    await untilServed(serial, port);
+    await untilUpToDate();
+  });
+
   test('ten renewals cost one nginx -t, and no other program', async () => {
     const bin = scratch();
     for (const name of ['nginx', 'openssl', 'awk', 'grep', 'sed']) {

@@ -5,14 +5,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import {
-  CommandSocket,
-  processList,
-} from '../../../src/render/service/drivers/haproxy/runtime/command-socket.js';
-import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
-import type { Service } from '../../../src/render/service/service.js';
-import { createServices } from '../../../src/render/service/services.js';
-import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
+import { CommandSocket, processList } from '../../../src/services/drivers/haproxy/runtime/command-socket.js';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
+import type { Service } from '../../../src/services/service.js';
+import { createServices } from '../../../src/services/services.js';
+import type { ServiceResult, ServiceSpec } from '../../../src/services/types.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { activate, shownConflicts } from '../../support/activate.js';
 import { Child } from '../../support/child.js';
@@ -209,7 +206,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     };
     expect(await request()).toMatch(/\n0$/);
     const [result] = await change(tcp(['b', 1, ends]));
-    expect(stepNames(result)).toEqual(['update', 'probe']);
+    expect(stepNames(result)).toEqual(['update', 'probe', 'health']);
     expect(await fetchPage()).toBe('1');
     expect(await request()).toMatch(/\n0$/);
     connection.destroy();

@@ -3,8 +3,8 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'nod
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { linuxOs } from '../../../src/render/service/os/linux/operating-system.js';
-import { createServices } from '../../../src/render/service/services.js';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
+import { createServices } from '../../../src/services/services.js';
 import { shownConflicts } from '../../support/activate.js';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';

@@ -144,18 +144,26 @@ describe.skipIf(peer('nginx') === undefined)('with a running nginx', () => {
   });
 
   describe.each([
-    ['without a state directory', (): string[] => []],
+    ['without a state directory', (): string[] => ['--state-dir', 'none']],
     ['with a state directory', (): string[] => ['--state-dir', at('state')]],
   ])('a one-shot run %s that is interrupted during the verification', (_name, state) => {
     const expectFirstFile = (): void => {
       expect([site(), readdirSync(at('sites'))]).toEqual([good('first'), ['a.conf']]);
       expect(spawnSync(peer('nginx') ?? '', ['-t', '-p', directory, '-c', at('nginx.conf')]).status).toBe(0);
     };
+    /** A run that is stopping can't rule out that nginx has read the new file, so it may mark a reload as due. */
+    const expectRestored = async (): Promise<void> => {
+      const names = readdirSync(at('sites')).filter((name) => !name.endsWith('00000000~'));
+      expect([site(), names]).toEqual([good('first'), ['a.conf']]);
+      rmSync(at('hold'));
+      expect(await once(good('first'), state())).toMatchObject({ code: 0 });
+      expectFirstFile();
+    };
 
     test.each(['SIGHUP', 'SIGINT', 'SIGTERM'] as const)('restores the file on %s', async (signal) => {
       const child = await held('banana;', state());
       expect(await child.end(signal)).toEqual({ code: 1, signal: null });
-      expectFirstFile();
+      await expectRestored();
     });
 
     test.skipIf(!hasTerminals)('restores the file when its terminal is closed', async () => {
@@ -168,7 +176,7 @@ describe.skipIf(peer('nginx') === undefined)('with a running nginx', () => {
       await terminal.end('SIGKILL');
       await waitForFile(at('code'), (text) => text.endsWith('\n'));
       expect(readFileSync(at('code'), 'utf8')).toBe('1\n');
-      expectFirstFile();
+      await expectRestored();
     });
 
     test('by SIGKILL has its broken file rolled back by the next one', async () => {

@@ -12,9 +12,13 @@ const site = (port: number, directory: string): string =>
   `server { listen 127.0.0.1:${port}; root ${directory}; auth_basic staff; auth_basic_user_file users; }`;
 
 /** The site asks for a password from `users`, and serves `page`. Each file is the value of the key with its name. */
-async function start(mode: string) {
+async function start(mode: string, path = 'users') {
   const proxy = await startManagedProxy(NGINX, {
-    sites: site,
+    sites: (port, directory) =>
+      site(port, directory).replace(
+        'auth_basic_user_file users',
+        `set $rest ers; auth_basic_user_file ${path}`,
+      ),
     files(directory, service) {
       chmodSync(directory, 0o755);
       const resource = (name: string, text: string) =>
@@ -61,6 +65,17 @@ describe.skipIf(peer('nginx') === undefined)('a file that auth_basic_user_file n
     for (const flag of ['--check', '--wait'])
       expect(await put('/users', NEW, flag)).toMatchObject({ code: 1 });
     expect(await login('old')).toBe(200);
+  });
+
+  test.skipIf(process.geteuid?.() !== 0)('is checked or unverified if its path has a variable', async () => {
+    const { put, login } = await start('0600', 'us$rest');
+    expect(await put('/users', NEW, '--wait')).toMatchObject({ code: 1 });
+    expect(await login('old')).toBe(200);
+    expect(await put('/users', 'ann', '--wait')).toEqual({
+      code: 1,
+      output: expect.stringContaining('unverified: nginx: an auth_basic_user_file with a variable'),
+    });
+    expect(await put('/page', 'welcome', '--wait')).toMatchObject({ code: 0 });
   });
 
   test('is checked by a one-shot that also writes the first configuration', async () => {

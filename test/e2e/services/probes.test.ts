@@ -10,7 +10,7 @@ test.skipIf(peer('nginx') === undefined)(
   'each site of a for_each is probed by its name, in the Host header and in the TLS handshake',
   async () => {
     const port = await claimPort();
-    const { crt, key } = await issue('site');
+    const { crt, key } = await issue('site', { hosts: ['a.test', 'b.test'] });
     const { daemon, directory } = await startManagedProxy(NGINX, {
       sites: (plain) => `server { listen 127.0.0.1:${plain}; return 200; }
 ssl_certificate site.crt; ssl_certificate_key site.key;

@@ -240,7 +240,7 @@ test.skipIf(!peers('nginx'))(
     const statusOfA = async () => /available\/a (.*?)up to date/.exec(await status())?.[1];
     const notIncluded = expect.stringMatching(/^(?!.*loaded by).*nginx doesn't include this file/s);
 
-    expect(await put('/a', '} not valid')).toMatchObject({ code: 0, stderr: notIncluded });
+    expect(await put('/a', '} not valid')).toMatchObject({ code: 1, stderr: notIncluded });
     const onNewPort = `server { listen 127.0.0.1:${await claimPort()}; }`;
     expect(await put('/a', onNewPort, '--strict')).toMatchObject({ code: 1, stderr: notIncluded });
     expect(readFileSync(join(directory, 'sites-available/a'), 'utf8')).toBe(onNewPort);
@@ -255,9 +255,8 @@ test.skipIf(!peers('nginx'))(
 
     const link = join(directory, 'enabled/other-name');
     symlinkSync('../sites-available/a', link);
-    expect(await statusOfA(), 'nginx has not read the link yet').toEqual(notIncluded);
-    reload();
     await expect.poll(statusOfA).toMatch(/^(?!.*include).*loaded by nginx/);
+    await expect.poll(log, { message: 'only a reload has nginx read the link' }).toContain('uses the files');
     expect(await put('/a', site('a.test'), '--strict')).toMatchObject({ code: 0, stderr: '' });
 
     rmSync(link);
@@ -265,6 +264,56 @@ test.skipIf(!peers('nginx'))(
     await expect.poll(statusOfA).toEqual(notIncluded);
   },
 );
+
+describe.skipIf(!peers('nginx'))('a site in sites-available', () => {
+  test('fails a change or a one-shot only if no loaded file has the change too', async () => {
+    const { directory } = await nginxHost('sites-available');
+    const template = '# {{getv "/a" "none"}}\n';
+    writeFiles(directory, { 'templates/a.tmpl': template });
+    const once = (A: string) =>
+      runConfetd(['--onetime', '--backend', 'env', '--confdir', directory], { env: { A } });
+    expect(await once('1')).toMatchObject({ code: 1 });
+    expect(await once('1'), 'nothing is written').toMatchObject({ code: 0 });
+    const { confetctl, put } = await startDaemon(directory);
+    const failed = { code: 1, stderr: expect.stringContaining('no loaded file reads the change') };
+    expect(await put('/a', '2')).toMatchObject(failed);
+    expect(await put('/a', '2', '--hosts', '*')).toMatchObject(failed);
+
+    const service = `service = { name = "nginx", config = "${directory}/nginx.conf" }`;
+    writeFiles(directory, {
+      'templates/c.tmpl': template,
+      'conf.d/c.toml': `[template]\nsrc = "c.tmpl"\ndest = "${directory}/enabled/c"\n${service}\n`,
+    });
+    const warned = { code: 0, stderr: expect.stringContaining("doesn't include this file") };
+    expect(await confetctl('wait')).toMatchObject(warned);
+    expect(await put('/a', '3')).toMatchObject(warned);
+    expect(await put('/a', '4', '--hosts', '*')).toMatchObject(warned);
+  });
+
+  test("is reloaded if its link was gone during somebody else's reload", async () => {
+    const { directory, reload } = await nginxHost('sites-available');
+    const link = (name: string) =>
+      symlinkSync(`../sites-available/${name}`, join(directory, 'enabled', name));
+    const { confetctl, put } = await startDaemon(directory);
+    await confetctl('wait');
+    for (const name of ['a', 'b']) link(name);
+    const port = await claimPort();
+    const isServed = () =>
+      fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } }).then(
+        () => true,
+        () => false,
+      );
+    expect(await put('/a', `server { listen 127.0.0.1:${port}; }`)).toMatchObject({ code: 0 });
+    expect(await confetctl('wait', '--strict')).toMatchObject({ code: 0 });
+
+    rmSync(join(directory, 'enabled/a'));
+    reload();
+    await expect.poll(isServed).toBe(false);
+    link('a');
+    expect(await confetctl('wait', '--strict')).toMatchObject({ code: 0 });
+    expect(await isServed()).toBe(true);
+  });
+});
 
 describe.skipIf(!peers('nginx')).each([[['--local']], [[]]])(
   '`confetctl wait` with the flags %j',

@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { confdir } from '../../support/confd-directory.js';
+import { Daemon, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
 import { PROXY_IGNORED } from '../../support/messages.js';
 
 const PROXY = ['--proxy=on', '--initial-cluster=b=http://127.0.0.1:1'];
@@ -99,9 +100,10 @@ test('a host that joins a cluster with the ID of its unused store runs no hook f
 
 test('a daemon with another backend reports a member with data, but not an unused one', async () => {
   for (const commands of [['put /a 1'], []]) {
-    const args = ['--backend=env', '--data-dir', await dataAfter(commands, 'stop'), '--confdir', scratch()];
+    const directory = confdir();
+    const args = ['--backend=env', '--data-dir', await dataAfter(commands, 'stop'), '--confdir', directory];
     const daemon = spawnConfetd(args);
-    await daemon.printed('without --state-dir', WAIT_MS);
+    await waitForFile(join(directory, 'app.out'), () => true, { timeoutMs: WAIT_MS });
     await daemon.end('SIGTERM');
     expect(daemon.output.includes('holds a member with data')).toBe(commands.length > 0);
   }

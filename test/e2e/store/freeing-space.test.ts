@@ -1,4 +1,4 @@
-// The steps of docs/how-to/space.md, on a disk with as little room as that guide asks for.
+// The steps that free space in docs/how-to/recover.md, on a disk with as little room as that guide asks for.
 import { execFileSync } from 'node:child_process';
 import { rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,8 @@
-// Where `snapshot save` writes: a regular file or standard output, and nothing else.
+// Where `snapshot save` writes: a regular file or standard output, and nothing else. And what it shows meanwhile.
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { NodeClock } from '../../../src/lib/node/index.js';
 import { run } from '../../support/child.js';
+import { RunningCommand } from '../../support/confetctl.js';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { CONFETCTL, inShell } from '../../support/programs.js';
 
@@ -44,4 +46,33 @@ test.each([
     stderr: expect.stringContaining("isn't a regular file"),
   });
   expect(await shell(`test ${isIntact} target; confetctl put /c 1`, cwd)).toMatchObject({ code: 0 });
+});
+
+test('save and restore show their progress on a terminal, and erase it', async () => {
+  /** Each look at this clock finds a second gone, so that every step counts as slow. */
+  class FastClock extends NodeClock {
+    #looks = 0;
+    override monotonicMs(): number {
+      return super.monotonicMs() + 1_000 * this.#looks++;
+    }
+    override schedule(delayMs: number, task: () => void) {
+      return super.schedule(delayMs <= 500 ? 0 : delayMs, task);
+    }
+  }
+  const shown = async (...argv: string[]): Promise<string> => {
+    let text = '';
+    const status = { isTTY: true, write: (more: string) => (text += more) };
+    const timeouts = ['--dial-timeout=500h', '--command-timeout=500h'];
+    const args = ['--endpoints', daemon.endpoint, ...timeouts, 'snapshot', ...argv];
+    const { result } = new RunningCommand(args, {}, { status, clock: new FastClock() });
+    expect(await result).toMatchObject({ exitCode: 0 });
+    return text.replaceAll('\r\u001b[2K', '|');
+  };
+  const directory = scratch();
+  expect(await shown('save', `${directory}/saved`)).toMatch(
+    /^\|Waiting for the member.*\|Saving the snapshot \[#+\] (\d+ kB) of \1\|$/,
+  );
+  expect(await shown('restore', `${directory}/saved`, '--data-dir', `${directory}/data`)).toMatch(
+    /\|Restoring \[#+-*\][^|]*\|$/,
+  );
 });

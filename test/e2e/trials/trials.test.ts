@@ -3,7 +3,7 @@
 //   TRIALS=all npx vitest run test/e2e/trials
 //   TRIALS=named,knot SUITE=bookworm npx vitest run test/e2e/trials
 //
-// With TRIALS, a run that passes is recorded in results/, from which `npm run docs` writes docs/reference/trials.md.
+// With TRIALS, a run that passes is recorded in results/, from which `npm run docs` writes README.md.
 import { describe, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
 import { NIGHTLY } from '../../support/nightly.js';

@@ -1,4 +1,4 @@
-/** The format of the files in recipes/. docs/reference/trials.md says how to run them. */
+/** The format of the files in recipes/. README.md says how to run them. */
 import type { Suite } from '../../support/booted-host.js';
 
 /** A script for `bash -e`, which runs as root in the host. */

@@ -21,6 +21,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
       ['role', 'add', 'web'],
       ['role', 'grant-permission', 'web', 'readwrite', '/web/', '--prefix'],
       ['role', 'grant-permission', 'web', 'read', '/shared/', '--prefix'],
+      ['role', 'grant-permission', 'web', 'read', '/empty/', '--prefix'],
       ['role', 'grant-permission', 'web', 'read', '/_confetd/', '--prefix'],
       ['user', 'grant-role', 'alice', 'web'],
       ['auth', 'enable'],

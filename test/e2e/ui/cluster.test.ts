@@ -34,6 +34,23 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
   afterAll(() => cluster.close());
 
   test(
+    "doesn't date the outage of a member to its start",
+    async () => {
+      await using opened = await openPage(`http://${cluster.member('m1').endpoint}/ui`);
+      const upToDate = opened.page.getByRole('heading', { name: allUpToDate(3, 3) });
+      await upToDate.waitFor();
+      const killedAt = Date.now();
+      await cluster.member('m2').kill();
+      const time = opened.page.getByRole('heading', { name: /^m2 is offline/ }).locator('time');
+      const since = await time.getAttribute('datetime', { timeout: 60_000 });
+      expect(Date.parse(since ?? '')).toBeGreaterThanOrEqual(killedAt);
+      await cluster.member('m2').restart();
+      await upToDate.waitFor();
+    },
+    CLUSTER_TEST_TIMEOUT_MS,
+  );
+
+  test(
     'shows on every member which host failed and why, even without a quorum',
     async () => {
       const { endpoint } = cluster.member('m1');

@@ -356,9 +356,10 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     await rows.filter({ hasText: '/earlier' }).waitFor();
     await putHundred('/live');
     await rows.filter({ hasText: '100 keys in /live/' }).waitFor();
+    await rows.filter({ hasText: '600 keys' }).waitFor();
     expect((await rows.locator('td:nth-child(2)').allTextContents()).slice(0, 9)).toEqual([
       '100 keys in /live/',
-      'More than 128 keys',
+      '600 keys in /bulk/',
       ...[5, 4, 3, 2, 1, 0].map((index) => `100 keys in /bulk/${index}/`),
       '/earlier new → 1',
     ]);

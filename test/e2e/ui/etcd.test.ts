@@ -69,7 +69,10 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
       await page.getByText('The check failed on a').waitFor(SLOW);
       await value.fill('81');
       await page.locator('ins').filter({ hasText: 'listen 81' }).waitFor(SLOW);
+      await page.getByLabel('Message').fill('a free port');
       await button(/^Save/).click();
+      await page.getByText('Saved, but the message was not stored').waitFor(SLOW);
+      await button('Dismiss').click();
       await page.getByRole('row').filter({ hasText: '80 → 81' }).waitFor(SLOW);
       await expect.poll(file, POLL_OPTIONS).toBe('listen 81\n');
 

@@ -1,9 +1,9 @@
-/** Takes the screenshot in docs/how-to/web-page.md: `npm run demo`. */
+/** Takes the screenshot in docs/how-to/keys.md: `npm run demo`. */
 
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { reportedReason } from '../../../src/fleet/hosts/reason.js';
+import { abridgeReason } from '../../../src/fleet/hosts/reason.js';
 import { encodeReason } from '../../../src/render/status/index.js';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { reportedFile } from '../../support/file-status.js';
@@ -20,7 +20,7 @@ const HOSTS = ['web1', 'web2', 'web3', 'web4', 'web5'];
 useBrowser();
 
 test.skipIf(CHROMIUM === undefined)(
-  'the screenshot in docs/how-to/web-page.md shows which host failed to apply a change, and why',
+  'the screenshot in docs/how-to/keys.md shows which host failed to apply a change, and why',
   async () => {
     const daemon = await Daemon.start({ args: ['--name', 'web1', '--confdir', scratch(), '--report=false'] });
     for (const name of ['root', 'alice']) {
@@ -50,7 +50,7 @@ test.skipIf(CHROMIUM === undefined)(
       },
     );
     const failedFile = reportedFile(FILES[0], 'failed', reason.code, reason.message, {
-      reason: reportedReason(reason),
+      reason: abridgeReason(reason),
       revision: revision - 1,
       subtrees: ['/web'],
       cause,

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type ReportedReason, ROLLOUTS_PREFIX } from '../../../src/fleet/index.js';
+import type { ReportedFile } from '../../../src/fleet/hosts/details.js';
+import { ROLLOUTS_PREFIX } from '../../../src/fleet/index.js';
 import { blankRecord } from '../../../src/fleet/rollout/record.js';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { reportedFile } from '../../support/file-status.js';
@@ -15,7 +16,7 @@ describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', 
   });
   afterAll(() => daemon.stop());
 
-  const openWith = async (...steps: NonNullable<ReportedReason['steps']>) => {
+  const openWith = async (...steps: NonNullable<ReportedFile['reason']['steps']>) => {
     const file = reportedFile('/x', 'blocked', '', '', {
       reason: { code: 'New', message: 'blocked', steps },
     });
@@ -49,8 +50,29 @@ describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', 
     expect(await get('/_confetd/requests/')).toBe('');
   });
 
+  test('has one button for each distinct rollback', async () => {
+    const rollback = (text: string, revision: number) => ({
+      text,
+      command: 'rollback' as const,
+      operands: ['/a'],
+      revision,
+    });
+    await using opened = await openWith(
+      rollback('To undo', 3),
+      rollback('Or else', 3),
+      rollback('Or else', 2),
+    );
+    const buttons = opened.page.getByRole('button', { name: /^Roll back/ });
+    await buttons.first().waitFor();
+    expect(await buttons.allTextContents()).toEqual([
+      'Roll back /a to revision 3…',
+      'Roll back /a to revision 2…',
+    ]);
+  });
+
   test('rolls back several changes of a directory, but not its leased keys or its neighbours', async () => {
     await put(daemon, '/app/a', '1');
+    await put(daemon, '/app/same', '1');
     const { ID: lease, header } = await callGateway(daemon, 'lease/grant', { TTL: 600 });
     for (const [key, value] of [
       ['/app/a', '2'],
@@ -60,6 +82,7 @@ describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', 
     ] as const)
       await put(daemon, key, value);
     await callGateway(daemon, 'kv/put', { key: btoa('/app/c'), value: btoa('up'), lease });
+    await callGateway(daemon, 'kv/put', { key: btoa('/app/same'), value: btoa('1'), lease });
     const revision = Number(header?.revision);
     await using opened = await openWith({
       text: 'To undo',
@@ -69,10 +92,12 @@ describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', 
     });
     await opened.page.getByRole('button', { name: 'Roll back /app/…' }).click();
     const dialog = opened.page.getByRole('dialog');
-    await dialog.getByText('neither created nor deleted: /app/c').waitFor();
+    await dialog.getByText('Not deleted, because of a lease: /app/c').waitFor();
     await dialog.getByRole('button', { name: 'Roll back' }).click();
     await dialog.waitFor({ state: 'detached' });
-    expect(await get('/app')).toBe('/app/a\n1\n/app/c\nup\n/apple\nred\n');
+    expect(await get('/app')).toBe('/app/a\n1\n/app/c\nup\n/app/same\n1\n/apple\nred\n');
+    await callGateway(daemon, 'lease/revoke', { ID: lease });
+    expect(await get('/app/same')).toBe('/app/same\n1\n');
   });
 
   test('resumes a rollout, whose pause counts even with an impossible time', async () => {

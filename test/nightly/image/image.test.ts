@@ -1,6 +1,6 @@
 import { chmodSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { shownFile } from '../../e2e/how-to/entrypoint-page.js';
+import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.js';
 import { Reader } from '../../e2e/how-to/reader.js';
 import { Page } from '../../e2e/operations/lan.js';
 import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
@@ -39,7 +39,7 @@ describe('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
   test('serves a published port, and keeps its keys for the next container', async () => {
     await host.sh(page.block('certificates') + page.block('one member'));
     await host.healthy('confetd');
-    expectShown(await host.sh(page.block('put')), page.outputOf('put'));
+    expectShown(await host.sh(page.block('greeting')), page.outputOf('greeting'));
     await host.sh(`docker stop confetd; docker rm confetd\n${page.block('one member')}`);
     const copy = `cd ${scratch()}\n${page.block('copy the certificate')}`;
     expectShown(await host.eventually(copy + page.block('connect')), page.outputOf('connect'));
@@ -116,8 +116,8 @@ describe('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
     expect(await host.sh(`${confetd} ctl version`)).toContain('version');
   });
 
-  test('adds confetd to an image with musl and BusyBox, as docs/how-to/entrypoint.md says', async () => {
-    const reader = await Reader.open('entrypoint');
+  test('adds confetd to an image with musl and BusyBox, as docs/how-to/containers.md says', async () => {
+    const reader = await Reader.open(ENTRYPOINT_GUIDE);
     writeFiles(reader.directory, { Dockerfile: reader.block('image') });
     await createAlpineImage(host);
     expect(await host.sh(`cd ${reader.directory}\n${reader.block('docker')}`)).toBe(

@@ -50,7 +50,9 @@ describe('in Kubernetes', { timeout: BUILD_TIMEOUT_MS }, () => {
   }
 
   beforeAll(async () => {
-    guide = await Reader.open('sidecar', [], { '10.0.0.11': NODE_ADDRESS });
+    guide = await Reader.open('containers: A sidecar for nginx in Kubernetes', [], {
+      '10.0.0.11': NODE_ADDRESS,
+    });
     node = await KubernetesNode.start(await buildImages(guide));
     servers = await startServers(node, 8001, 8002, 8003);
     await node.sh(

@@ -22,7 +22,7 @@ export async function buildImages(sidecarGuide: Reader): Promise<string> {
     });
     const archive = join(scratch(), 'images.tar');
     await host.sh(`cd ${sidecarGuide.directory}
-      ${sidecarGuide.block('build')}
+      ${sidecarGuide.block('build web')}
       docker build -t pause pause
       docker save --output ${archive} confetd web pause`);
     return archive;

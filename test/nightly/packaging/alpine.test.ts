@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { shownFile } from '../../e2e/how-to/entrypoint-page.js';
+import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.js';
 import { Reader } from '../../e2e/how-to/reader.js';
 import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
 import { writeFiles } from '../../support/daemon.js';
@@ -34,8 +34,8 @@ async function sh(root: string, script: string): Promise<string> {
 }
 
 describe('the portable executable on musl, with BusyBox', { timeout: BUILD_TIMEOUT_MS }, () => {
-  test('docs/how-to/entrypoint.md gives valid JSON from a password with quotes', async () => {
-    const [root, reader] = [await alpine(), await Reader.open('entrypoint')];
+  test('the entrypoint of the guide gives valid JSON from a password with quotes', async () => {
+    const [root, reader] = [await alpine(), await Reader.open(ENTRYPOINT_GUIDE)];
     await succeed('cp', ['-r', reader.directory, join(root, 'app')]);
     expect(await sh(root, reader.block('json'))).toBe(shownFile(reader, 'json output'));
   });

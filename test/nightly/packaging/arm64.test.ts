@@ -2,7 +2,7 @@
 import { chmodSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { shownFile } from '../../e2e/how-to/entrypoint-page.js';
+import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.js';
 import { Reader } from '../../e2e/how-to/reader.js';
 import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
@@ -23,8 +23,8 @@ async function emulate(
 }
 
 describe('arm64', { timeout: BUILD_TIMEOUT_MS }, () => {
-  test('docs/how-to/entrypoint.md gives valid JSON from a password with quotes, with the portable executable', async () => {
-    const [root, reader] = [await portable('arm64'), await Reader.open('entrypoint')];
+  test('the entrypoint of the guide gives valid JSON from a password with quotes, with the portable executable', async () => {
+    const [root, reader] = [await portable('arm64'), await Reader.open(ENTRYPOINT_GUIDE)];
     const executable = join(root, 'usr/local/bin/confetd');
     expect(await emulate(root, executable, reader.directory, reader.block('json'))).toBe(
       shownFile(reader, 'json output'),

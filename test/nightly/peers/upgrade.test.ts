@@ -1,9 +1,10 @@
-// A rolling upgrade from the previous release to this checkout, as docs/how-to/upgrade.md describes it.
+// A rolling upgrade from the previous release to this checkout, as docs/how-to/install.md describes it.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { MESSAGE_NOT_KEPT } from '../../../src/lib/change-message.js';
 import { Backend, Balancer } from '../../e2e/fleet/balancers.js';
 import { BUILD_TIMEOUT_MS, releasedBuild } from '../../support/builds.js';
 import { Child, run } from '../../support/child.js';
@@ -180,3 +181,41 @@ test.skipIf(!peers('nginx'))(
     expect(await stopRequests()).toEqual(HOSTS.map(() => ({ well: expect.any(Number) })));
   },
 );
+
+test('a message is kept only once all members are upgraded', { timeout: 300_000 }, async () => {
+  const cluster = await Cluster.create({ kind: 'confetd' });
+  onTestFinished(() => cluster.close());
+  for (const member of cluster.members) member.start('new', released.confetd);
+  await cluster.waitForStableLeader();
+  const ctl = (name: string, ...args: string[]) =>
+    run(...withArguments(CONFETCTL, ['--endpoints', cluster.member(name).endpoint, ...args]));
+  const restart = async (name: string, confetd: CommandLine): Promise<void> => {
+    await cluster.member(name).stop();
+    cluster.member(name).start('existing', confetd);
+    await cluster.waitForStableLeader();
+  };
+  const expectNotKept = async (): Promise<void> => {
+    for (const name of MEMBERS)
+      expect(await ctl(name, 'put', '/a', name, '--message=dropped')).toMatchObject({
+        code: 0,
+        stderr: `warning: ${MESSAGE_NOT_KEPT}\n`,
+      });
+  };
+  for (const name of MEMBERS) {
+    await expectNotKept();
+    await restart(name, CONFETD);
+  }
+  for (const name of MEMBERS)
+    await eventually(async () =>
+      expect((await ctl(name, 'put', '/a', name, '--message=kept')).stderr).toBe(''),
+    );
+  for (const name of MEMBERS)
+    expect((await ctl(name, 'history', '/a')).stdout.match(/> .*/g)).toEqual(MEMBERS.map(() => '> kept'));
+
+  // The previous release opens a data directory that has messages.
+  await restart('m3', released.confetd);
+  await eventually(expectNotKept);
+  expect((await ctl('m3', 'history', '/a')).code).toBe(0);
+  const hashes = await Promise.all(MEMBERS.map((name) => ctl(name, 'endpoint', 'hashkv')));
+  expect(new Set(hashes.map(({ stdout }) => stdout.replace(/^\S+/, ''))).size).toBe(1);
+});

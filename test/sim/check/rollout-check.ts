@@ -1,4 +1,4 @@
-import type { ServiceChange, ServiceResult } from '../../../src/render/service/types.js';
+import type { ServiceChange, ServiceResult } from '../../../src/services/types.js';
 import type { VirtualClock } from '../clock.js';
 import type { Model } from './model.js';
 import type { Violations } from './violations.js';

@@ -1,5 +1,3 @@
-import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
-import { type Clock, sleep } from '../../../src/lib/io/clock.js';
 import {
   type History,
   type KeyUpdate,
@@ -8,8 +6,10 @@ import {
   type SourceListener,
   type SourceSubscription,
   Subscriptions,
-} from '../../../src/render/backends/source.js';
-import { keyRanges, spanningRange } from '../../../src/render/backends/subtree.js';
+} from '../../../src/backends/source.js';
+import { keyRanges, spanningRange } from '../../../src/backends/subtree.js';
+import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
+import { type Clock, sleep } from '../../../src/lib/io/clock.js';
 import type { StoreEvent } from '../../../src/store/mvcc/types.js';
 import { rangeRequest } from '../clients/requests.js';
 import type { ClusterApi } from './api.js';

@@ -34,7 +34,11 @@ const ignoreFiles: PlantedBug = {
   ...OF_HOOKS,
   name: 'run a hook before its files',
   plant: () =>
-    wrap(RenderProgress.prototype, 'verdict', () => () => Promise.resolve({ is: 'applied', revision: 0 })),
+    wrap(
+      RenderProgress.prototype,
+      'waitForHook',
+      () => () => Promise.resolve({ is: 'applied', revision: 0 }),
+    ),
 };
 
 const resumeWithoutGap: PlantedBug = {

@@ -7,14 +7,15 @@ import { Journals } from '../../../src/render/disk/journal.js';
 import { StoredRecord } from '../../../src/render/disk/records.js';
 import { Checker } from '../../../src/render/reconcile/commands/checker.js';
 import { FileTransaction } from '../../../src/render/reconcile/file-transaction.js';
+import { GroupObserver } from '../../../src/render/reconcile/group-observer.js';
 import { Pacing } from '../../../src/render/reconcile/pacing.js';
 import { ReloadGroup } from '../../../src/render/reconcile/reload-group.js';
-import { ServiceObserver } from '../../../src/render/service/observation/observer.js';
-import { SocketHolders } from '../../../src/render/service/process/holders.js';
-import type { Service, Services } from '../../../src/render/service/service.js';
 import { RendererSession } from '../../../src/render/session.js';
 import { encodeReason } from '../../../src/render/status/encode.js';
 import { Waits } from '../../../src/render/status/waits.js';
+import { ServiceObserver } from '../../../src/services/observation/observer.js';
+import { SocketHolders } from '../../../src/services/process/holders.js';
+import type { Service, Services } from '../../../src/services/service.js';
 import { codeOf } from '../renderer/check/status-check.js';
 import type { DepsWrapper } from '../renderer/host.js';
 import { wrap } from '../wrap.js';
@@ -144,7 +145,7 @@ const skipCombinedAttempt: PlantedBug = {
 const ignoreHealth: PlantedBug = {
   ...OF_RENDERER,
   name: 'ignore the health of a service',
-  plant: () => wrap(ReloadGroup.prototype, 'look', () => () => Promise.resolve()),
+  plant: () => wrap(GroupObserver.prototype, 'lookAtProcess', () => () => Promise.resolve()),
 };
 
 const hideFailureFromWait: PlantedBug = {
@@ -236,15 +237,18 @@ const reloadForEachGeneration: PlantedBug = {
     const known = new WeakMap<ReloadGroup, string>();
     return wrap(
       ReloadGroup.prototype,
-      'poll',
-      (poll) =>
-        function (this: ReloadGroup) {
-          const [processes = '', reloadedAt] = this.generation.split('@');
+      'findRetries',
+      (findRetries) =>
+        function (this: ReloadGroup, isAwaited) {
+          const [processes, reloadedAt] = [
+            this.health?.generation ?? '',
+            String(this.managedFiles.reloadedAt),
+          ];
           const [before = processes, reloadedBefore] = known.get(this)?.split('@') ?? [];
-          known.set(this, this.generation);
+          known.set(this, `${processes}@${reloadedAt}`);
           if (this.isIdle && processes !== before && reloadedAt === reloadedBefore)
             for (const file of this.managedFiles) this.requestReload(file);
-          return poll.call(this);
+          return findRetries.call(this, isAwaited);
         },
     );
   },
@@ -271,10 +275,11 @@ const repairOnStatus: PlantedBug = {
   plant: () =>
     wrap(
       Renderer.prototype,
-      'checkDrift',
-      (checkDrift) =>
-        async function (this: Renderer) {
-          await checkDrift.call(this);
+      'look',
+      (look) =>
+        async function (this: Renderer, depth) {
+          await look.call(this, depth);
+          if (depth === 'cached') return;
           if (this.status().resources.some((file) => codeOf(file) === 'Modified')) void this.resync();
         },
     ),

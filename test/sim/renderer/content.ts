@@ -3,8 +3,8 @@
 // revisions it can have been rendered. The template `NAME VERSION GLOB` reads only that list, which may be empty.
 
 import { ConfetdError } from '../../../src/lib/errors.js';
-import type { TemplateEngine } from '../../../src/render/template/template-engine.js';
-import type { Template } from '../../../src/render/template/types.js';
+import type { TemplateEngine } from '../../../src/templates/template-engine.js';
+import type { Template } from '../../../src/templates/types.js';
 
 export const SHARED_KEY = '/shared';
 export const ITEMS_KEY = '/sites';

@@ -73,7 +73,7 @@ export class Disk {
     const inode = this.inode(path);
     if (inode === undefined) return undefined;
     const { content, mode, changedAtMs } = inode;
-    return { content: Buffer.from(content), mode, changedAtMs, uid: 0, gid: 0 };
+    return { content: Buffer.from(content), mode, changedAtMs, modifiedAtMs: changedAtMs, uid: 0, gid: 0 };
   }
 
   /** Creates a file whose content isn't durable yet. */

@@ -1,9 +1,9 @@
-import type { StartInspector } from '../../../src/render/service/check/inspector.js';
-import type { Driver, RuntimeUpdate } from '../../../src/render/service/drivers/driver.js';
-import type { OperatingSystem } from '../../../src/render/service/os/operating-system.js';
-import { createProofStrategy } from '../../../src/render/service/proof/select.js';
-import type { FileAddress } from '../../../src/render/service/recipe/addresses.js';
-import type { FileChange } from '../../../src/render/service/types.js';
+import type { StartInspector } from '../../../src/services/check/inspector.js';
+import type { Driver, RuntimeUpdate } from '../../../src/services/drivers/driver.js';
+import type { OperatingSystem } from '../../../src/services/os/operating-system.js';
+import { createProofStrategy } from '../../../src/services/proof/select.js';
+import type { FileAddress } from '../../../src/services/recipe/addresses.js';
+import type { FileChange } from '../../../src/services/types.js';
 import { mainFileOf } from './confd.js';
 import { BUSY_PORT, hasDefect, parse, startupSettingOf } from './content.js';
 import type { Process } from './process.js';

@@ -213,6 +213,8 @@ export class SimulatedFiles implements RenderFiles {
     diskFaults.count++;
     diskFaults.lastAtMs = clock.monotonicMs();
     if (name === 'read' || name === 'stat') this.#process.unreadable.add(dirname(path));
+    // An unreadable list of pauses pauses everything.
+    if (name === 'read' && path.endsWith('/pauses')) this.#world.checks.reloads.onPause(undefined);
     const file = this.#world.destinations.find(({ dest }) => dest === path);
     const isLook = file !== undefined && ['read', 'stat', 'resolve'].includes(name);
     if (isLook) this.#world.checks.reloads.onUnreadable(file);

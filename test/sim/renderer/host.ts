@@ -9,7 +9,7 @@ import {
   renderOnce,
   type SessionDeps,
 } from '../../../src/render/index.js';
-import type { Resolver } from '../../../src/render/template/lookups.js';
+import type { Resolver } from '../../../src/templates/lookups.js';
 import { wrap } from '../wrap.js';
 import { OneShotCheck } from './check/one-shot-check.js';
 import { checkShutdown } from './check/shutdown-check.js';
@@ -18,8 +18,7 @@ import { TEMPLATES, toConfiguration } from './confd.js';
 import { SimulatedConfdir } from './confdir.js';
 import { templateEngine } from './content.js';
 import type { Dice } from './dice.js';
-import { LOOK_MS, MAX_RETRY_MS, SimulatedFiles } from './files.js';
-import type { ManagedFile } from './managed-file.js';
+import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
 import { Process } from './process.js';
 import { checked, servicesOf } from './services.js';
 import { SimulatedSlots } from './slots.js';
@@ -355,18 +354,9 @@ export class Host {
     this.#process = undefined;
     this.#interrupt = undefined;
     this.#daemon = undefined;
-    this.#noteExit(process);
+    this.#world.causes.note('exit');
     this.#world.checks.files.onFailure();
     this.#world.clock.schedule(this.#dice.duration(10, 10_000), () => this.start());
-  }
-
-  #noteExit({ startedAtMs }: Process): void {
-    const { causes, destinations, diskFaults, clock } = this.#world;
-    const isUnrecorded = ({ writtenAtMs }: ManagedFile): boolean =>
-      writtenAtMs >= startedAtMs &&
-      (writtenAtMs + LOOK_MS >= clock.monotonicMs() || diskFaults.lastAtMs >= writtenAtMs);
-    causes.note('exit');
-    causes.note('unrecorded write', destinations.filter(isUnrecorded));
   }
 
   #deps(process: Process, slots: SimulatedSlots | undefined, log: Log = silentLog): RenderDeps {

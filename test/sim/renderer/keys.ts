@@ -1,7 +1,7 @@
+import type { KeyUpdate, Pair, Source, SourceListener } from '../../../src/backends/source.js';
+import { inSubtrees } from '../../../src/backends/subtree.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { type Clock, sleep } from '../../../src/lib/io/clock.js';
-import type { KeyUpdate, Pair, Source, SourceListener } from '../../../src/render/backends/source.js';
-import { inSubtrees } from '../../../src/render/backends/subtree.js';
 import type { World } from './world.js';
 
 /** The store, with every revision that it has had. */

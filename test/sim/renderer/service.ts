@@ -1,7 +1,7 @@
 import { systemError } from '../../../src/lib/errors.js';
 import type { Timer } from '../../../src/lib/io/clock.js';
-import type { ServiceSpec } from '../../../src/render/service/types.js';
-import type { SimulatedProcess } from '../../unit/render/service/simulated-host.js';
+import type { ServiceSpec } from '../../../src/services/types.js';
+import type { SimulatedProcess } from '../../unit/services/simulated-host.js';
 import { mainFileOf, type ProgramConfig } from './confd.js';
 import { hasDefect, startupSettingOf } from './content.js';
 import type { Dice } from './dice.js';

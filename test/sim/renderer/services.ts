@@ -1,10 +1,10 @@
 import { basename, dirname } from 'node:path';
 import { systemError } from '../../../src/lib/errors.js';
 import type { RunCommand } from '../../../src/lib/subprocess/types.js';
-import type { OperatingSystem } from '../../../src/render/service/os/operating-system.js';
-import type { Service, Services } from '../../../src/render/service/service.js';
-import { createServices } from '../../../src/render/service/services.js';
-import type { ServiceSpec } from '../../../src/render/service/types.js';
+import type { OperatingSystem } from '../../../src/services/os/operating-system.js';
+import type { Service, Services } from '../../../src/services/service.js';
+import { createServices } from '../../../src/services/services.js';
+import type { ServiceSpec } from '../../../src/services/types.js';
 import { simulatedDriver } from './driver.js';
 import type { Process } from './process.js';
 import type { SimulatedService } from './service.js';

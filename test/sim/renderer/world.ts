@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { assert } from '../../../src/lib/assert.js';
-import { SimulatedHost } from '../../unit/render/service/simulated-host.js';
+import { SimulatedHost } from '../../unit/services/simulated-host.js';
 import { Violations } from '../check/violations.js';
 import { VirtualClock } from '../clock.js';
 import { Trace, type TraceOptions } from '../trace.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { mainRatios, withSection } from '../../../bench/page/page.js';
-import { type Figure, Report } from '../../../bench/report.js';
+import { withSection } from '../../../bench/page/page.js';
+import { Report } from '../../../bench/report.js';
 import type { Results } from '../../../bench/results.js';
 
 const machine = {
@@ -25,9 +25,9 @@ function resultsOf(report: Report): Results {
   };
 }
 
-function measured(confetd: number, etcd: number, more: Partial<Figure> = {}): Results {
+function measured(confetd: number, etcd: number): Results {
   const report = new Report();
-  const figure = { name: 'puts', unit: '1/s', better: 'higher', ...more } as const;
+  const figure = { name: 'puts', unit: '1/s', better: 'higher' } as const;
   report.add(figure, 'confetd', confetd);
   report.add(figure, 'etcd', etcd);
   return resultsOf(report);
@@ -45,24 +45,6 @@ test('a part replaces its own section and leaves the others, in the order in whi
   expect(both).toContain('| puts | 1/s | 1,000 | 4,000 | 4.0 |');
   const again = withSection(both, 'kv', measured(5_000, 4_000));
   expect(again).toBe(both.replace('| 1,000 | 4,000 | 4.0 |', '| 5,000 | 4,000 | 0.80 |'));
-});
-
-test('the chart has the main ratios of all sections', () => {
-  const cluster = withSection('', 'cluster', measured(100, 200, { isMain: true }));
-  const both = withSection(cluster, 'kv', measured(1_000, 4_000, { name: 'other puts', isMain: true }));
-  expect(mainRatios(both)).toEqual([
-    ['other puts', 4],
-    ['puts', 2],
-  ]);
-});
-
-test('the time until a change reaches the clients comes first', () => {
-  const reloads = '\n## From a put to the clients\n| nginx | 50.0 ms | 1,000 ms | 0.050 | 0 and 3 |\n';
-  const page = withSection(reloads, 'kv', measured(1_000, 4_000, { isMain: true }));
-  expect(mainRatios(page)).toEqual([
-    ['nginx', 0.05],
-    ['puts', 4],
-  ]);
 });
 
 test('says what could not be measured, and where and how the rest was', () => {

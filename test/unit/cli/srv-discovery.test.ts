@@ -30,6 +30,7 @@ test('missing records are named, and so is a resolver that fails', async () => {
   );
   await expect(find('x.broken')).rejects.toMatchObject({
     code: 'unavailable',
-    message: "--discovery-srv: can't look up _etcd-client-ssl._tcp.x.broken: queryA ETIMEOUT",
+    message:
+      "--discovery-srv: error querying DNS for _etcd-client-ssl._tcp.x.broken: queryA ETIMEOUT; check this host's resolver",
   });
 });

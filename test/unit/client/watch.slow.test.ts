@@ -90,6 +90,23 @@ function startWatch(
 }
 
 describe('watch', () => {
+  test('asks for previous values in fragments, and delivers a revision only when it has all of them', async () => {
+    const allowsFragments: boolean[] = [];
+    const server = await watchServer(
+      (stream, _start, number, { fragment }) => {
+        allowsFragments.push(fragment);
+        stream.write(created(10));
+        stream.write({ ...event(11), fragment: true }, () => number === 1 && breakStream(stream));
+        if (number > 1) for (const revision of [11, 12]) stream.write(event(revision));
+      },
+      () => 20,
+    );
+    const watch = startWatch(createClient([server.endpoint]), 0, { prevKv: true });
+    await watch.count(3);
+    expect(watch.revisions).toEqual([11, 11, 12]);
+    expect(allowsFragments).toEqual([true, true]);
+  });
+
   test('a broken stream is resumed at the next revision, without a gap or a repetition', async () => {
     const starts: number[] = [];
     const server = await watchServer(

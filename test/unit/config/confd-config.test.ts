@@ -1,7 +1,8 @@
+import { promises as dns } from 'node:dns';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, type MockInstance, test, vi } from 'vitest';
 import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.js';
 import { withSrvNodes } from '../../../src/config/srv.js';
 import { rfc3339, textLog } from '../../../src/lib/log/text-log.js';
@@ -235,6 +236,11 @@ describe('the source', () => {
 });
 
 describe('SRV records', () => {
+  let resolveSrv: MockInstance<typeof dns.resolveSrv>;
+  beforeEach(() => {
+    resolveSrv = vi.spyOn(dns, 'resolveSrv');
+    return () => resolveSrv.mockRestore();
+  });
   const logged: string[] = [];
   const log = { info: (_fields: object, message: string) => void logged.push(message) };
   const records = [
@@ -244,10 +250,11 @@ describe('SRV records', () => {
   ];
   const nodes = async (...argv: readonly string[]) => {
     const asked: string[] = [];
-    const { layers } = await withSrvNodes(read(argv).flags, log, async (record) => {
+    resolveSrv.mockImplementation(async (record) => {
       asked.push(record);
-      return records;
+      return [...records];
     });
+    const { layers } = await withSrvNodes(read(argv).flags, log);
     return { asked, node: layers[0]?.node };
   };
 
@@ -273,10 +280,12 @@ describe('SRV records', () => {
 
   test('a lookup that fails, or finds nothing, names the record', async () => {
     const { flags } = read(['-backend=etcdv3', '-srv-record=_r._tcp.y']);
-    await expect(withSrvNodes(flags, log, () => Promise.reject(new Error('ENOTFOUND')))).rejects.toThrow(
-      'Cannot get nodes from SRV records: _r._tcp.y: ENOTFOUND',
+    resolveSrv.mockRejectedValue(new Error('ETIMEOUT'));
+    await expect(withSrvNodes(flags, log)).rejects.toThrow(
+      'Cannot get nodes from SRV records: _r._tcp.y: ETIMEOUT',
     );
-    await expect(withSrvNodes(flags, log, () => Promise.resolve([]))).rejects.toThrow('_r._tcp.y names none');
+    resolveSrv.mockRejectedValue(Object.assign(new Error('no such name'), { code: 'ENOTFOUND' }));
+    await expect(withSrvNodes(flags, log)).rejects.toThrow("_r._tcp.y doesn't exist, or names none");
   });
 });
 

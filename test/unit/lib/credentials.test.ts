@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest';
 import { readConfig } from '../../../src/config/config.js';
-import { maskCredentials, protectCredentials, withheldNames } from '../../../src/lib/credentials/index.js';
+import { maskCredentials, protectCredentials, uninheritedNames } from '../../../src/lib/credentials/index.js';
 import { pinoLog, textLog } from '../../../src/lib/log/index.js';
 
 afterEach(() => protectCredentials([], []));
@@ -29,7 +29,7 @@ test.each([
   ['--onetime', 'CONFETD_BACKEND', `redis=redis://app:${MARKER.replace('-', '%2D')}@b`],
 ])('with %s, %s is withheld and masked', (args, name, value) => {
   protect(args, { [name]: value });
-  expect(withheldNames()).toContain(name);
+  expect(uninheritedNames()).toContain(name);
   expect(maskCredentials(`got ${MARKER}.`)).toBe(`got [${name}].`);
 });
 
@@ -42,13 +42,13 @@ test.each([
   ['--backend embedded', 'ETCD_AUTH_TOKEN', 'jwt,pub-key=/key.pem'],
 ])("with %s, %s=%s isn't confetd's credential", (args, name, value) => {
   protect(args, { [name]: value });
-  expect(withheldNames()).toEqual([]);
+  expect(uninheritedNames()).toEqual([]);
   expect(maskCredentials(value)).toBe(value);
 });
 
 test("the token of a new cluster is withheld, but not masked, because it is often the cluster's name", () => {
   protect('--name a', { ETCD_INITIAL_CLUSTER_TOKEN: 'production' });
-  expect(withheldNames()).toEqual(['ETCD_INITIAL_CLUSTER_TOKEN']);
+  expect(uninheritedNames()).toEqual(['ETCD_INITIAL_CLUSTER_TOKEN']);
   expect(maskCredentials('production')).toBe('production');
 });
 
@@ -62,7 +62,7 @@ test.each([
   [`${MARKER}\r\n`, `got ${MARKER}`, 'got [VAULT_TOKEN]'],
 ])('the token %j makes %j into %j', (token, text, masked) => {
   protect('--backend vault --pass-env VAULT_TOKEN', { VAULT_TOKEN: token });
-  expect(withheldNames()).not.toContain('VAULT_TOKEN');
+  expect(uninheritedNames()).not.toContain('VAULT_TOKEN');
   expect(maskCredentials(text)).toBe(masked);
 });
 

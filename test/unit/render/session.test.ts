@@ -13,10 +13,11 @@ import {
 } from '../../../src/render/session.js';
 import type { WaitOptions } from '../../../src/render/status/index.js';
 import { formatRenderReadiness } from '../../../src/server/http/render-readiness.js';
-import { keysMeantForUnloadable } from '../../../src/success/index.js';
+import { fails, keysMeantForUnloadable } from '../../../src/success/index.js';
 import { briefOf } from '../../support/brief-status.js';
 import { hook } from './hooks/rig.js';
 import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
+import { SimulatedService, SPEC } from './scenarios/support/simulated-service.js';
 
 async function startSession(rig: Rig, read: () => Promise<Partial<Configuration>>, digest = async () => '') {
   const deps: SessionDeps = {
@@ -104,10 +105,10 @@ describe('a wait for a key that only a hook reads', () => {
       files: [{ file, name: 'jobs.toml', text: '', env: {}, resources: [], hooks: [jobs] }],
       drafts: [{ file, isHook: true, subtrees: ['/jobs'], declaresKeys: true }],
     };
-    expect(await waitWith(broken)).toMatchObject({ problems: [{ dest: 'jobs' }], notices: [] });
+    expect(await waitWith(broken)).toMatchObject({ problems: [{ subject: 'jobs' }], notices: [] });
     expect(await waitWith(broken, { skipsHooks: true })).toMatchObject({
       problems: [],
-      notices: [{ dest: '' }],
+      notices: [{ subject: '' }],
     });
   });
 });
@@ -287,4 +288,106 @@ test("a value that didn't fit into a hook's environment is reported only to its 
   };
   expect(await codes({ keys: ['/jobs/1'] })).toEqual(['HookValueOmitted']);
   expect(await codes({ includesEarlier: true })).toEqual([]);
+});
+
+test('a paused hook is ready until it has a change to deliver', async () => {
+  const rig = new Rig();
+  const session = await startSession(rig, async () => ({ hooks: [hook('a', ['/jobs'])] }));
+  const answer = async () => {
+    await settle(rig);
+    const [{ status } = {}] = (await session.briefStatus()).hooks;
+    return [status?.reason?.code, fails({ ...status, isOfHook: true }, 'ready')];
+  };
+  rig.source.sendSnapshot();
+  await settle(rig);
+  await session.renderer.controls.pause(undefined, 0, 'alice');
+  expect(await answer()).toEqual(['Paused', false]);
+  rig.source.put({ '/jobs/1': 'a' });
+  expect(await answer()).toEqual(['Paused', true]);
+});
+
+describe('the next answer', () => {
+  async function site(hooks: readonly Hook[] = []) {
+    const host = { isLinked: true, isBroken: false };
+    const service = new SimulatedService().withIncludes(() => host.isLinked);
+    service.checks = 'beside';
+    const rig = new Rig({ service, source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    rig.onRun = () => Number(host.isBroken);
+    const settings = {
+      service: { ...SPEC, driver: 'nginx', deferrableCheck: 'verify' },
+      verifyCmd: 'verify',
+    } as const;
+    const session = await startSession(rig, async () => ({ resources: [resource('x', settings)], hooks }));
+    const put = async (value: string): Promise<void> => {
+      rig.source.put({ '/a': value });
+      await session.renderer.wait(rig.source.revision, 60_000, { keys: ['/a'] });
+      await session.renderer.idle();
+    };
+    const status = async () => {
+      const [file] = (await session.status()).resources;
+      return { warnings: file?.status?.warnings.map(({ code }) => code), loaded: file?.loaded === true };
+    };
+    rig.source.sendSnapshot();
+    await session.renderer.idle();
+    expect(await status()).toEqual({ warnings: [], loaded: true });
+    return { rig, host, session, put, status };
+  }
+
+  test('of the status knows that a link was removed', async () => {
+    const { host, status } = await site();
+    host.isLinked = false;
+    expect(await status()).toEqual({ warnings: ['NotIncluded'], loaded: false });
+  });
+
+  test.each([
+    ['runs', { warnings: [], loaded: true }],
+    ['shows nothing', { warnings: ['Unverified'], loaded: false }],
+  ] as const)(
+    'of the status is as before a failed check that was repaired (the service %s)',
+    async (state, expected) => {
+      const { rig, host, put, status } = await site();
+      rig.service.status = state;
+      await put('2');
+      host.isBroken = true;
+      await put('3');
+      await put('2');
+      expect((await status()).warnings).toContain('StartWouldFail');
+      host.isBroken = false;
+      expect(await status()).toEqual(expected);
+    },
+  );
+
+  test('to a poll repeats no failed check', async () => {
+    const { rig, host, session, put } = await site();
+    host.isBroken = true;
+    await put('2');
+    rig.onRun = vi.fn(() => 1);
+    await session.status(true);
+    expect(rig.onRun).not.toHaveBeenCalled();
+    await session.status();
+    expect(rig.onRun).toHaveBeenCalled();
+  });
+
+  test('of the status says that a hook is held only until its file is repaired', async () => {
+    const { rig, host, session, put } = await site([hook('h', ['/a'], { afterFiles: true })]);
+    const reason = async () => (await session.status()).hooks[0]?.status?.reason?.code;
+    await settle(rig);
+    host.isBroken = true;
+    await put('2');
+    await settle(rig);
+    expect(await reason()).toBe('HookHeld');
+    host.isBroken = false;
+    expect(await reason()).toBe('HookAwaitsFiles');
+    await session.renderer.idle();
+    expect(await reason()).not.toBe('HookHeld');
+  });
+
+  test('to a hook with after_files knows that the service has crashed', async () => {
+    const { rig, session, put } = await site();
+    await put('2');
+    rig.service.running = undefined;
+    const { revision } = rig.source;
+    const verdict = await session.renderer.forHooks.verdict(['/a'], { from: revision, to: revision });
+    expect(verdict).toMatchObject({ is: 'rejected', by: '/out/x' });
+  });
 });

@@ -30,6 +30,7 @@ interface Lease {
  * rules as far as the API's tests need them, and lets them remove the leader or inject a failure.
  */
 export class FakeMember implements MemberService {
+  keepsMessages = true;
   readonly identity: MemberIdentity = {
     memberId: 0x8e9e05c52164694dn,
     clusterId: 0xcdf818194e3a8c32n,

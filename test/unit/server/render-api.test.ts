@@ -62,7 +62,10 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           nearMisses: [],
           hooks: [],
         }),
-      pause: async (dest, forMs) => void commands.push(`pause ${dest} ${forMs}`),
+      pause: async (dest, forMs) => {
+        commands.push(`pause ${dest} ${forMs}`);
+        return { keptIn: '' };
+      },
       resume: async (dest = 'all') => void commands.push(`resume ${dest}`),
       accept: async (dest = 'all') => {
         commands.push(`accept ${dest}`);

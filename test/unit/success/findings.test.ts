@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type Finding, isFailure } from '../../../src/success/findings.js';
+import { type Finding, fails } from '../../../src/success/index.js';
 
-const PAGE = readFileSync(new URL('../../../docs/reference/exit-codes.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../../docs/reference/states.md', import.meta.url), 'utf8');
+const [, OUTCOMES = ''] = PAGE.split('\n## What counts as success\n');
 
 test.each<[Finding, string]>([
   ['failed', 'that reads the change has failed'],
@@ -12,9 +13,9 @@ test.each<[Finding, string]>([
   ['warned', 'new warning'],
   ['unread', 'No file or hook reads'],
 ])('the table in the documentation says when %s is a failure', (finding, words) => {
-  const row = PAGE.split('\n').find((line) => line.startsWith('|') && line.includes(words));
+  const row = OUTCOMES.split('\n').find((line) => line.startsWith('|') && line.includes(words));
   const cells = [{}, { check: true }, { strict: true }].map((strictness) =>
-    isFailure(finding, strictness) ? '**failure**' : 'warning',
+    fails(finding, 'change', strictness) ? '**failure**' : 'warning',
   );
   expect(row?.split(' | ').slice(1).join(' | ')).toBe(`${cells.join(' | ')} |`);
 });

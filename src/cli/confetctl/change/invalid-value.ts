@@ -10,15 +10,19 @@ const MAX_TIMEOUT_MS = 15_000;
 /** A short --timeout must not let an invalid value pass. */
 const MIN_TIMEOUT_MS = 5_000;
 
-/** Fails if the templates of the endpoint's host reject a value of a change. If the server can't tell, for whatever reason, it passes. */
+/**
+ * Fails if the templates of the endpoint's host reject a value of a change, or if the change would remove the last server
+ * of an upstream or backend there. If the endpoint can't tell, for whatever reason, the change passes.
+ */
 export async function refuseInvalidValue(
   client: Pick<Client, 'renderValidate'>,
   keys: readonly ProposedKey[],
   timeoutMs: number,
   reveal = false,
+  allowsInvalid = false,
 ): Promise<void> {
   const puts = keys.filter(({ value }) => value !== undefined);
-  if (puts[0] === undefined) return;
+  if (keys.length === 0) return;
   const response = await client
     .renderValidate(keys, Math.min(Math.max(timeoutMs, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS), reveal)
     .catch((error: unknown) => {
@@ -27,8 +31,12 @@ export async function refuseInvalidValue(
       return undefined;
     });
   if (response === undefined) return;
-  const { rejections, mayReveal } = response;
+  const { mayReveal } = response;
   if (reveal && !mayReveal) throw failure(REVEAL_UNKNOWN);
+  const invalid = allowsInvalid ? [] : response.rejections.filter(({ isLastServer }) => !isLastServer);
+  // An invalid value may be why a list is empty.
+  const rejections =
+    invalid.length > 0 ? invalid : response.rejections.filter(({ isLastServer }) => isLastServer);
   if (rejections.length === 0) return;
   // All files of a for_each have the same template.
   const lines = new Set(
@@ -40,6 +48,8 @@ export async function refuseInvalidValue(
     }),
   );
   const advice = 'To store it anyway, add --check=false.';
-  const subject = puts.length > 1 ? 'a value' : goQuote(byteText(puts[0].key));
-  throw failure([`${subject} would be invalid`, ...lines, advice].join('\n'));
+  const subject = puts.length === 1 && puts[0] ? goQuote(byteText(puts[0].key)) : 'a value';
+  const heading =
+    invalid.length > 0 ? `${subject} would be invalid` : 'the change would leave requests without a server';
+  throw failure([heading, ...lines, advice].join('\n'));
 }

@@ -1,13 +1,16 @@
 import { REPORTS_PERMISSION } from '../../../lib/index.js';
 import {
   type Colors,
+  changedLines,
   colored,
   DISCARDED_TEXT,
   type GoJson,
+  groupEqualFiles,
   notRevealable,
   plural,
   printable,
   printableLine,
+  withoutDiffHeader,
 } from '../../../lib/text/index.js';
 import {
   PreviewedFile_Effect as Effect,
@@ -17,6 +20,7 @@ import {
 } from '../../../proto/generated/render.js';
 import { asLines, goQuote } from '../../output/text.js';
 import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
+import { abbreviateList } from '../../progress.js';
 import { enumJson, reasonJson } from '../files/json.js';
 import { shortenPath } from '../files/paths.js';
 import { type IsMasked, MASK } from '../keys/masking.js';
@@ -40,14 +44,22 @@ export function changesText(
   isMasked: IsMasked,
   colors: Colors,
 ): string {
-  const line = ({ key, before, value }: PlannedKeyChange): string => {
+  const line = ({ key, before, value, lease }: PlannedKeyChange): string => {
+    const ofLease =
+      before === undefined || lease === undefined || lease === before.lease
+        ? ''
+        : `, lease ${leaseText(before.lease)} → ${leaseText(lease)}`;
     const values = isMasked(key, before?.value, value)
       ? [MASK]
       : Object.values(excerpts(before?.value, value, goQuote));
-    return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
+    return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}${ofLease}`;
   };
   const paints = { '+': colors.green, '-': colors.red, '~': colors.yellow };
   return asLines(changes.map((change) => paints[signOf(change)](printable(line(change)))));
+}
+
+function leaseText(id: bigint): string {
+  return id === 0n ? 'none' : id.toString(16).padStart(16, '0');
 }
 
 export function signOf({ before, value }: PlannedKeyChange): '+' | '-' | '~' {
@@ -72,7 +84,11 @@ export function checkText(outcome: CheckOutcome, colors: Colors): string {
   );
   const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`, failed)];
   const sections = [
-    ...files.map((file) => fileLines(file, colors)),
+    ...groupEqualFiles(files.map(describeFile), ({ effect, difference, remarks }) => [
+      effect,
+      changedLines(difference),
+      remarks,
+    ]).map((equal) => fileLines(equal, colors)),
     ...[errors, unread, summaryLines(outcome.response)].map((lines) => lines.map((line) => printable(line))),
   ];
   const text = sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
@@ -92,23 +108,28 @@ const RESULTS: Readonly<Record<number, string>> = {
   [Result.FAILED]: 'check FAILED',
 };
 
-function fileLines(
-  {
-    dest,
-    effect,
-    problem,
-    skipped,
-    warnings,
-    note,
-    check,
-    diff,
-    diffIsPrivate,
-    diffIsForeign,
-    overwritesEdit,
-    sensitive,
-  }: PreviewedFile,
-  colors: Colors,
-): string[] {
+/** What is said about a file. `difference` is a diff, or says why there is none. */
+interface FileText {
+  readonly name: string;
+  readonly effect: string;
+  readonly difference: string;
+  readonly remarks: readonly string[];
+}
+
+function describeFile({
+  dest,
+  effect,
+  problem,
+  skipped,
+  warnings,
+  note,
+  check,
+  diff,
+  diffIsPrivate,
+  diffIsForeign,
+  overwritesEdit,
+  sensitive,
+}: PreviewedFile): FileText {
   const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
   const verdict = check?.detail ? `${result}: ${check.detail}` : result;
   const needsNoCheck =
@@ -119,7 +140,7 @@ function fileLines(
     ? '(no diff is shown: the file is sensitive, by its secrets, its setting, its mode, its directory or its backend)'
     : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
       ? `(no diff is shown: that requires root on the host of the file, or ${diffIsForeign ? 'a user who may read all keys' : REPORTS_PERMISSION})`
-      : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, '');
+      : (diff ?? '(too large for a diff, or not text)');
   const remarks = [
     problem?.message ?? '',
     effect === Effect.FAILED || needsNoCheck ? '' : verdict,
@@ -128,17 +149,31 @@ function fileLines(
     note === undefined ? '' : `note: ${note}`,
     overwritesEdit ? OVERWRITES_EDIT : '',
   ];
-  const details = [colored(difference, colors), ...remarks.map((text) => printable(text))];
+  return {
+    name: printableLine(shortenPath(dest)),
+    effect: EFFECTS[effect] ?? 'would change',
+    difference,
+    remarks,
+  };
+}
+
+/** Files of which the same is said share the text of the first. */
+function fileLines(equal: readonly [FileText, ...FileText[]], colors: Colors): string[] {
+  const [{ name, effect, difference, remarks }] = equal;
+  const diff = withoutDiffHeader(difference);
+  const details = [
+    equal.length === 1 ? '' : `${abbreviateList(equal.map((file) => file.name))} (-w json has each file)`,
+    equal.length === 1 || diff === difference ? '' : `the same lines change in each, as in ${name}:`,
+    colored(diff, colors),
+    ...remarks.map((text) => printable(text)),
+  ];
   return [
-    `${printableLine(shortenPath(dest))} ${EFFECTS[effect] ?? 'would change'}`,
+    `${equal.length === 1 ? name : plural(equal.length, 'file')} ${effect}`,
     ...details
       .flatMap((text) => (text === '' ? [] : text.replace(/\n$/, '').split('\n')))
       .map((line) => `    ${line}`),
   ];
 }
-
-/** The two lines of a unified diff that name the file. */
-const DIFF_HEADER = /^--- .*\n\+\+\+ .*\n/;
 
 function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: RenderPreviewResponse): string[] {
   if (files.length + more + hidden + errors.length === 0)

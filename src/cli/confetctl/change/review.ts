@@ -3,7 +3,7 @@
 import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../lib/index.js';
 import { humanBytes } from '../../../lib/text/index.js';
-import { type Finding, findingOfProposal, type Strictness } from '../../../success/index.js';
+import { type Finding, findingsOfCheck, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { colorsOf } from '../../output/colors.js';
 import { formatElapsed } from '../../progress.js';
@@ -74,14 +74,8 @@ export async function review(
 
 function findingsOf(outcome: CheckOutcome): readonly Finding[] {
   if (outcome.type !== 'checked') return outcome.type === 'unavailable' ? ['unchecked'] : [];
-  const { files, errors, hidden, unreadKeys } = outcome.response;
-  const findings: (Finding | undefined)[] = [
-    ...files.map(findingOfProposal),
-    errors.length > 0 ? 'failed' : undefined,
-    hidden > 0 ? 'unchecked' : undefined,
-    unreadKeys.length > 0 ? 'unread' : undefined,
-  ];
-  return findings.filter((finding) => finding !== undefined);
+  const findings = findingsOfCheck(outcome.response);
+  return outcome.response.unreadKeys.length > 0 ? [...findings, 'unread'] : findings;
 }
 
 /**

@@ -16,6 +16,7 @@ import { withReport } from '../invocation/report.js';
 import { warnOfMissingSlash } from '../keys/other-spelling.js';
 import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
 import type { WaitResult } from '../wait/report.js';
+import { changeMessage } from './message.js';
 import type { Proposal } from './review.js';
 import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.js';
 
@@ -25,15 +26,17 @@ export interface Change<Reviewed extends Proposal> extends PlannedChange {
   readonly isMeantToLast?: boolean;
   /** Set if the keys were typed one by one, so that a leading slash may have been forgotten. */
   readonly hasTypedKeys?: boolean;
-  /** Returns the keys of a change that a wait or a drain refuses if the templates reject one of its values. */
+  /** Returns the keys of a change that a wait or a drain refuses if a value is invalid, or a last server is removed. */
   readonly validated?: (() => Promise<readonly ProposedKey[]>) | undefined;
+  /** Set if the `validated` keys are refused only for removing a last server. */
+  readonly allowsInvalid?: boolean;
   /** Fields that the JSON document has even if the review or the write fails. */
   readonly defaultJson?: GoJsonObject;
   /** Says what to show and check before the write; undefined for nothing. */
   readonly propose?: () => Promise<Reviewed | undefined>;
   /** If set, this is reported, and nothing is stored. */
   readonly dryRun?: Summary | undefined;
-  /** Sends the requests that write. `reviewed` is the result of `propose`. */
+  /** Sends the requests that write, through `client`, which adds the message. `reviewed` is the result of `propose`. */
   readonly store: (client: Client, reviewed: Reviewed | undefined) => Promise<Stored>;
 }
 
@@ -44,7 +47,7 @@ export interface Summary {
 
 export interface Stored extends Summary {
   readonly change: RequestedChange;
-  /** Explains how to undo the change, at the end of the error of its wait. */
+  /** Explains how to undo the change, at the end of the error of its wait, unless all files have taken it. */
   readonly undo?: () => string;
 }
 
@@ -54,10 +57,11 @@ export interface Stored extends Summary {
  */
 export async function submitChange<Reviewed extends Proposal>(
   invocation: Invocation,
-  flags: WaitFlags & { readonly reveal?: boolean },
+  flags: WaitFlags & { readonly reveal?: boolean; readonly message: string },
   origins: WaitOrigins,
   change: Change<Reviewed>,
 ): Promise<void> {
+  const message = changeMessage(invocation, flags.message);
   const client = await invocation.client();
 
   // Examine: can the hosts be asked afterwards, would the change last, is the value valid, and do the files pass their checks?
@@ -68,7 +72,13 @@ export async function submitChange<Reviewed extends Proposal>(
       await checkListSyncs(invocation, flags, change);
       if (change.validated !== undefined) {
         const { refuseInvalidValue } = await import('./invalid-value.js');
-        await refuseInvalidValue(client, await change.validated(), flags.timeout, flags.reveal);
+        await refuseInvalidValue(
+          client,
+          await change.validated(),
+          flags.timeout,
+          flags.reveal,
+          change.allowsInvalid,
+        );
       }
     } catch (error) {
       throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);
@@ -85,11 +95,11 @@ export async function submitChange<Reviewed extends Proposal>(
     if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
 
     // Store.
-    const { change: stored, text, json, undo } = await change.store(client, proposal);
+    const { change: stored, text, json, undo } = await change.store(client.withMessage(message), proposal);
     await report(text, json);
     if (change.hasTypedKeys)
       await warnOfMissingSlash(client, stored.written, stored.revision, invocation.deps);
-    if (wait === undefined) return;
+    if (wait === undefined) return flags.check ? await checkDeletions(invocation, flags, stored) : undefined;
 
     // Wait, and drain.
     try {
@@ -101,8 +111,11 @@ export async function submitChange<Reviewed extends Proposal>(
         stored.since === undefined
           ? 'there was nothing to store, and'
           : `revision ${stored.revision} is stored, but`;
-      const message = `${outcome} ${messageOf(error)}`;
-      throw undo === undefined ? new ExitError(exitCodeOf(error), message) : failure(`${message}\n${undo()}`);
+      const reason = `${outcome} ${messageOf(error)}`;
+      // A hook would only get the rollback as one more change.
+      if (undo === undefined || (error instanceof WaitError && (await error.areFilesDone())))
+        throw new ExitError(exitCodeOf(error), reason);
+      throw failure(`${reason}\n${undo()}`);
     }
   });
 }
@@ -132,13 +145,16 @@ async function checkListSyncs(
 
 /** Warns of each deletion that has found no key. With --strict, that is a failure. */
 async function checkDeletions(
-  { deps }: Invocation,
+  invocation: Invocation,
   strictness: Strictness,
   { unmatched = [] }: RequestedChange,
 ): Promise<void> {
   if (unmatched.length === 0) return;
-  for (const { key } of unmatched)
-    await deps.stderr(`warning: there is no key to delete at ${goQuote(key)}\n`);
+  const { keysBelowHint } = await import('../keys/neighbours.js');
+  for (const range of unmatched) {
+    const hint = await keysBelowHint(await invocation.client(), range);
+    await invocation.deps.stderr(`warning: there is no key to delete at ${goQuote(range.key)}${hint}\n`);
+  }
   const { enforceContract } = await import('../wait/judge.js');
   enforceContract(['unmatched'], strictness, (clause) => `${clause}: check the name of the key`);
 }
@@ -167,22 +183,37 @@ async function preparePlainWait(
   strictness: Strictness,
 ): Promise<WaitForChange> {
   const own = local ? await endpointHost(invocation) : await hostAt(await invocation.client());
-  let ask: (change: RequestedChange) => Promise<WaitResult>;
+  let ask: (change: RequestedChange, limitMs?: number) => Promise<WaitResult>;
   if (own !== undefined && (local || (own.isOnly && hosts === ''))) {
     const { awaitChange } = await import('../wait/one-daemon.js');
-    ask = (change) => awaitChange(invocation, own.name, change, timeoutMs);
+    ask = (change, limitMs = timeoutMs) => awaitChange(invocation, own.name, change, limitMs);
   } else {
     const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
     const { awaitHosts, requestForChange } = await import('../wait/all-hosts.js');
-    ask = (change) =>
+    ask = (change, limitMs = timeoutMs) =>
       awaitHosts(invocation, {
         fleet,
         request: requestForChange(change, hosts),
         change,
-        timeoutMs,
+        timeoutMs: limitMs,
         strictness,
       });
   }
-  const { judgeWait } = await import('../wait/judge.js');
-  return async (report, change) => judgeWait(invocation, report, await ask(change), strictness);
+  const { areFilesDone, awaitInParts, judgeWait } = await import('../wait/judge.js');
+  return async (report, change) => {
+    const result = await awaitInParts(change, ask);
+    await judgeWait(invocation, report, result, strictness).catch((error: unknown) => {
+      throw new WaitError(error, () => areFilesDone(result, change, ask));
+    });
+  };
+}
+
+/** A wait has failed. `areFilesDone` finds out whether that is due only to hooks. */
+class WaitError extends ExitError {
+  readonly areFilesDone: () => Promise<boolean>;
+
+  constructor(cause: unknown, areFilesDone: () => Promise<boolean>) {
+    super(exitCodeOf(cause), messageOf(cause));
+    this.areFilesDone = areFilesDone;
+  }
 }

@@ -13,7 +13,7 @@ const REACH_FLAGS = {
 export const accept = command({
   synopsis: 'FILE | HOOK | --all [--local | --hosts GLOBS]',
   description:
-    'confetd blocks a file when replacing it looks unsafe: its keys are missing or older than the file, or the file was edited by hand and has on_drift = "report". Read the reason in `status` first. If the keys are right, accept writes the file from them. After a restore, or with another cluster, all files and hooks are blocked, and only --all releases them.\n\n' +
+    'confetd blocks a file when replacing it looks unsafe: its keys are missing or older than the file, or it has an edit by hand that confetd keeps. Read the reason in `status` first. If the keys are right, accept writes the file from them. After a restore, or with another cluster, all files and hooks are blocked, and only --all releases them.\n\n' +
     'If the file is blocked by an invalid certificate, accept installs that certificate, but no later invalid one. If the file still has keys whose leases all expired together, accept drops those keys.\n\n' +
     'For a HOOK, such as notify#1, the effect depends on what holds the hook up. If a run has failed or was refused, accept skips its changes and names them, and later ones are delivered. If a file has rejected the changes, accept does nothing, and says what to correct. If keys are missing, the hook gets their deletions, and is told of a gap. If the hook waits for the files of all hosts, it runs without waiting for them.\n\n' +
     `${FILE_HELP}`,
@@ -40,7 +40,7 @@ export const retry = command({
 export const pause = command({
   synopsis: '[FILE | HOOK] [--for 1h] [--local | --hosts GLOBS]',
   description:
-    "confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn't run. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon.\n\n" +
+    "confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn't run. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon, so one without a state directory refuses it.\n\n" +
     `${FILE_HELP}`,
   examples: [['confetctl pause --for 1h', 'change nothing on this host for an hour']],
   flags: {
@@ -56,7 +56,7 @@ export const pause = command({
 export const resume = command({
   synopsis: '[FILE | HOOK] [--local | --hosts GLOBS]',
   description:
-    'The files and hooks then get the changes that were made during the pause. Without an argument, all pauses end.\n\n' +
+    'The files and hooks then get the changes that were made during the pause. Without an argument, all pauses end. With a FILE, an edit by hand that was kept from an outage or a restart is overwritten too.\n\n' +
     `${FILE_HELP}`,
   flags: REACH_FLAGS,
   run: (invocation, reach) => sendControl(invocation, controlOf(invocation, 'resume'), reach),

@@ -14,7 +14,7 @@ import {
   withPrefix,
 } from '../../../fleet/index.js';
 import { lacksPermission } from '../../../lib/index.js';
-import { pauseText, printableLine } from '../../../lib/text/index.js';
+import { pauseText, printableLine, printableLines } from '../../../lib/text/index.js';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp, type Step } from '../../../proto/index.js';
 import { nextSteps } from '../../../render/index.js';
@@ -105,7 +105,7 @@ function formatText(rollouts: readonly ShownRollout[], connection: ConnectionCon
     ...wrap(describeHalt(rollout, connection), INDENT),
     ...stepLines(stepsOfHalt(rollout), connection),
   ]);
-  return lines.map((line) => `${printableLine(line)}\n`).join('');
+  return printableLines(lines);
 }
 
 function describeActivity({ record, changing, waiting }: Rollout): string {

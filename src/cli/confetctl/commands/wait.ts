@@ -19,7 +19,7 @@ export const waitForHosts = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS | --local] [flags]',
   description:
     'Use this command after a change that was made without --wait, or after editing a template. REVISION defaults to the newest revision. A host answers when its files and hooks have applied that revision, using the resources and templates that are now on its disk. Each host first refreshes its polled inputs, such as DNS.\n\n' +
-    'The exit code is 1 if a file or hook has failed, is blocked or is paused, if a resource or a template has an error, if a host is offline, if there is no host to wait for, or if the timeout passes. Even with --local, the store must confirm its newest revision. With --drain, a hook is only a warning. So is a file that keeps its previous content, unless you give REVISION or --confdir.',
+    'The exit code is 1 if a file or hook has failed or is blocked, if a pause keeps a change from it, if a resource or a template has an error, if a host is offline, if there is no host to wait for, or if the timeout passes. Even with --local, the store must confirm its newest revision. With --drain, a hook is only a warning. So is a file that keeps its previous content, unless you give REVISION or --confdir.',
   examples: [
     ['confetctl wait --local --strict', 'succeed only if this host is up to date, without warnings'],
     ['confetctl wait --confdir .', 'wait until all hosts use the templates in this directory'],

@@ -1,6 +1,6 @@
 import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { isFailure, type Strictness } from '../../../success/index.js';
+import { fails, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { HostFlags } from '../hosts/flags.js';
@@ -90,7 +90,7 @@ export async function prepareDrain(
       await deps.stderr(`warning: nothing is drained for ${keysOf(warned)}: the value wasn't an address\n`);
     await wait();
     await drainKept(compareAddresses(replaced, list).kept, change, deadlineMs);
-    if (deleted.length > 0 && isFailure('unconfirmed', strictness))
+    if (deleted.length > 0 && fails('unconfirmed', 'drain', strictness))
       throw failure(`the drain of ${keysOf(deleted)} is unverified (--strict)`);
   }
 

@@ -6,6 +6,7 @@ import { ChangesRequest, type KeyChange } from '../../../proto/generated/history
 import { abbreviateList } from '../../progress.js';
 import type { RangeSelector } from '../invocation/arguments.js';
 import type { Invocation } from '../invocation/command.js';
+import { keysBelowHint } from '../keys/neighbours.js';
 import { readHistory } from '../keys/read-history.js';
 import type { RequestedChange } from '../wait/change.js';
 
@@ -36,7 +37,7 @@ export async function examineGoneKeys(
     if (typeof found !== 'string') holders.push(...found);
     else
       unverified.push(
-        `the drain of ${abbreviateList(addresses)} is unverified, because there is no key to delete at ${goQuote(byteText(range.key))}, and ${found}`,
+        `the drain of ${abbreviateList(addresses)} is unverified, because there is no key to delete at ${goQuote(byteText(range.key))}${await keysBelowHint(await invocation.client(), range)}, and ${found}`,
       );
   }
   for (const { key, held } of holders) {

@@ -129,6 +129,12 @@ async function tryToDrain(
   const removal = revision > 0 && { revision, change: { keys: [key], since: revision } };
   const request = { hosts: fleet.pattern, ...removal, addresses: [...addresses], stopsAnyway: true };
   const replies = await requestDrain(invocation, fleet, request, { timeoutMs, signal });
+  for (const { name, answer } of replies.answered) {
+    // The drain has already warned of a backend that is down.
+    if (!answer.applied?.findings?.includes('emptied') || answer.downBackends !== undefined) continue;
+    const line = `warning: ${name}: this was the last server of an upstream or backend, so its requests fail`;
+    await invocation.deps.stderr(`${printableLine(line)}\n`);
+  }
   const reason = whyUndrained(replies, timeoutMs) ?? whyUnmatched(fleet);
   if (reason !== undefined) return notDrained(reason, drainAdvice(invocation, replies));
   const [unverified] = whyUnverified(replies, request);

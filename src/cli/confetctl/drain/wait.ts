@@ -13,9 +13,11 @@ import {
   waitCommand,
   waitForOthersCommand,
 } from '../wait/again.js';
-import type { FleetWait } from '../wait/all-hosts.js';
+import { type FleetWait, requestForChange } from '../wait/all-hosts.js';
+import type { RequestedChange } from '../wait/change.js';
 import { hostLines, hostsByMessage } from '../wait/host-lines.js';
-import { isDone, judgeWait } from '../wait/judge.js';
+import { awaitInParts, isDone, judgeWait } from '../wait/judge.js';
+import type { WaitResult } from '../wait/report.js';
 import type { GoneKeys } from './gone-keys.js';
 import { describeHosts, type HostDrain, requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
@@ -23,7 +25,7 @@ import { whyUnverified } from './unverified.js';
 const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
   routed:
     'Another key may list the address, or the template may keep it. To drain only some servers, name them with --drain=ADDRESS.',
-  unobservable: `Only the connections of service = "nginx" and service = "haproxy" can be seen. If a host balances no load, leave it out with --hosts '!NAME'. Otherwise use --wait, and allow time for the longest request.`,
+  unobservable: `Remove that cause if you can: a drain has to observe each load balancer, and needs service = "nginx" or service = "haproxy" for that. If a host balances no load, leave it out with --hosts '!NAME'. Otherwise use --wait, and allow time for the longest request.`,
 };
 
 const OPEN_CONNECTIONS =
@@ -42,17 +44,28 @@ type Drain = FleetWait & { readonly request: FleetRequest<'drain'>; readonly gon
  * error ends with the command that waits again: the previous values are gone, so repeating the change may not.
  */
 export async function awaitDrain(invocation: Invocation, report: Report, drain: Drain): Promise<void> {
-  const { fleet, request, confdir, timeoutMs, strictness } = drain;
+  const { fleet, request, change, confdir, timeoutMs, strictness } = drain;
   let replies: Replies<'drain'> | undefined;
+  const ask = async (part: RequestedChange | undefined): Promise<WaitResult> => {
+    // A part is asked as a drain too, because a user may have the permission for that kind of request alone.
+    const asked =
+      part === undefined || part === change
+        ? drain
+        : {
+            ...drain,
+            change: part,
+            request: { ...requestForChange(part, fleet.pattern), addresses: request.addresses },
+          };
+    replies = await requestDrain(invocation, fleet, asked.request, { timeoutMs });
+    return describeDrain(invocation, report, asked, replies);
+  };
   try {
-    replies = await requestDrain(invocation, fleet, request, { timeoutMs });
-    await judgeDrain(invocation, report, drain, replies);
+    const result = await (change === undefined ? ask(undefined) : awaitInParts(change, ask));
+    await judgeWait(invocation, report, result, strictness);
   } catch (error) {
     // Waiting again would prolong the outage. The warning has named the backends and the rollback.
     if (replies?.answered.some(({ answer }) => answer.state === 'outage'))
-      throw failure(
-        "a backend is left without a server that is up (--strict): don't stop the server, but put it back",
-      );
+      throw failure("a backend is left without a server that is up: don't stop the server, but put it back");
     const again = { ...request, ...strictness, confdir, hosts: fleet.pattern };
     throw failure([messageOf(error), ...nextSteps(invocation, again, replies)].join('\n'));
   }
@@ -87,15 +100,17 @@ export function nextSteps(
   ];
 }
 
-async function judgeDrain(
+function describeDrain(
   invocation: Invocation,
   report: Report,
-  { request, change, gone, timeoutMs, strictness }: Drain,
+  { request, change, gone, timeoutMs }: Drain,
   replies: Replies<'drain'>,
-): Promise<void> {
+): WaitResult {
   const { addresses } = request;
   const results = describeHosts(replies);
-  const problem = whyUndrained(replies, timeoutMs, { namesHosts: false });
+  // The advice for a host that can't be observed refers to the cause, and the hosts' lines may be JSON.
+  const namesHosts = results.some(({ state }) => state === 'unobservable');
+  const problem = whyUndrained(replies, timeoutMs, { namesHosts });
   const unverified = [
     ...(gone?.unverified ?? []),
     ...(problem === undefined ? whyUnverified(replies, request, gone?.addresses) : []),
@@ -121,7 +136,7 @@ async function judgeDrain(
     ];
     return lines.map(printableLine).join('\n');
   };
-  const result = {
+  return {
     revision: request.revision ?? replies.revision - 1,
     hosts: results,
     text: hostLines(results),
@@ -132,7 +147,6 @@ async function judgeDrain(
     printMore,
     whyFailed,
   };
-  await judgeWait(invocation, report, result, strictness);
 }
 
 /**

@@ -9,7 +9,7 @@ import {
 import { ExitError, failure } from '../../exit-error.js';
 import { srvConflicts } from '../../srv-discovery.js';
 import { versionText } from '../../version.js';
-import { withholdPasswords } from '../invocation/credentials.js';
+import { protectPasswords } from '../invocation/credentials.js';
 import type { CliDeps } from '../invocation/deps.js';
 import { V2Invocation } from './command.js';
 import { EXIT, RequestError } from './errors.js';
@@ -51,7 +51,7 @@ async function run(name: string, argv: readonly string[], deps: CliDeps): Promis
     env: deps.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
   });
-  withholdPasswords(settings, deps);
+  protectPasswords(settings, deps);
   const { values: globals, conflicts } = settings;
   // No warnings about unknown variables: the environment may be set up for API 3.
   for (const warning of [...given.warnings, ...conflicts, ...srvConflicts(settings)])

@@ -30,7 +30,7 @@ export function statusJson(status = Status.fromPartial({})): GoJsonObject {
     state: stateName(status),
     reason: reasonJson(reason),
     warnings: warnings.map(reasonJson),
-    ...snakeCaseExcept(others, 'state', 'triesNewerChange'),
+    ...snakeCaseExcept(others, 'state', 'triesNewerChange', 'isPauseIdle'),
     retry_at: timeJson(retryAt),
   };
 }

@@ -1,6 +1,7 @@
 import type { Client } from '../../../client/index.js';
 import { codeOf } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
+import { groupEqualFiles } from '../../../lib/text/index.js';
 import type { RenderedFile, RenderWaitRequest, RenderWaitResponse } from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
 import { verdictOf } from '../../../success/index.js';
@@ -67,13 +68,18 @@ export async function awaitRender(
   }
 }
 
-/** Formats the files, such as `out/nginx.conf  rev 7  1.7 ms`. */
-export function fileLines(files: readonly RenderedFile[]): string {
-  const names = files.map(({ dest }) => shortenPath(dest));
+/** Formats the files, such as `out/nginx.conf  rev 7  1.7 ms`. Equal files share a line, with the longest latency. */
+export function fileLines(all: readonly RenderedFile[]): string {
+  const groups = groupEqualFiles(all, (file) => ({ ...file, dest: undefined, latencyMs: undefined }));
+  const names = groups.map((equal) => abbreviateList(equal.map(({ dest }) => shortenPath(dest))));
+  const files = groups.map((equal) =>
+    equal.reduce((a, b) => ((b.latencyMs ?? 0) > (a.latencyMs ?? 0) ? b : a)),
+  );
   const width = maxDisplayWidth(names);
-  const line = ({ revision, latencyMs, activation }: RenderedFile, index: number): string => {
+  const line = ({ revision, latencyMs, activation, removed }: RenderedFile, index: number): string => {
     const latency = latencyMs === undefined ? '' : `  ${formatMilliseconds(latencyMs)}`;
-    return `${padToWidth(names[index] ?? '', width)}  rev ${revision}${latency}${activation ? `  ${activation}` : ''}\n`;
+    const effect = removed ? 'removed' : activation;
+    return `${padToWidth(names[index] ?? '', width)}  rev ${revision}${latency}${effect ? `  ${effect}` : ''}\n`;
   };
   return files.map(line).join('');
 }

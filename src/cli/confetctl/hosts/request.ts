@@ -271,7 +271,7 @@ export async function sendRequest<Kind extends RequestKind>(
   kind: Kind,
   request: FleetRequest<Kind>,
   timeoutMs: number,
-  onReplies?: (replies: Replies<Kind>) => void,
+  { onProgress: onReplies, hasKeyIn }: Pick<AskOptions<Kind>, 'onProgress' | 'hasKeyIn'> = {},
 ): Promise<Replies<Kind>> {
   const progress = invocation.progress();
   let awaited: readonly string[] = [];
@@ -282,7 +282,7 @@ export async function sendRequest<Kind extends RequestKind>(
   progress.show(
     (elapsedMs) => `waiting for ${abbreviateList(awaited) || 'the hosts'} for ${formatElapsed(elapsedMs)}`,
   );
-  return await ask(invocation, fleet, kind, request, { timeoutMs, onProgress }).finally(() =>
+  return await ask(invocation, fleet, kind, request, { timeoutMs, onProgress, hasKeyIn }).finally(() =>
     progress.done(),
   );
 }

@@ -21,7 +21,7 @@ const SECRETS = {
 };
 
 /** Keeps the variables from which confetctl has read a password from the programs that it runs. */
-export function withholdPasswords(
+export function protectPasswords(
   settings: {
     readonly values: { readonly 'pass-env': readonly string[] };
     readonly variables: ReadonlyMap<string, string>;

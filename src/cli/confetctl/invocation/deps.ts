@@ -1,11 +1,11 @@
+import type { KeyFiles } from '../../../backends/index.js';
 import type { HealthCheck, ProcessIdentity } from '../../../fleet/index.js';
 import type { Credential } from '../../../lib/credentials/index.js';
 import type { Clock, Dns, Random } from '../../../lib/io/index.js';
 import type { LocalSocket } from '../../../lib/local-socket/index.js';
 import type { RunCommand, StartChild } from '../../../lib/subprocess/index.js';
 import type { Member } from '../../../proto/generated/etcd_rpc.js';
-import type { KeyFiles } from '../../../render/backends/index.js';
-import type { OperatingSystem, Probe } from '../../../render/service/index.js';
+import type { OperatingSystem, Probe } from '../../../services/index.js';
 import type { Output } from '../../output/printer.js';
 import type { StatusStream } from '../../progress.js';
 
@@ -46,6 +46,8 @@ export interface SnapshotRestore extends MemberIdentity {
   readonly moveOldData: boolean;
   /** Gets the members of the cluster when the snapshot was saved, and throws to prevent the restore. */
   readonly checkMembers: ((members: readonly Pick<Member, 'name' | 'peerURLs'>[]) => void) | undefined;
+  /** Called when the keys begin to be written, with a function that returns the share that is done. */
+  readonly onImport?: (fraction: () => number) => void;
 }
 
 /** Access to snapshot files on this machine. Errors name the file. */
@@ -99,8 +101,11 @@ export interface CliDeps {
   /** `stdout` and `stderr` apply backpressure: they resolve when more data may be written. */
   stdout(output: Output): Promise<void>;
   stderr(text: string): Promise<void>;
-  /** Makes the program fail if the reader of standard output closes it early. */
-  requireWholeOutput?(): void;
+  /**
+   * If the reader of standard output closes it early, a command goes on without output, and keeps its exit code. One that
+   * prints endlessly chooses `end`, which exits with 0. One whose output is useless in part chooses `fail`.
+   */
+  onClosedOutput?(action: 'end' | 'fail'): void;
   /** Whether standard output is a terminal. */
   readonly isTerminal: boolean;
   /** The terminal for status lines while a command waits; without it none is shown. */

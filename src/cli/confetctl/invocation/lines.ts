@@ -1,8 +1,21 @@
 import { decodeText } from '../../../lib/text/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 
-/** Maximum length of a line on standard input. */
-const MAX_LINE_BYTES = 64 * 1024 * 1024;
+/** Maximum length of a line or a value on standard input. */
+const MAX_BYTES = 64 * 1024 * 1024;
+
+/** Reads a value that is all of standard input. */
+export async function readWholeValue(chunks: AsyncIterable<Buffer | string>): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of chunks) {
+    parts.push(Buffer.from(chunk));
+    size += Buffer.byteLength(chunk);
+    if (size > MAX_BYTES)
+      throw new ExitError(EXIT.invalidInput, 'the value on standard input is longer than 64 MiB');
+  }
+  return Buffer.concat(parts);
+}
 
 /** Yields the lines of a stream without their newlines. Text after the last newline is ignored. */
 export async function* readLines(chunks: AsyncIterable<Buffer | string>): AsyncGenerator<string, void> {
@@ -17,7 +30,7 @@ export async function* readLines(chunks: AsyncIterable<Buffer | string>): AsyncG
       rest = rest.subarray(newline + 1);
     }
     size += rest.length;
-    if (size > MAX_LINE_BYTES)
+    if (size > MAX_BYTES)
       throw new ExitError(EXIT.invalidInput, 'a line of standard input is longer than 64 MiB');
     pending.push(rest);
   }

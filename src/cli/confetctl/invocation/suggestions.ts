@@ -14,6 +14,8 @@ export interface ConnectionContext {
   readonly flags: readonly string[];
   /** False if the server only answers for its files, so that a command for the keys has to go elsewhere. */
   readonly servesKeys: boolean;
+  /** Set if the user has logged in, but not as root, and so may be denied a suggested command. */
+  readonly isRestricted?: boolean;
 }
 
 /** Many files with the same problem can have a step each. */
@@ -51,7 +53,7 @@ export function connectionFlags(
 
 /** The connection of a command that talks to the store. */
 export function storeConnection({ globals, deps }: Pick<Invocation, 'globals' | 'deps'>): ConnectionContext {
-  return { flags: connectionFlags(globals, deps.env), servesKeys: true };
+  return { flags: connectionFlags(globals, deps.env), servesKeys: true, isRestricted: isRestricted(globals) };
 }
 
 /** The connection to one endpoint that is asked for its own files. A daemon's own socket never serves keys. */
@@ -63,7 +65,12 @@ export function daemonConnection(
   return {
     flags: connectionFlags({ ...globals, endpoints: endpointsGiven ? [endpoint] : [] }, deps.env, ''),
     servesKeys: servesKeys && parseUnixUrl(endpoint) === undefined,
+    isRestricted: isRestricted(globals),
   };
+}
+
+function isRestricted({ user }: Globals): boolean {
+  return !/^(root(:|$)|$)/.test(user);
 }
 
 /** A command line of confetctl for the same server, such as `confetctl forget lb1 --endpoints=10.0.0.5:2379`. */
@@ -89,11 +96,18 @@ function commandOf(step: Step, { flags, servesKeys }: ConnectionContext): string
   return commandLine(step, [...new Map(all.map((flag) => [flag.split('=')[0], flag])).values()]);
 }
 
+/** Says who may run the command of a step, if the permission to change the keys in question may not be enough. */
+function textOf(step: Step, { isRestricted }: ConnectionContext): string {
+  if (!isRestricted || !step.command || step.command === 'rollback') return step.text;
+  const who = isForOwnHost(step) ? 'who may write all keys of the file or hook' : 'whose role allows it';
+  return `${step.text} (as root, or a user ${who})`;
+}
+
 /** Each command has a line of its own, which isn't wrapped, so that it can be copied. */
 export function stepLines(steps: readonly Step[], connection: ConnectionContext, indent = INDENT): string[] {
   const lines = steps
     .slice(0, MAX_STEPS)
-    .flatMap((step) => adviceLines(step.text, commandOf(step, connection), indent));
+    .flatMap((step) => adviceLines(textOf(step, connection), commandOf(step, connection), indent));
   return steps.length > MAX_STEPS
     ? [...lines, `${indent}Further steps of the same kind aren't shown.`]
     : lines;

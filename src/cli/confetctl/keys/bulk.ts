@@ -59,30 +59,51 @@ export interface RangeContents {
   readonly revision: number;
 }
 
-/** Reads ranges page by page, all at one revision; 0 means the newest. */
+/** Reads ranges page by page, all at one revision, which it returns; 0 means the newest. */
+export async function readPages(
+  client: Pick<Client, 'range'>,
+  ranges: readonly RangeSelector[],
+  { revision = 0, keysOnly = false }: { readonly revision?: number; readonly keysOnly?: boolean },
+  onPage: (page: RangeContents) => void | Promise<void>,
+): Promise<number> {
+  let count = 0;
+  for (const { key, rangeEnd } of ranges) {
+    let limit = PAGE.minKeys;
+    for (let start: Buffer | undefined = key; start !== undefined; ) {
+      const page = await client.range({ key: start, rangeEnd, revision, limit, keysOnly });
+      limit = nextPageSize(page.kvs);
+      revision ||= page.header?.revision ?? 0;
+      count += page.kvs.length;
+      if (count > MAX_KEYS) throw failure(`more than ${MAX_KEYS} keys: use a longer prefix`);
+      await onPage({ pairs: page.kvs, revision });
+      const last = page.kvs.at(-1);
+      start = page.more && last !== undefined ? keyAfter(last.key) : undefined;
+    }
+  }
+  return revision;
+}
+
+/** Like {@link readPages}, for a caller that keeps all pairs. */
 export async function readRanges(
   client: Pick<Client, 'range'>,
   ranges: readonly RangeSelector[],
   atRevision = 0,
 ): Promise<RangeContents> {
-  const pairs: KeyValue[] = [];
-  let revision = atRevision;
-  for (const { key, rangeEnd } of ranges) {
-    let limit = PAGE.minKeys;
-    for (let start: Buffer | undefined = key; start !== undefined; ) {
-      const page = await client.range({ key: start, rangeEnd, revision, limit });
-      limit = nextPageSize(page.kvs);
-      revision ||= page.header?.revision ?? 0;
-      for (const pair of page.kvs) pairs.push(pair);
-      if (pairs.length > MAX_KEYS) throw failure(`more than ${MAX_KEYS} keys: use a longer prefix`);
-      const last = page.kvs.at(-1);
-      start = page.more && last !== undefined ? Buffer.concat([last.key, Buffer.of(0)]) : undefined;
-    }
-  }
-  return { pairs, revision };
+  const pages: (readonly KeyValue[])[] = [];
+  const revision = await readPages(
+    client,
+    ranges,
+    { revision: atRevision },
+    ({ pairs }) => void pages.push(pairs),
+  );
+  return { pairs: pages.flat(), revision };
 }
 
-/** Pages are as large as the sizes seen so far allow, because for each page the store counts all remaining keys. */
+export function keyAfter(key: Buffer): Buffer {
+  return Buffer.concat([key, Buffer.of(0)]);
+}
+
+/** Pages are as large as the sizes seen so far allow, because for each page etcd counts all remaining keys. */
 function nextPageSize(previous: readonly KeyValue[]): number {
   const bytes = previous.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
   return Math.max(PAGE.minKeys, Math.min(PAGE.maxKeys, Math.floor((previous.length * PAGE.bytes) / bytes)));

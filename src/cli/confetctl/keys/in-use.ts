@@ -1,7 +1,7 @@
+import { cleanKey } from '../../../backends/index.js';
 import type { Client } from '../../../client/index.js';
 import { mayReadElsewhere } from '../../../fleet/index.js';
 import { byteText } from '../../../lib/text/index.js';
-import { cleanKey } from '../../../render/backends/index.js';
 import { hostAt } from '../hosts/endpoint.js';
 import { prefixRange } from '../invocation/arguments.js';
 import { readHostResources } from './masking.js';

@@ -1,10 +1,10 @@
 // Which values commands keep off the screen, as the web page does. This is not access control: `get` prints any value.
 
+import { cleanKey, inSubtrees } from '../../../backends/index.js';
 import type { Client } from '../../../client/index.js';
 import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.js';
 import { codeOf } from '../../../lib/index.js';
 import { byteText, hasPrivateKey, isSecretName } from '../../../lib/text/index.js';
-import { cleanKey, inSubtrees } from '../../../render/backends/index.js';
 import { reader } from '../hosts/reports.js';
 
 export const MASK = '(sensitive)';

@@ -4,7 +4,14 @@ import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { rangeOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import type { RangeSelector } from '../invocation/arguments.js';
-import { type RangeContents, readRanges, splitIntoTransactions, type TransactionLimits } from './bulk.js';
+import {
+  keyAfter,
+  type RangeContents,
+  readPages,
+  readRanges,
+  splitIntoTransactions,
+  type TransactionLimits,
+} from './bulk.js';
 
 export interface PlannedKeyChange {
   readonly key: Buffer;
@@ -12,6 +19,8 @@ export interface PlannedKeyChange {
   readonly before: KeyValue | undefined;
   /** Undefined deletes the key. */
   readonly value: Buffer | undefined;
+  /** The lease that the key gets, or 0 for none, if the review is to show a change of it. */
+  readonly lease?: bigint | undefined;
 }
 
 /** What must be written so that the store has the desired keys, and the state of the store that this is based on. */
@@ -50,9 +59,11 @@ export async function planChanges(
   { lease, owns }: KeyOwner = UNLEASED,
   removed: readonly string[] = [],
 ): Promise<Plan> {
+  // Without its value, a key has no lease in etcd 3.7.
+  const isNeeded = ({ key, lease }: KeyValue) => lease === 0n || owns(lease) || desired.has(byteText(key));
   const { pairs, revision } =
     pruned.length > 0
-      ? await readRanges(client, pruned)
+      ? await readSelected(client, pruned, isNeeded, limits)
       : await readInBatches(
           client,
           [...desired.keys(), ...removed].map((key) => ({ key: bytesOf(key) })),
@@ -73,10 +84,31 @@ export async function planChanges(
   return { changes, unchanged, pruned, revision, lease };
 }
 
+/** Lists the keys in the ranges, and downloads only the values of those that `isNeeded` selects. */
+async function readSelected(
+  client: Pick<Client, 'range' | 'txn'>,
+  ranges: readonly RangeSelector[],
+  isNeeded: (pair: KeyValue) => boolean,
+  limits: TransactionLimits,
+): Promise<RangeContents> {
+  const pages: (readonly KeyValue[])[] = [];
+  const revision = await readPages(client, ranges, { keysOnly: true }, async (page) => {
+    const needed = page.pairs.filter(isNeeded).map(({ key }) => ({ key }));
+    const [first, last] = [needed[0], needed.at(-1)];
+    if (first === undefined || last === undefined) return;
+    const { pairs } =
+      needed.length === page.pairs.length
+        ? await readRanges(client, [{ key: first.key, rangeEnd: keyAfter(last.key) }], page.revision)
+        : await readInBatches(client, needed, limits, page.revision);
+    pages.push(pairs);
+  });
+  return { pairs: pages.flat(), revision };
+}
+
 /** Reads many single keys or small ranges, which needs no permission for the keys between them. */
 export async function readInBatches(
   client: Pick<Client, 'txn'>,
-  ranges: readonly (Pick<RangeSelector, 'key'> & Partial<RangeSelector>)[],
+  ranges: readonly (Pick<RangeSelector, 'key'> & Partial<RangeSelector> & { readonly keysOnly?: boolean })[],
   limits: TransactionLimits,
   atRevision = 0,
 ): Promise<RangeContents> {

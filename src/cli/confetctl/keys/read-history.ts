@@ -1,7 +1,7 @@
 import type { Client } from '../../../client/index.js';
 import { ConfetdError, codeOf, isInRange, RESERVED, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
-import { type ChangesRequest, HistoryService } from '../../../proto/generated/history.js';
+import { type ChangesRequest, HistoryService, type KeyChange } from '../../../proto/generated/history.js';
 import { type EtcdReader, type SearchedChanges, searchChanges } from '../../../proto/index.js';
 
 export interface HistoryPage extends Omit<SearchedChanges, 'next'> {
@@ -10,30 +10,31 @@ export interface HistoryPage extends Omit<SearchedChanges, 'next'> {
 }
 
 /**
- * Reads the history page by page, up to `limit` changes; 0 means no limit. confetd's own keys are left out, unless the
- * request names their directory.
+ * Reads the history page by page, up to `limit` changes that `selects` accepts; 0 means no limit. confetd's own keys are
+ * left out, unless the request names their directory.
  */
 export async function* readHistory(
   client: Client,
   clock: Clock,
   request: ChangesRequest,
   limit: number,
+  selects?: (change: KeyChange) => boolean,
 ): AsyncGenerator<HistoryPage, void, undefined> {
   const range = { key: request.key.toString('latin1'), end: request.rangeEnd.toString('latin1') };
   const isFiltered = isInRange(RESERVED, range) && !`${range.key}/`.startsWith(RESERVED_DIRECTORY);
   let count = 0;
   for (let next = request.next; ; ) {
     const remaining = limit && limit - count;
-    const pageRequest = { ...request, next, limit: isFiltered ? 0 : remaining };
+    const pageRequest = { ...request, next, limit: isFiltered || selects ? 0 : remaining };
     const page: SearchedChanges = await client
       .call(HistoryService.changes, pageRequest, 'read')
       .catch((error: unknown) => {
         if (codeOf(error) !== 'unimplemented') throw error;
         return searchChanges(etcdReader(client, clock), pageRequest);
       });
-    const found = page.changes.filter(
-      ({ key }) => !(isFiltered && key.toString('latin1').startsWith(RESERVED_DIRECTORY)),
-    );
+    const found = page.changes
+      .filter(({ key }) => !(isFiltered && key.toString('latin1').startsWith(RESERVED_DIRECTORY)))
+      .filter(selects ?? (() => true));
     const changes = found.slice(0, remaining || undefined);
     next = page.next;
     yield { ...page, changes, more: next !== undefined || changes.length < found.length };

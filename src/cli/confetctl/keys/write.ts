@@ -43,7 +43,12 @@ export interface Transactions {
 
 /** `maxRequestBytes` is the value of the global flag, where 0 stands for the server's default. */
 export function transactionLimits(maxOps: number, maxRequestBytes: number): TransactionLimits {
-  return { maxOps, maxBytes: (maxRequestBytes || DEFAULT_REQUEST_BYTES) - REQUEST_OVERHEAD_BYTES };
+  return { maxOps, maxBytes: maxPayloadBytes(maxRequestBytes) };
+}
+
+/** The room for keys and values in one request, given the value of --max-request-bytes. */
+export function maxPayloadBytes(maxRequestBytes: number): number {
+  return (maxRequestBytes || DEFAULT_REQUEST_BYTES) - REQUEST_OVERHEAD_BYTES;
 }
 
 /**

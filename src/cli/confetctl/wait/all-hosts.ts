@@ -18,7 +18,7 @@ import {
 } from '../hosts/request.js';
 import type { Invocation } from '../invocation/command.js';
 import { absentHostsAdvice, waitForOthersCommand } from './again.js';
-import { type RequestedChange, waitRequestOf } from './change.js';
+import { keyTestOf, type RequestedChange, waitRequestOf } from './change.js';
 import { EarlyFailures } from './early-failures.js';
 import { hostLines } from './host-lines.js';
 import { describeAnswer, type HostResult, type WaitResult } from './report.js';
@@ -49,11 +49,12 @@ export function requestForChange(change: RequestedChange, hosts: string): FleetR
 
 /** Has every host wait for its files and hooks, and returns the result of each. */
 export async function awaitHosts(invocation: Invocation, wait: FleetWait): Promise<WaitResult> {
-  const { fleet, request, timeoutMs } = wait;
+  const { fleet, request, change, timeoutMs } = wait;
   const failures = new EarlyFailures(invocation);
-  const replies = await sendRequest(invocation, fleet, 'wait', request, timeoutMs, (soFar) =>
-    failures.onResults(describeAnswers(soFar)),
-  ).finally(() => failures.close());
+  const replies = await sendRequest(invocation, fleet, 'wait', request, timeoutMs, {
+    onProgress: (soFar) => failures.onResults(describeAnswers(soFar)),
+    hasKeyIn: change && keyTestOf(change),
+  }).finally(() => failures.close());
   return await describeReplies(invocation, wait, withPendingAnswers(replies));
 }
 
@@ -142,7 +143,9 @@ function describeSilence(
       message: `pending: has the configuration ${summary.digest}, not ${digest}; files that no resource uses count too`,
     };
   const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
-  const pending = [...(details?.files ?? []), ...hooks].find(({ state }) => state === 'pending');
+  const pending = [...(details?.files ?? []), ...hooks].find(
+    ({ state, reason }) => state === 'pending' && reason.isOptional !== true,
+  );
   const reason = pending === undefined ? details?.errors[0] : `${pending.dest}: ${pending.reason.message}`;
   const message =
     reason === undefined ? noAnswerText(host) : `no answer; last report: ${reason.split('\n')[0]}`;

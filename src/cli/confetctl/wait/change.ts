@@ -1,11 +1,12 @@
 // The change that a command waits for, and which of its keys nothing reads.
 
+import { cleanKey, inSubtrees } from '../../../backends/index.js';
+import { prefixEnd, toByteString } from '../../../lib/index.js';
 import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
 import type { RenderWaitRequest } from '../../../proto/generated/render.js';
 import { fitsInWait } from '../../../proto/index.js';
-import { cleanKey } from '../../../render/backends/index.js';
 import { abbreviateList } from '../../progress.js';
 import { shortenPath } from '../files/paths.js';
 import type { RangeSelector } from '../invocation/arguments.js';
@@ -20,6 +21,8 @@ export interface RequestedChange {
   readonly written: readonly Buffer[];
   /** Undefined if it deletes a range, whose keys only the store knows. */
   readonly deleted: readonly Buffer[] | undefined;
+  /** The key or range of each `del`. */
+  readonly ranges?: readonly RangeSelector[];
   /** The key or range of each `del` that has found nothing to delete. */
   readonly unmatched?: readonly RangeSelector[];
   /** Set for a change with --drain that has no server to drain. As in a drain, its hooks are only warnings. */
@@ -54,6 +57,28 @@ export function waitRequestOf({
   const keys = deleted === undefined ? [] : [...written, ...deleted];
   // Keys that already had their values may have got them at any revision.
   return fitsInWait(keys) ? { keys, since: since ?? revision + 1 } : { keys: [], since: since ?? 1 };
+}
+
+/** Returns a test for whether a change may have a key in some subtrees. */
+export function keyTestOf({
+  written,
+  deleted,
+  ranges,
+}: RequestedChange): (subtrees: readonly string[]) => boolean {
+  if (deleted === undefined && ranges === undefined) return () => true;
+  const names = namesOf([...written, ...(deleted ?? []), ...(ranges ?? []).map(({ key }) => key)]);
+  const prefixes = (ranges ?? []).filter(({ rangeEnd }) => rangeEnd.length > 0).map(sharedPrefixOf);
+  return (subtrees) =>
+    names.some((name) => inSubtrees(subtrees, name)) ||
+    prefixes.some((prefix) => subtrees.some((subtree) => subtree.startsWith(prefix)));
+}
+
+/** A text with which the names of all keys of a range begin. */
+function sharedPrefixOf({ key, rangeEnd }: RangeSelector): string {
+  const isPrefix = toByteString(rangeEnd) === prefixEnd(toByteString(key));
+  const length = isPrefix ? key.length : key.findIndex((byte, index) => byte !== rangeEnd[index]);
+  const text = byteText(length < 0 ? key : key.subarray(0, length));
+  return text.startsWith('/') ? text : `/${text}`;
 }
 
 /** The names under which templates see keys. */
@@ -109,7 +134,8 @@ export function describeUnread(
   const names = unreadKeys.filter((name) => written.has(name));
   if (names.length === 0) return undefined;
   // Near misses come first, because a long list is cut off.
-  const near = names.filter((name) => nearMisses.includes(name));
+  const nearNames = new Set(nearMisses);
+  const near = names.filter((name) => nearNames.has(name));
   const text = unreadText([...new Set([...near, ...names])], where, failed);
   return { label: near.length > 0 ? 'warning' : 'note', text };
 }

@@ -1,7 +1,7 @@
 // Formats the results of the hosts in a wait or a drain, so that hosts with the same result share its message.
 
 import { groupsOf } from '../../../lib/index.js';
-import { printableLine, truncatedList } from '../../../lib/text/index.js';
+import { printableLines, truncatedList } from '../../../lib/text/index.js';
 import { labeled } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
@@ -29,10 +29,7 @@ export function hostLines(results: readonly HostResult[]): string {
     return { label, message: same[0].message, isAligned };
   });
   const width = maxDisplayWidth(rows.flatMap(({ label, isAligned }) => (isAligned ? label : [])));
-  return rows
-    .flatMap(({ label, message }) => labeled(padToWidth(label, width), message))
-    .map((line) => `${printableLine(line)}\n`)
-    .join('');
+  return printableLines(rows.flatMap(({ label, message }) => labeled(padToWidth(label, width), message)));
 }
 
 /** The results on one line, such as `lb1, lb2: no answer; lb3: nginx has 1 connection`. */

@@ -1,9 +1,11 @@
 // Waits for one daemon through its own API, which needs no permission for requests in the store.
 
+import { problemOf } from '../../../fleet/index.js';
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import type {
+  HookStatus,
   RenderStatusRequest,
   RenderStatusResponse,
   RenderWaitResponse,
@@ -14,7 +16,6 @@ import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import { deliveredLines } from '../files/hooks.js';
 import { shortenPath } from '../files/paths.js';
-import { occurrenceOf } from '../files/problems.js';
 import { awaitRender, callRenderer, fileLines } from '../files/renderer.js';
 import type { Invocation } from '../invocation/command.js';
 import {
@@ -88,7 +89,7 @@ export async function awaitRevision(
       : `the host has the configuration ${response.otherDigest}, not ${digest}`;
   const unchanged =
     status.resources.length === 0 && status.hooks.length > 0
-      ? `all hooks are up to date at revision ${revision}`
+      ? `all hooks are up to date at revision ${revision}${status.hooks.some(isOptionalAndBehind) ? ', except optional ones' : ''}`
       : `no file changed: all match the keys of revision ${revision}`;
   const daemon = daemonConnection(invocation, invocation.globals.endpoints.join(), status);
   const result = describe({ name: status.host, daemon }, answerOf(response), late, unchanged);
@@ -100,6 +101,10 @@ export async function awaitRevision(
   return { ...result, whyFailed, revision, text: heading + result.text };
 }
 
+function isOptionalAndBehind({ status }: Pick<HookStatus, 'status'>): boolean {
+  return status?.reason?.isOptional === true;
+}
+
 function answerOf(response: RenderWaitResponse, isUnread = false): Answer {
   const { files, hooks, latencyMs, problems, notices, moreNotices, unreadKeys, nearMisses } = response;
   return {
@@ -108,11 +113,12 @@ function answerOf(response: RenderWaitResponse, isUnread = false): Answer {
     unreadKeys,
     nearMisses,
     possibleReads: response.possibleReads,
+    isAllExcluded: response.isAllExcluded,
     files,
     hooks,
     latencyMs,
-    problems: problems.map((one) => ({ ...occurrenceOf(one.dest, one), previousFile: one.previousFile })),
-    warnings: notices.map((one) => ({ ...occurrenceOf(one.dest, one), mayRead: one.mayRead })),
+    problems: problems.map((one) => problemOf(one.subject, one)),
+    warnings: notices.map((one) => problemOf(one.subject, one)),
     more: moreNotices,
   };
 }
@@ -141,7 +147,7 @@ function timeoutMessage(
   timeoutMs: number,
 ): string {
   const pending = [...resources, ...hooks.map(({ name, status }) => ({ dest: name, status }))]
-    .filter(({ status }) => stateName(status) === 'pending')
+    .filter(({ status }) => stateName(status) === 'pending' && !isOptionalAndBehind({ status }))
     .map(({ dest }) => shortenPath(dest));
   const files = pending.length === 0 ? '' : `, still pending: ${abbreviateList(pending)}`;
   // The revision is 0 on a host that has only hooks, which read the keys by themselves.

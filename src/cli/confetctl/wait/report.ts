@@ -6,12 +6,12 @@ import {
   type FleetAnswer,
   groupByCause,
   headingOf,
-  type Occurrence,
+  type Problem,
   type Replies,
 } from '../../../fleet/index.js';
 import { groupsOf } from '../../../lib/index.js';
-import { type GoJsonObject, printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { PossibleReads, RenderProblem } from '../../../proto/generated/render.js';
+import { type GoJsonObject, groupEqualFiles, printableLine, truncatedList } from '../../../lib/text/index.js';
+import type { PossibleReads } from '../../../proto/generated/render.js';
 import { mainSteps, type PreviousFile, warningLabel } from '../../../proto/index.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { INDENT, wrap } from '../../output/layout.js';
@@ -33,9 +33,6 @@ import type { RequestedChange, Unread } from './change.js';
 const MAX_CAUSES = 10;
 const MAX_NAMED_FILES = 10;
 
-type Message = Pick<Occurrence, 'dest' | 'state' | 'reason'> &
-  Pick<RenderProblem, 'previousFile' | 'mayRead'>;
-
 const PREVIOUS_FILE_TEXT: Readonly<Record<PreviousFile, string>> = {
   serving: 'The previous file still serves',
   in_place: 'The previous file is still in place',
@@ -44,9 +41,7 @@ const PREVIOUS_FILE_TEXT: Readonly<Record<PreviousFile, string>> = {
 };
 
 /** What one host has found. The messages of a daemon that is asked directly have no limit in number or length. */
-export type Answer = Omit<FleetAnswer<'wait'>, 'problems' | 'warnings'> & {
-  readonly problems?: readonly Message[] | undefined;
-  readonly warnings?: readonly Message[] | undefined;
+export type Answer = FleetAnswer<'wait'> & {
   /** A daemon that is asked directly names its unread keys, instead of a bitmap. */
   readonly unreadKeys?: readonly string[];
   readonly nearMisses?: readonly string[];
@@ -64,6 +59,8 @@ export interface HostResult {
 }
 
 export interface WaitResult {
+  /** For a change whose keys no single wait can list: the results for some of its written keys each. */
+  readonly parts?: readonly WaitResult[];
   readonly revision: number;
   readonly hosts: readonly HostResult[];
   /** A line for each host, or for each file and hook of a daemon that was asked directly. */
@@ -94,6 +91,7 @@ function summaryOf({ state, activation, findings = [], problems: [first] = [] }:
   if (state !== 'up_to_date')
     return `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}`;
   if (findings.includes('skipped')) return 'written, but skips a value';
+  if (findings.includes('emptied')) return 'loaded, but the last server is removed';
   if (findings.includes('unhealthy')) return "loaded, but a server isn't up";
   if (findings.includes('halted')) return 'written, but a rollout is halted';
   if (findings.includes('stale')) return 'written, but a list is stale';
@@ -173,22 +171,28 @@ function linesByFile(
       ...cause.consequences.map(({ occurrences }) => messageLine(occurrences)),
       ...previousFileLines(cause),
     ]),
-    ...groupsOf(warnings, sharedText).flatMap((alike) => [
-      `${warningLabel(alike[0].reason)}: ${messageLine(alike)}`,
-      // The problems of files that the change doesn't concern are only mentioned.
-      ...stepLines(alike[0].state === 'warning' ? (alike[0].reason.steps ?? []) : [], connection),
-    ]),
+    ...groupEqualFiles(groupsOf(warnings, sharedText), ([{ state, reason }]) => [
+      state,
+      reason.message,
+      reason.steps,
+    ])
+      .map(([first, ...others]) => [...first, ...others.flat()] as const)
+      .flatMap((alike) => [
+        `${warningLabel(alike[0].reason)}: ${messageLine(alike)}`,
+        // The problems of files that the change doesn't concern are only mentioned.
+        ...stepLines(alike[0].state === 'warning' ? (alike[0].reason.steps ?? []) : [], connection),
+      ]),
     ...(more > 0 ? [`warning: and ${more} more: see ${suggest(connection, 'status')}`] : []),
   ];
 }
 
 /** A warning of several lines, such as the output of a check, is printed once for all files that have it. */
-function sharedText(warning: Message): unknown {
+function sharedText(warning: Problem): unknown {
   return warning.reason.message.includes('\n') ? warning.reason.message : warning;
 }
 
 /** Names the files only if the same can't be said of all that the cause holds back. */
-function previousFileLines(cause: Cause<Occurrence & Message>): string[] {
+function previousFileLines(cause: Cause): string[] {
   const files = [cause, ...cause.consequences].flatMap(({ occurrences }) => occurrences);
   return Object.entries(PREVIOUS_FILE_TEXT).flatMap(([value, text]) => {
     const names = files
@@ -199,7 +203,7 @@ function previousFileLines(cause: Cause<Occurrence & Message>): string[] {
   });
 }
 
-function messageLine(alike: readonly [Message, ...Message[]]): string {
+function messageLine(alike: readonly [Problem, ...Problem[]]): string {
   const [{ state, reason }] = alike;
   const dests = alike.flatMap(({ dest }) => dest || []);
   // The message of a failure or a pause says what the state is; that of a guard only says what it has found.
@@ -222,11 +226,12 @@ function hostJson({ name, state, message, answer, connections }: HostResult): Go
     message,
     activation,
     latency_ms: answer?.latencyMs ?? 0,
-    files: files.map(({ dest, revision, latencyMs = null, activation = null }) => ({
+    files: files.map(({ dest, revision, latencyMs = null, activation = null, removed }) => ({
       dest,
       revision,
       latency_ms: latencyMs,
       activation,
+      removed,
     })),
     hooks,
     findings,
@@ -241,7 +246,7 @@ function hostJson({ name, state, message, answer, connections }: HostResult): Go
 }
 
 /** Has only those fields of a reason that also reach the caller through the store. */
-function messageJson({ dest, reason }: Message): GoJsonObject {
+function messageJson({ dest, reason }: Problem): GoJsonObject {
   const { code, message, steps, rolledBack = false, item = '', by = '', rollout = '', host = '' } = reason;
   const details = omitEmpty({ rolled_back: rolledBack, item, by, rollout, host });
   return { dest: dest || null, reason: { code, message, ...details, ...stepsJson(steps) } };

@@ -17,10 +17,10 @@ import { executableCommand, ownCommand, serviceCommand } from './programs.js';
 
 /** For each kind, the guide in docs/how-to/ that leads to a real installation. */
 const GUIDES: Readonly<Record<string, string>> = {
-  nginx: 'nginx-site.md',
-  haproxy: 'load-balancer.md',
-  env: 'entrypoint.md',
-  hook: 'hook.md',
+  nginx: 'nginx.md',
+  haproxy: 'haproxy.md',
+  env: 'containers.md',
+  hook: 'hooks.md',
 };
 const KINDS = Object.keys(GUIDES);
 

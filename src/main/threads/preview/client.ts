@@ -1,7 +1,7 @@
+import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../backends/index.js';
 import { ConfetdError, Mutex } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
-import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../render/backends/index.js';
 import type { OutdatedFile, ProposedKey, ReadProvenance } from '../../../render/preview/index.js';
 import { startThread } from '../../adapters/start-thread.js';
 import { renderThreadOptions } from '../../adapters/thread-limits.js';
@@ -25,7 +25,7 @@ export interface PreviewMethods {
 
 /** The methods of the main thread, which the preview thread calls. */
 export interface PreviewCallbacks extends Pick<MainThreadMethods, 'feed'> {
-  /** For the subtrees of each file, whether the caller of the running check may read them. */
+  /** For the subtrees of each file, whether the caller of the running request may read them. */
   mayRead(files: readonly (readonly string[])[]): readonly boolean[];
   readonly provenance: ReadProvenance;
 }
@@ -82,8 +82,15 @@ export class PreviewClient {
    * @throws `resource_exhausted` if the queue is full, `deadline_exceeded` after 30 s, and `unavailable` if the thread
    * exits or the daemon is stopping.
    */
-  preview(keys: readonly ProposedKey[], revision = 0): Promise<RenderPreviewResponse> {
-    return this.#enqueue('preview', (rpc) => rpc.call('preview', keys, revision));
+  preview(
+    keys: readonly ProposedKey[],
+    revision = 0,
+    mayRead?: PreviewCallbacks['mayRead'],
+  ): Promise<RenderPreviewResponse> {
+    return this.#enqueue('preview', (rpc) => {
+      this.#mayRead = mayRead;
+      return rpc.call('preview', keys, revision);
+    });
   }
 
   /** See `checkProposedKeys` in render/preview/. Fails like {@link preview}, but after 70 s. */

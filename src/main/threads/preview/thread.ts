@@ -1,13 +1,14 @@
 // Entry point of the thread that renders files with proposed values, for `PreviewClient`.
 import { parentPort, workerData } from 'node:worker_threads';
+import { EmbeddedSource, openSource, type Subtree } from '../../../backends/index.js';
 import { snapshotEnvironment } from '../../../lib/index.js';
 import { silentLog } from '../../../lib/io/index.js';
 import { NodeClock } from '../../../lib/node/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
-import { EmbeddedSource, openSource, type Subtree } from '../../../render/backends/index.js';
 import { load, watchPaths } from '../../../render/confdir/index.js';
 import {
   checkProposedKeys,
+  type MayRead,
   namesOutside,
   type OutdatedFile,
   Previewer,
@@ -37,6 +38,7 @@ const sourcePromise = openSource(settings.source, {
   embedded: () => embedded,
 });
 const provenance: PreviewCallbacks['provenance'] = (dests) => rpc.call('provenance', dests);
+const mayRead: MayRead = (files) => rpc.call('mayRead', files);
 
 async function preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
   const source = await sourcePromise;
@@ -60,7 +62,7 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
     );
   };
   const response = await previewProposedKeys(
-    { previewer, load: loadKeys, provenance },
+    { previewer, load: loadKeys, provenance, mayRead },
     resources,
     keys,
     revision,
@@ -93,7 +95,7 @@ async function check(
         }),
         load: (subtrees) => source.load(subtrees, signal),
         provenance,
-        mayRead: (files) => rpc.call('mayRead', files),
+        mayRead,
         outdated,
         options,
       },

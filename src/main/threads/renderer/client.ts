@@ -1,4 +1,5 @@
-import { join, resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
+import type { SourcePosition } from '../../../backends/index.js';
 import {
   confdirOptions,
   type DaemonFlags,
@@ -19,18 +20,19 @@ import {
   type RenderStatusResponse,
 } from '../../../proto/generated/render.js';
 import type { BriefStatus, FileSelection } from '../../../proto/index.js';
-import type { SourcePosition } from '../../../render/backends/index.js';
 import { formatProblem } from '../../../render/confdir/index.js';
 import { listProblems, type RenderSummary } from '../../../render/index.js';
-import type { ExecSettings } from '../../../render/service/index.js';
-import { CurrentTemplate } from '../../../render/template/index.js';
 import type { CheckRequest, RenderControl } from '../../../server/index.js';
+import type { ExecSettings } from '../../../services/index.js';
+import { CurrentTemplate } from '../../../templates/index.js';
 import { startThread } from '../../adapters/start-thread.js';
 import { renderThreadOptions } from '../../adapters/thread-limits.js';
+import type { StateChoice } from '../../state-directory.js';
 import { PreviewClient } from '../preview/client.js';
 import type { RendererMethods, RendererSettings } from '../renderer-protocol.js';
 import type { WorkerHandle } from '../rpc.js';
 import { RendererConnection, type RendererConnectionOptions } from './connection.js';
+import { type LongRun, LongRuns } from './long-runs.js';
 
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */
@@ -41,6 +43,8 @@ const MAX_LOGGED_KEY_LENGTH = 256;
 /** How often proposed keys are checked while other files are being rolled back, and how long such a rollback is awaited. */
 const MAX_CHECKS = 3;
 const ROLLBACK_WAIT_MS = 5_000;
+/** How long a client's request waits for one run of a template. Clients give up after 5 s by default. */
+const TEMPLATE_WAIT_MS = 2_500;
 
 export interface RendererClientOptions extends Omit<RendererConnectionOptions, 'onUnquarantined'> {
   readonly flags: DaemonFlags;
@@ -48,6 +52,9 @@ export interface RendererClientOptions extends Omit<RendererConnectionOptions, '
   readonly exec?: ExecSettings | undefined;
   /** Undefined unless this daemon is a member or a proxy. */
   readonly dataDirectory: string | undefined;
+  readonly state: StateChoice;
+  /** See `installationIdOf`. */
+  readonly installationId?: string | undefined;
   /** Whether this daemon is a member or a proxy, which must keep running if the renderer can't start. */
   readonly servesClients: boolean;
   /** The renderer's log level. Events that are shown on a terminal needn't be logged too. */
@@ -75,6 +82,7 @@ export class RendererClient implements RenderControl {
   readonly #options: RendererClientOptions;
   #connection: RendererConnection | undefined;
   #worker: WorkerHandle | undefined;
+  #longRuns: LongRuns | undefined;
   #isClosed = false;
   #failures = 0;
   #startedAtMs = 0;
@@ -156,8 +164,25 @@ export class RendererClient implements RenderControl {
     return undefined;
   }
 
-  async status(): Promise<RenderStatusResponse> {
-    const status = await this.#requireConnection().call('status');
+  /** Resolves once the renderer has answered, or is seen to run a template whose timeout hasn't passed. */
+  async ping(): Promise<void> {
+    const call = this.summary();
+    const isInTime = ({ elapsedMs, timeoutMs }: LongRun): boolean => elapsedMs <= timeoutMs;
+    if ((await this.#longRuns?.blocking(call, isInTime)) === undefined) await call;
+  }
+
+  async unlessBlocked<T>(call: Promise<T>): Promise<T> {
+    const run = await this.#longRuns?.blocking(call, ({ elapsedMs }) => elapsedMs >= TEMPLATE_WAIT_MS);
+    if (run === undefined) return await call;
+    const template = relative(resolve(this.#options.flags.confdir, 'templates'), run.path);
+    throw new ConfetdError(
+      'failed_precondition',
+      `confetd: the slow template ${template} is running, for up to ${Math.ceil(run.timeoutMs / 1000)} s (render_timeout), and the state of the files is unknown until then: try again`,
+    );
+  }
+
+  async status(isPoll?: boolean): Promise<RenderStatusResponse> {
+    const status = await this.#requireConnection().call('status', isPoll);
     return this.#withDaemon(status, await this.#options.halts?.confirmed());
   }
 
@@ -205,8 +230,11 @@ export class RendererClient implements RenderControl {
     );
   }
 
-  async preview({ keys, revision }: RenderPreviewRequest): Promise<RenderPreviewResponse> {
-    return await this.#previews.preview(keys.map(decodeKey), revision);
+  async preview(
+    { keys, revision }: RenderPreviewRequest,
+    mayRead: CheckRequest['mayRead'],
+  ): Promise<RenderPreviewResponse> {
+    return await this.#previews.preview(keys.map(decodeKey), revision, mayRead);
   }
 
   async check({ keys, requester, mayRead, reveal }: CheckRequest): Promise<RenderPreviewResponse> {
@@ -261,6 +289,11 @@ export class RendererClient implements RenderControl {
     return await this.#connection.call('whyServicesMayRun').catch(messageOf);
   }
 
+  /** The keys that the files of this host's running services read. Also works after `shutdown`. */
+  async servedSubtrees(): Promise<readonly string[]> {
+    return (await this.#connection?.call('servedSubtrees')) ?? [];
+  }
+
   async close(): Promise<void> {
     try {
       await this.shutdown();
@@ -295,6 +328,7 @@ export class RendererClient implements RenderControl {
     this.#worker = worker;
     this.#connection = connection;
     const current = new CurrentTemplate();
+    this.#longRuns = new LongRuns(current, clock);
     let reason = '';
     worker.on('error', (error) => {
       reason = lateHelperError(error, resolve(this.#options.flags.confdir, 'helpers')) ?? messageOf(error);
@@ -319,21 +353,22 @@ export class RendererClient implements RenderControl {
   }
 
   #settings(): RendererSettings {
-    const { flags, exec, dataDirectory, diffs, logLevel } = this.#options;
-    const defaultStateDirectory = dataDirectory && join(dataDirectory, 'render');
+    const { flags, exec, dataDirectory, state, diffs, logLevel } = this.#options;
     return {
       confdir: resolve(flags.confdir),
       ...confdirOptions(flags),
       dataDirectory,
       cwd: process.cwd(),
-      stateDirectory: flags['state-dir'] === '' ? defaultStateDirectory : resolve(flags['state-dir']),
+      stateDirectory: state.path,
       intervalMs: flags.interval,
       watchFiles: flags['watch-files'],
       options: {
         ...renderOptions(flags),
         storeFlags: storeFlags(flags),
+        stateKind: state.kind,
         diffs,
         startsCommand: exec !== undefined,
+        installationId: this.#options.installationId,
       },
       ...(exec && { exec, keysTimeoutMs: flags.timeout }),
       logLevel,

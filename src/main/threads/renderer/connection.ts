@@ -1,16 +1,11 @@
+import { type ClusterClient, type EmbeddedFeed, FeedServer, RelayServer } from '../../../backends/index.js';
 import type { RolloutHalts } from '../../../fleet/index.js';
 import { ConfetdError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../../proto/generated/render.js';
-import {
-  type ClusterClient,
-  type EmbeddedFeed,
-  FeedServer,
-  RelayServer,
-} from '../../../render/backends/index.js';
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
-import type { SupervisedProgram } from '../../../render/service/index.js';
+import type { SupervisedProgram } from '../../../services/index.js';
 import type { MainThreadMethods, RendererMethods } from '../renderer-protocol.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
+import { EmbeddedSource, openSource, RelayedClient } from '../../../backends/index.js';
 import { ConfetdError } from '../../../lib/index.js';
 import { logTo } from '../../../lib/io/index.js';
-import { EmbeddedSource, openSource, RelayedClient } from '../../../render/backends/index.js';
 import { configDirectory, reservedDirectories, watchPaths } from '../../../render/confdir/index.js';
 import type { HookCoordinator } from '../../../render/hooks/index.js';
 import {
@@ -10,8 +10,8 @@ import {
   type RolloutSlots,
   type SessionDeps,
 } from '../../../render/index.js';
-import type { SupervisedProgram } from '../../../render/service/index.js';
-import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
+import type { SupervisedProgram } from '../../../services/index.js';
+import { CurrentTemplate, Quarantine } from '../../../templates/index.js';
 import { hostServices } from '../../adapters/render-deps.js';
 import type { MainThreadMethods, RendererMethods, RendererSettings } from '../renderer-protocol.js';
 import { Rpc, type RpcPort } from '../rpc.js';
@@ -43,7 +43,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       started = start(settings, quarantine);
       return (await started).problems;
     },
-    status: async () => (await session()).status(),
+    status: async (...args) => (await session()).status(...args),
     briefStatus: async (...args) => (await session()).briefStatus(...args),
     summary: async () => (await session()).summary(),
     reload: async () => (await session()).reload(),
@@ -56,6 +56,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     shutdown: async (...args) => (await session()).shutdown(...args),
     drainState: async (query) => (await session()).renderer.drainState(query),
     whyServicesMayRun: async () => (await session()).renderer.whyServicesMayRun(),
+    servedSubtrees: async () => (await session()).renderer.servedSubtrees(),
     verdict: async (...args) => (await session()).renderer.forHooks.verdict(...args),
     provenance: async (dests) => await (await session()).renderer.provenance(dests),
     origins: async () => (await session()).renderer.origins(),

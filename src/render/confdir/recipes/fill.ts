@@ -6,7 +6,7 @@ import {
   type ProofQuery,
   type ServiceSpec,
   UNIT_USER,
-} from '../../service/index.js';
+} from '../../../services/index.js';
 import { fillCommand, fillGlob, fillPattern, fillText, type SettingValues } from './placeholders.js';
 import { loadingOf, type Recipe, type RoleChecks } from './types.js';
 
@@ -71,6 +71,7 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
           },
         ]),
       ),
+      checkCmd,
       checkArgs: fillCheckArgs(recipe.checkArgs ?? [], values),
       localAddresses: (recipe.localAddresses ?? []).map((pattern) => fillPattern(pattern, values)),
       cleanupCmd: command(recipe.cleanupCmd),

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { PROBE_ADDRESSES, type Probe } from '../../service/index.js';
+import { PROBE_ADDRESSES, type Probe } from '../../../services/index.js';
 import { type Environment, expandVariables } from '../environment.js';
 import { fillItem } from '../for-each.js';
 import { PROBE, RELOAD } from '../settings/declarations.js';

@@ -13,7 +13,7 @@ import {
   type Proof,
   type ProofQuery,
   UNIT_USER,
-} from '../../service/index.js';
+} from '../../../services/index.js';
 import type { Problem } from '../problem.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import type { GracefulStop } from '../../service/index.js';
+import type { GracefulStop } from '../../../services/index.js';
 import { findTomlFiles, readConfigFile } from '../directory.js';
 import { fileProblem, type Problem } from '../problem.js';
 import { type ConfdFile, NO_DEFINITIONS } from '../types.js';

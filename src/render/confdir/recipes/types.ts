@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import type { Loading, Probe, ServiceSpec } from '../../service/index.js';
+import type { Loading, Probe, ServiceSpec } from '../../../services/index.js';
 import type { SettingValues } from './placeholders.js';
 
 /**

@@ -318,11 +318,15 @@ export const PLAIN_HOOK = {
   batch: setting('batch', BOOLEAN, {
     default: false,
     description:
-      'With `true`, one run gets all changes that are waiting. With `false`, each change has its own run. A command with `wait` or `debounce` must state which it wants.',
+      'With `true`, one run gets all changes that are waiting, up to [a limit](#batches). With `false`, each change has its own run. A command with `wait` or `debounce` must state which it wants.',
   }),
   afterFiles: setting('after_files', BOOLEAN, {
     default: false,
     description: 'Runs the hook only after the files that read the changed keys are up to date.',
+  }),
+  optional: setting('optional', BOOLEAN, {
+    default: false,
+    description: 'With `true`, no wait waits for the hook, and [its failure is only a warning](#optional).',
   }),
 };
 

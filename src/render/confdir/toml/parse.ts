@@ -22,7 +22,7 @@ const LOOKALIKES = [
 
 /** Parses TOML. Never throws: a syntax error is returned with its position and a message. */
 export function parseToml(source: string): ParsedToml {
-  // The parser rejects a comment that ends with CRLF. TOML allows line ends to be normalized, also in strings.
+  // @iarna/toml 3.0.0 rejects a comment that ends with CRLF. TOML allows line ends to be normalized, also in strings.
   const text = source.replaceAll('\r\n', '\n');
   try {
     return { table: parse(text) };

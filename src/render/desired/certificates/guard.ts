@@ -16,6 +16,8 @@ export interface CertificateGuardDeps {
   readonly clock: Clock;
   readonly pemParser: PemParser;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive' | 'outputRedactor'>;
+  /** Whether the service's driver compares this certificate with the names that are served. */
+  knowsServedNames(resource: Resource, content: Buffer): Promise<boolean>;
 }
 
 export interface CertificateVerdict {
@@ -82,7 +84,8 @@ export class CertificateGuard {
       return { reason, problem: undefined, lostNames: undefined };
     }
     const names = old === undefined ? [] : lostNames(old, pem);
-    if (names.length > 0) this.#lost = { digest, warning: this.#warningOf(resource, names) };
+    if (names.length > 0 && !(await this.#deps.knowsServedNames(resource, content)))
+      this.#lost = { digest, warning: this.#warningOf(resource, names) };
     const [problem] = problems;
     return {
       reason: undefined,

@@ -1,6 +1,7 @@
 /** Checks certificates and keys that a service reads from separate files, before any of them is replaced. */
 
 import type { Clock } from '../../../lib/io/index.js';
+import type { KeyPair, Services } from '../../../services/index.js';
 import type { Resource } from '../../confdir/index.js';
 import {
   type Attributes,
@@ -10,7 +11,6 @@ import {
   tryReadDestination,
 } from '../../disk/index.js';
 import type { PairProblem } from '../../model/index.js';
-import type { KeyPair, Services } from '../../service/index.js';
 import type { Pem } from './pem.js';
 import { keyProblem } from './problems.js';
 

@@ -2,7 +2,12 @@
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { Mutex } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
-import { alternativeNames, type RevocationList, readRevocationList } from '../../../lib/net/index.js';
+import {
+  alternativeHostsOf,
+  hostNamesOf,
+  type RevocationList,
+  readRevocationList,
+} from '../../../lib/net/index.js';
 
 /** A file with more certificates is a collection of authorities, and not the chain of a server. */
 const MAX_CHAIN = 10;
@@ -17,6 +22,7 @@ export interface Certificate {
   readonly validToMs: number;
   /** The certificate's host names in lower case, and its IP addresses. Without any, its common name. */
   readonly names: readonly string[];
+  readonly hasAlternativeHosts: boolean;
   readonly isAuthority: boolean;
   readonly isSelfIssued: boolean;
   /** The positions of the other certificates of the file that it names as its issuer. */
@@ -79,7 +85,8 @@ function parseCertificates(blocks: readonly string[]): readonly Certificate[] {
     return all.map((one) => ({
       validFromMs: parseDate(one.validFrom),
       validToMs: parseDate(one.validTo),
-      names: namesOf(one),
+      names: hostNamesOf(one),
+      hasAlternativeHosts: alternativeHostsOf(one).length > 0,
       isAuthority: one.ca,
       isSelfIssued: one.subject === one.issuer,
       issuers: all.flatMap((other, at) => (other !== one && one.checkIssued(other) ? at : [])),
@@ -116,12 +123,4 @@ function parseKey(block: string): KeyObject | undefined {
   } catch {
     return undefined;
   }
-}
-
-function namesOf(certificate: X509Certificate): readonly string[] {
-  const alternative = (alternativeNames(certificate) ?? '').matchAll(/(?:^|, )(?:DNS|IP Address):([^,]+)/g);
-  const names = [...alternative].map(([, name = '']) => name);
-  // Contrary to its type, `subject` is undefined if it is empty.
-  const common = /^CN=(.+)$/m.exec(String(certificate.subject))?.slice(1) ?? [];
-  return (names.length > 0 ? names : common).map((name) => name.toLowerCase());
 }

@@ -1,6 +1,6 @@
 /** Decides whether a file's certificate or revocation list is usable, and may replace another. All functions are pure. */
 import type { KeyObject } from 'node:crypto';
-import { type Validity, validityWithIssuers } from '../../../lib/net/index.js';
+import { coversHost, type Validity, validityWithIssuers } from '../../../lib/net/index.js';
 import type { CertificateProblem, KeyProblem } from '../../model/index.js';
 import type { Certificate, Pem } from './pem.js';
 
@@ -65,7 +65,10 @@ export function isKeyProblem(problem: PemProblem): problem is KeyProblem {
   return problem.kind === 'mismatch' || problem.kind === 'notFirst';
 }
 
-/** Why the key in one file can't be used with the chain in another, or in the same. Undefined if either is unknown. */
+/**
+ * Why the key in one file can't be used with the chain in another, or in the same. Undefined if either is unknown.
+ * A service's own check may miss this: `nginx -t` of 1.31.1 accepts an RSA key with an ECDSA certificate.
+ */
 export function keyProblem({ certificates }: Pem, { key }: Pem): KeyProblem | undefined {
   if (key === undefined || certificates.length === 0) return undefined;
   const at = certificates.findIndex(({ publicKey }) => isSameKey(publicKey, key));
@@ -76,8 +79,11 @@ export function keyProblem({ certificates }: Pem, { key }: Pem): KeyProblem | un
 export function lostNames(before: Pem, after: Pem): readonly string[] {
   const [old, next] = [leafOf(before), leafOf(after)];
   if (old === undefined || next === undefined) return [];
+  // The common name of a CA is no host's. A server's self-signed certificate is often marked as a CA's, but lists hosts.
+  if (old.isAuthority && !old.hasAlternativeHosts) return [];
   const kept = new Set(next.names);
-  return old.names.filter((name) => !kept.has(name) && !kept.has(name.replace(/^[^.]+\./, '*.')));
+  // A common name with a space, as in a client's certificate, is no host's either.
+  return old.names.filter((name) => !name.includes(' ') && !coversHost(kept, name));
 }
 
 /**

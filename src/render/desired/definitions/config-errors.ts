@@ -1,5 +1,5 @@
+import { outermostSubtrees, type Subtree } from '../../../backends/index.js';
 import { type ErrorPosition, groupBy, isWithin } from '../../../lib/index.js';
-import { outermostSubtrees, type Subtree } from '../../backends/index.js';
 import {
   type Configuration,
   type Draft,
@@ -29,7 +29,7 @@ export interface ConfigError {
 }
 
 /** A resource or hook that can't be loaded, with the keys that it may read. */
-export interface IntendedReader extends Pick<Draft, 'subtrees' | 'patterns' | 'isHook'> {
+export interface IntendedReader extends Pick<Draft, 'subtrees' | 'patterns' | 'isHook' | 'isOptional'> {
   /**
    * If true, the definition counts as reading every key that it names. If false, it counts only for
    * the keys that nothing else reads.

@@ -1,8 +1,9 @@
 import { dirname, join } from 'node:path';
+import { ENVIRONMENT, type Mirror, type Subtree } from '../../../backends/index.js';
 import { messageOf } from '../../../lib/index.js';
-import type { Mirror, Subtree } from '../../backends/index.js';
 import { type Item, instantiate, type ReservedDirectory, type Resource } from '../../confdir/index.js';
 import type { RenderFiles } from '../../disk/index.js';
+import { isLocal } from '../../guards/index.js';
 import { Claims } from './claims.js';
 import type { ConfigError } from './config-errors.js';
 import { scopeOf } from './definition.js';
@@ -12,10 +13,14 @@ import { ItemSet, type SkipWarning } from './items.js';
 export const MAX_ITEMS = 10_000;
 /** Up to this many items over the limit are an error only for callers that wait for their keys. */
 const MAX_ATTRIBUTED = 100;
+/** A path such as that of a shell's `<(command)`, which names another file of keys in each run. */
+const DESCRIPTOR = /\/dev\/stdin|\/(?:dev|proc\/self)\/fd\//;
 
 export interface ExpansionDeps {
   readonly files: Pick<RenderFiles, 'resolve'>;
   readonly mirror: Mirror;
+  /** Whether variables and files of keys may differ from run to run. See `Policy.isStateImplicit`. */
+  readonly inputsMayVary?: boolean | undefined;
   /** The files that earlier processes have created for items. */
   readonly knownItems: () => Promise<readonly KnownItem[]>;
 }
@@ -25,8 +30,17 @@ export interface KnownItem {
   readonly item: Item;
   /** See `scopeOf`; undefined if the file has never been applied, or was removed. */
   readonly scope: string | undefined;
+  /** See `FileVersion.itemSource`. */
+  readonly source?: string | undefined;
   /** The file's swap or reload was interrupted, and must be finished without waiting for the keys. */
   readonly isUnfinished: boolean;
+}
+
+/** A file without an item that stays, because its item may only be missing from the inputs of this run. */
+export interface Unpruned {
+  readonly dest: string;
+  /** What differs from the run that has written it: the resource's `dest` or keys, or the source of the item. */
+  readonly differs: 'resource' | 'source';
 }
 
 export interface Expanded {
@@ -84,7 +98,8 @@ export class Expansion {
    * Files created for items, by destination: only these are ever pruned. After `#loadItems`, this includes those of
    * earlier processes, so that the file of an item that was deleted while confetd was stopped is pruned too.
    */
-  readonly #created = new Map<string, Pick<KnownItem, 'item' | 'scope'>>();
+  readonly #created = new Map<string, Pick<KnownItem, 'item' | 'scope' | 'source'>>();
+  readonly #unpruned = new Map<string, Unpruned>();
   #areItemsLoaded = false;
 
   /** `reserved`: directories where no item may have a file, since its name comes from a key. */
@@ -104,6 +119,10 @@ export class Expansion {
   /** The resources with a `for_each`. */
   get parents(): readonly Resource[] {
     return this.#declared.filter(({ forEach }) => forEach !== undefined);
+  }
+
+  get unpruned(): readonly Unpruned[] {
+    return [...this.#unpruned.values()];
   }
 
   get isNeeded(): boolean {
@@ -215,8 +234,8 @@ export class Expansion {
   async #loadItems(): Promise<void> {
     if (this.#areItemsLoaded) return;
     const unfinished = new Map<string, Set<string>>();
-    for (const { dest, item, scope, isUnfinished } of await this.#deps.knownItems()) {
-      if (!this.#created.has(dest)) this.#created.set(dest, { item, scope });
+    for (const { dest, item, scope, source, isUnfinished } of await this.#deps.knownItems()) {
+      if (!this.#created.has(dest)) this.#created.set(dest, { item, scope, source });
       if (isUnfinished) unfinished.set(item.of, (unfinished.get(item.of) ?? new Set<string>()).add(item.key));
     }
     // A swap or reload that a crash has interrupted must be finished even if the store can't be reached. So its item
@@ -306,7 +325,7 @@ export class Expansion {
     const successor = [...this.#parents.values()].find(wouldMake);
     if (successor === undefined) return;
     named?.orphans.delete(dest);
-    this.#created.set(dest, { item: { ...item, of: successor.resource.name }, scope });
+    this.#created.set(dest, { ...created, item: { ...item, of: successor.resource.name } });
   }
 
   /** The resource for whose item a file was made. */
@@ -323,8 +342,24 @@ export class Expansion {
       return undefined;
     // A key that is skipped keeps the file that it may have got under other settings.
     const item = instantiate(resource, key);
+    const differs = item && this.#otherInput(item, dest);
+    if (differs !== undefined) {
+      this.#unpruned.set(dest, { dest, differs });
+      return undefined;
+    }
     // The file depends on all keys of the `for_each`, because KeyGuard keeps it if they have all vanished.
     return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
+  }
+
+  /** What may keep this run from seeing the item of the file at `dest`. `item` is what this run would make of its key. */
+  #otherInput(item: Resource, dest: string): Unpruned['differs'] | undefined {
+    const { inputsMayVary, mirror } = this.#deps;
+    const { scope, source = ENVIRONMENT } = this.#created.get(dest) ?? {};
+    if (!inputsMayVary || scope === undefined) return undefined;
+    if (item.dest !== dest || scopeOf(item) !== scope) return 'resource';
+    const isNamed = source !== ENVIRONMENT && !DESCRIPTOR.test(source);
+    const isRead = isNamed && mirror.layers.some(({ origin }) => origin === source);
+    return isLocal({ origin: source }) && !isRead ? 'source' : undefined;
   }
 
   #hasTooFew({ resource, matches }: Parent): boolean {

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, systemCode } from '../../../lib/index.js';
 import { decodeText } from '../../../lib/text/index.js';
+import type { Helpers, HelperTexts } from '../../../templates/index.js';
 import { isHelperFile } from '../../confdir/index.js';
-import type { Helpers, HelperTexts } from '../../template/index.js';
 import type { DesiredDeps } from '../deps.js';
 
 export type HelperDeps = Pick<DesiredDeps, 'files' | 'loadHelpers' | 'completeFiles'>;

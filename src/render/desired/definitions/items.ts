@@ -1,6 +1,6 @@
+import { denialOf, inSubtrees, listDenialOf, type Mirror } from '../../../backends/index.js';
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
-import { denialOf, inSubtrees, listDenialOf, type Mirror } from '../../backends/index.js';
 import { instantiate, itemNameError, type Resource } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 

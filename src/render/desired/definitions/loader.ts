@@ -1,6 +1,6 @@
+import type { Mirror } from '../../../backends/index.js';
 import { isWithin, Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import type { Mirror } from '../../backends/index.js';
 import { type Configuration, formatProblem, type Resource, templateId } from '../../confdir/index.js';
 import { type Journals, type RenderFiles, readDestination } from '../../disk/index.js';
 import type { RenderEvent } from '../../model/index.js';
@@ -117,10 +117,10 @@ export class Loader {
     return this.#mutex.idle();
   }
 
-  /** Returns the `dests` that conf.d and the keys no longer ask for. Empty as long as conf.d or any items are unknown. */
+  /** Returns the `dests` that conf.d and the keys no longer ask for. Empty as long as any resources or items are unknown. */
   undeclared(dests: ReadonlySet<string>): ReadonlySet<string> {
     const { definitions, expansion } = this.#deps;
-    if (dests.size === 0 || !this.#isComplete) return new Set();
+    if (dests.size === 0 || !this.#isComplete || this.errorDelayingStart !== undefined) return new Set();
     return new Set(
       [...dests].filter((dest) => definitions.get(dest) === undefined && !expansion.isOrphan(dest)),
     );

@@ -10,7 +10,12 @@ const SCAN_TIMEOUT_MS = 1_000;
 
 type Observation =
   /** `attributes` says how the mode and the owner differ from those that the resource wants. */
-  | { readonly is: 'Read'; readonly disk: DiskState; readonly attributes: readonly string[] }
+  | {
+      readonly is: 'Read';
+      readonly disk: DiskState;
+      readonly attributes: readonly string[];
+      readonly modifiedAtMs: number;
+    }
   | { readonly is: 'Unreadable'; readonly reason: Reason };
 
 /** What was last seen at one destination. Observations may overlap with each other, and with confetd's own writes. */
@@ -84,6 +89,7 @@ export class Destination {
           sha256: sha256(content),
         },
         attributes: differences(resource.dest, observed, content, false),
+        modifiedAtMs: observed.file?.modifiedAtMs ?? 0,
       });
       return observed;
     } catch (error) {

@@ -36,6 +36,8 @@ export interface Dirty {
   readonly extent?: Undo | undefined;
   /** The revisions of the changes in `cause`; 'unknown' if there are too many, or if something other than keys has changed too. */
   readonly revisions?: readonly number[] | 'unknown' | undefined;
+  /** The revisions that have changed the file. Unlike `range`, without those that have marked it only as a precaution. */
+  readonly transactions?: readonly Range[] | undefined;
   /** When the changes in `cause` were committed, and their first few keys. */
   readonly commits?: ChangeFacts['cause'];
 }
@@ -77,9 +79,21 @@ export function causesOfItems(
         const item = name.slice(0, end);
         if (!items.has(item)) continue;
         const { cause, extent } = dirtyFrom(keys, [name]);
-        causes.set(item, merge(causes.get(item) ?? {}, { cause, extent }));
+        const transactions = transactionsOf(keys, [name], () => true);
+        causes.set(item, merge(causes.get(item) ?? {}, { cause, extent, transactions }));
       }
   return causes;
+}
+
+/** The revisions in which those of the keys that count have changed, as far as they can be told apart. */
+export function transactionsOf(
+  keys: KeysChanged,
+  names: readonly string[],
+  counts: (name: string) => boolean,
+): readonly Range[] {
+  if (!names.some(counts)) return [];
+  const revisions = revisionsOf(keys, keys.namesByRevision ? names.filter(counts) : names);
+  return revisions === 'unknown' ? [keys.range] : revisions.map((one) => ({ from: one, to: one }));
 }
 
 function revisionsOf(
@@ -105,6 +119,11 @@ export function merge(earlier: Dirty, later: Dirty): Dirty {
     revisions: combine(earlier.revisions, later.revisions ?? (later.range && 'unknown'), (a, b) =>
       a === 'unknown' || b === 'unknown' || a.length + b.length > MAX_REVISIONS ? 'unknown' : [...a, ...b],
     ),
+    transactions: combine(earlier.transactions, later.transactions, (a, b) => {
+      const all = [...a, ...b];
+      if (all.length <= MAX_REVISIONS) return all;
+      return [{ from: Math.min(...all.map(({ from }) => from)), to: Math.max(...all.map(({ to }) => to)) }];
+    }),
     cause: combine(earlier.cause, later.cause, (a, b) => ({
       ...b,
       count: a.count + b.count,

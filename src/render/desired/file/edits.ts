@@ -8,10 +8,14 @@ import type { ManagedFile } from './managed-file.js';
 export interface Provenance {
   /** Somebody has changed the content since confetd wrote it. */
   readonly hasEdit: boolean;
+  /** Whether the file has an emergency edit, which confetd keeps. */
+  readonly isEditKept?: boolean;
   /** The digest of the applied content, if that is known to be rendered from nothing but the resource's keys. */
   readonly renderedSha256: string | undefined;
   /** What the latest render and the version on disk have read; undefined if the file may contain other keys. */
   readonly readSets: readonly ReadSet[] | undefined;
+  /** The latest render has timed out, and nothing has changed for the file since. */
+  readonly hasTimedOut?: boolean;
   /** The file is sensitive, which a preview may only see if it renders the version on disk. */
   readonly isSensitive?: boolean;
 }
@@ -22,7 +26,10 @@ export function provenanceOf({
   record,
   history,
   drift,
+  emergencyEdit,
   reads,
+  renderer,
+  isDirty,
   destination: { disk },
 }: ManagedFile): Provenance {
   const { applied } = record.value;
@@ -30,6 +37,8 @@ export function provenanceOf({
     applied?.scope === scopeOf(resource) && !history.isPrivate && history.totals.succeededAt > 0;
   return {
     hasEdit: disk !== undefined && disk.sha256 !== drift.swappedSha256 && isEdited(record.value, disk),
+    ...(emergencyEdit.isKept && { isEditKept: true }),
+    ...(renderer.hasTimedOut && !isDirty && { hasTimedOut: true }),
     renderedSha256: isFromKeys ? applied.sha256 : undefined,
     readSets: reads.areKnown ? reads.readSets : undefined,
   };

@@ -1,11 +1,7 @@
+import type { Mirror } from '../../../backends/index.js';
 import type { ConfetdError } from '../../../lib/index.js';
 import type { Syntax } from '../../../lib/syntax/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
-import type { Mirror } from '../../backends/index.js';
-import { needsServiceForSyntax, type Resource, syntaxOf } from '../../confdir/index.js';
-import { sha256 } from '../../disk/index.js';
-import { hasHistory } from '../../guards/index.js';
-import type { FileVersion, Secrecy, Warning } from '../../model/index.js';
 import {
   type Dependencies,
   type LastAnswers,
@@ -18,12 +14,17 @@ import {
   renderWithLookups,
   type Template,
   type Unanswered,
-} from '../../template/index.js';
+} from '../../../templates/index.js';
+import { needsServiceForSyntax, type Resource, syntaxOf } from '../../confdir/index.js';
+import { sha256 } from '../../disk/index.js';
+import { hasHistory } from '../../guards/index.js';
+import type { FileVersion, Secrecy, Warning } from '../../model/index.js';
 import type { DesiredDeps } from '../deps.js';
 import { Inputs } from '../inputs.js';
 import { MirrorView } from '../keys/view.js';
 import { secrecyOfRender } from '../sensitive/secrecy.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
+import type { RenderJob, RenderScheduler, Speed } from './render-scheduler.js';
 import type { SeenSyntax } from './seen-syntax.js';
 import { markOverwrites, type ValidatedKeys } from './skipped.js';
 import type { Trial } from './trial.js';
@@ -31,6 +32,8 @@ import type { Trial } from './trial.js';
 export const LOOKUP_TIMEOUT_MS = 5_000;
 /** The longest pause before a lookup that DNS hasn't answered is repeated. */
 export const LOOKUP_RETRY_MS = 3_000;
+/** Beyond this many changes between two renders, their keys are no longer listed. */
+const MAX_CHANGES = 10_000;
 const NONE_SKIPPED: ValidatedKeys['skipped'] = new Map();
 
 /** The revision and the time that a template has seen, and the digest of its text. */
@@ -49,10 +52,16 @@ export interface RenderInput {
   readonly keys: Mirror;
 }
 
+export interface RenderRequest extends Pick<RenderJob, 'mayWait'> {
+  readonly hasKeyChange: boolean;
+  readonly wasRedefined: boolean;
+}
+
 export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' | 'resolver' | 'env'> {
   readonly sensitivity: Pick<Sensitivity, 'redactError' | 'isSensitive' | 'onRendered'>;
   /** Shared by all files. */
   readonly lastAnswers: LastAnswers;
+  readonly scheduler: RenderScheduler;
   readonly seenSyntax?: SeenSyntax;
   /** Ends lookups. */
   readonly stopping: AbortSignal;
@@ -68,6 +77,8 @@ export class FileRenderer {
   mistakePositions: RenderResult['mistakePositions'];
   /** By tag, the error of the first value that the last render has refused there. These errors aren't redacted. */
   readonly refusals = new Map<string, ConfetdError>();
+  /** Set by the scheduler. */
+  speed: Speed = 'fast';
   #dependencies: Dependencies | undefined;
   /**
    * The lookups of the last render that didn't fail, and its template. A failed render stops early, so these show which
@@ -92,6 +103,10 @@ export class FileRenderer {
   #areLookupsExpired = false;
   /** The error of a render that ran into its timeout. It is rethrown until the inputs change, since the render would time out again. */
   #timeout: { readonly error: unknown } | undefined;
+  /** The result of a render that the scheduler didn't expect or find to be fast, for a file that has stayed dirty. */
+  #kept: Rendered | undefined;
+  /** The keys of each change since the file was last taken; undefined if another input may have changed. */
+  #changes: (readonly string[])[] | undefined = [];
 
   constructor(deps: FileRendererDeps) {
     this.#deps = deps;
@@ -126,9 +141,30 @@ export class FileRenderer {
     return this.#timeout !== undefined;
   }
 
-  /** Lets a template that has timed out run again. */
-  clearTimeout(): void {
-    this.#timeout = undefined;
+  /** Whether the file has yet to be rendered, and is expected to be slow. */
+  get isSlow(): boolean {
+    return this.speed !== 'fast' && this.#kept === undefined && !this.hasTimedOut;
+  }
+
+  /** Notes that the keys in `names` have changed. Without `names`, any input may have changed. */
+  onChanged(names?: readonly string[]): void {
+    if (names === undefined || this.#changes?.length === MAX_CHANGES) this.#changes = undefined;
+    else this.#changes?.push(names);
+  }
+
+  /** Must be called before a reconcile. A slow render is repeated only if something that it has read may have changed. */
+  onTaken(): void {
+    const isRead = (name: string): boolean => this.#dependencies?.isAffectedBy(name) ?? true;
+    if (this.#changes?.some((names) => names.some(isRead)) ?? true) {
+      this.#timeout = undefined;
+      this.#kept = undefined;
+    }
+    this.#changes = [];
+  }
+
+  /** Must be called after a reconcile. */
+  onFinished(isDirty: boolean): void {
+    if (!isDirty) this.#kept = undefined;
   }
 
   /** Makes the next render repeat its lookups. A render that is running keeps its results. */
@@ -139,27 +175,43 @@ export class FileRenderer {
   /** Makes the next render use the current revision and time. */
   clearStamp(): void {
     this.#stamp = { revision: 0, nowMs: 0, sha256: '' };
+    this.onChanged();
   }
 
   /**
    * `@revision` and `datetime` change only if a key has changed or the text differs anyway, so that neither they nor a
    * restart change a file by themselves. The first render takes both from `applied`.
+   *
+   * @throws {Postponed} If the template hasn't been run. See `RenderJob.mayWait`.
    */
-  async render(
-    input: RenderInput,
-    applied: Stamp | undefined,
-    { hasKeyChange, wasRedefined }: { readonly hasKeyChange: boolean; readonly wasRedefined: boolean },
-  ): Promise<Rendered> {
+  async render(input: RenderInput, applied: Stamp | undefined, request: RenderRequest): Promise<Rendered> {
     // Don't repeat a render that has timed out: it blocks the thread, and would delay all other files by the whole timeout.
     if (this.#timeout !== undefined) throw this.#timeout.error;
+    if (this.#kept !== undefined) return this.#kept;
     if (needsServiceForSyntax(input.resource)) await this.learnSyntax(input);
     else this.#seenSyntax = undefined;
+    const job = { template: input.template, file: this, mayWait: request.mayWait };
+    return await this.#deps.scheduler.run(job, async () => {
+      const wasFast = this.speed === 'fast';
+      const rendered = await this.#renderStamped(input, applied, request);
+      if (!wasFast || this.speed !== 'fast') this.#kept = rendered;
+      return rendered;
+    });
+  }
+
+  async #renderStamped(
+    input: RenderInput,
+    applied: Stamp | undefined,
+    { hasKeyChange, wasRedefined }: RenderRequest,
+  ): Promise<Rendered> {
     const expectsChange = this.#areLookupsExpired;
     this.#areLookupsExpired = false;
     if (hasKeyChange || expectsChange) this.lookups.clear();
     const stamp = this.#stamp ?? applied;
     // A revision that the store has yet to reach is one of an earlier store. Keeping it would block the file as too new.
     const isAhead = hasHistory(input.keys.origin) && (stamp?.revision ?? 0) > input.keys.revision;
+    const renderNow = (): Promise<Rendered> =>
+      this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
     // Try the previous revision and time first. If the text differs even so, it is rendered again with the present
     // ones.
     if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '' && !isAhead) {
@@ -168,8 +220,10 @@ export class FileRenderer {
       if (isSame || wasRedefined) this.#unstable = 0;
       else if (!expectsChange) this.#unstable++;
       if (isSame) return rendered;
+      if (this.speed !== 'fast')
+        return this.#deps.scheduler.run({ template: input.template, file: this }, renderNow);
     }
-    return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
+    return renderNow();
   }
 
   /** Finds out how the service reads the file. Each render does so itself, but {@link tryKeys} doesn't. */
@@ -177,19 +231,19 @@ export class FileRenderer {
     if (needsServiceForSyntax(resource)) this.#seenSyntax = await this.#deps.seenSyntax?.(resource, keys);
   }
 
-  /** Runs the template with other keys. Changes nothing, and asks no DNS. */
-  tryKeys(input: RenderInput): Trial {
+  /** Runs the template with other keys. Changes nothing, and asks no DNS. `timesOut` gives a failure without a run. */
+  tryKeys(input: RenderInput, timesOut = false): Trial {
     const { resource, template, keys } = input;
     const complete = this.#complete?.template === template ? [this.#complete.lookups] : [];
     const refused: RefusedValue[] = [];
     const trial = { refused, prefix: resource.prefix };
-    if (this.hasTimedOut)
+    if (timesOut || this.hasTimedOut)
       return { ...trial, hasFailed: true, lookups: [this.#dependencies ?? [], complete].flat() };
     const view = new MirrorView(keys, resource);
     try {
       const context = this.#contextOf(input, view, this.#deps.clock.wallMs(), new Inputs());
-      template.render({ ...context, onRefusal: (value) => refused.push(value) });
-      return { ...trial, hasFailed: false, lookups: [view.dependencies] };
+      const { text } = template.render({ ...context, onRefusal: (value) => refused.push(value) });
+      return { ...trial, text, hasFailed: false, lookups: [view.dependencies] };
     } catch {
       return { ...trial, hasFailed: true, lookups: [view.dependencies, ...complete] };
     }
@@ -253,6 +307,7 @@ export class FileRenderer {
         };
         result = await renderWithLookups(timed, this.#contextOf(input, view, nowMs), resolver, limits);
       }
+      if (template.names !== undefined) view.onComplete(template.names);
       const content = bytesOf(result.text);
       const secrecy = secrecyOfRender(view.dependencies, inputs, env, content);
       sensitivity.onRendered(resource, secrecy, false);

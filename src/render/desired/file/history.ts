@@ -1,5 +1,6 @@
 import { authorText, TRIGGER_TEXT, withoutVolatile } from '../../../lib/text/index.js';
 import type { ChangedKey, LineCounts, RenderCause } from '../../../proto/generated/render.js';
+import { sha256 } from '../../disk/index.js';
 import { type Reason, stateOf } from '../../model/index.js';
 import { countLines } from './count-lines.js';
 import type { Dirty, Trigger } from './dirty.js';
@@ -21,6 +22,29 @@ export interface HistoryEntry {
   readonly times: number;
   /** The newest of the changes that caused it. */
   readonly cause: ChangedKey | undefined;
+}
+
+/** A change of a file's content. */
+export interface RecordedChange {
+  /** Undefined if the change is too large. */
+  readonly excerpt: Excerpt | undefined;
+  /** Of the keys that the new version was rendered from. */
+  readonly revision: number;
+}
+
+/** A change that isn't on disk. */
+interface UnwrittenChange extends RecordedChange {
+  readonly isRejected: boolean;
+  /** The digest of the content that the change would replace. */
+  readonly baseSha256: string;
+}
+
+/** The contents are undefined if there is no file. */
+interface Versions {
+  readonly before: Buffer | undefined;
+  readonly after: Buffer | undefined;
+  readonly revision: number;
+  readonly isSensitive: boolean;
 }
 
 type NewEntry = Omit<HistoryEntry, 'times' | 'cause'>;
@@ -56,8 +80,8 @@ export class FileHistory {
   #caused: HistoryEntry | undefined;
   #failedCause: RenderCause | undefined;
   #lines: LineCounts | undefined;
-  #excerpt: Excerpt | undefined;
-  #isExcerptOfEdit = false;
+  #written: RecordedChange | undefined;
+  #unwritten: UnwrittenChange | undefined;
 
   /** Newest first. */
   get entries(): readonly HistoryEntry[] {
@@ -91,14 +115,14 @@ export class FileHistory {
     return this.#lines;
   }
 
-  /** What the last change was, written or not; undefined if there was none, or it is too large. */
-  get excerpt(): Excerpt | undefined {
-    return this.#excerpt;
+  /** The last change that was written, and wasn't rolled back. */
+  get written(): RecordedChange | undefined {
+    return this.#written;
   }
 
-  /** Whether the excerpt comes from {@link recordKeptEdit}. A scan finds an edit without comparing the contents. */
-  get isExcerptOfEdit(): boolean {
-    return this.#isExcerptOfEdit;
+  /** The change that the latest attempt has left unwritten. */
+  get unwritten(): UnwrittenChange | undefined {
+    return this.#unwritten;
   }
 
   /**
@@ -140,23 +164,26 @@ export class FileHistory {
     this.#caused = latest;
   }
 
-  /** The contents are undefined if there is no file. */
-  recordChange(
-    before: Buffer | undefined,
-    after: Buffer | undefined,
-    isSensitive: boolean,
-    revision: number,
-  ): void {
+  recordLines({ before, after, revision }: Versions): void {
     const counts = countLines(before, after);
     this.#lines = counts && { ...counts, revision };
-    this.#excerpt = excerptOf(before, after, isSensitive, this.replacesForeign);
-    this.#isExcerptOfEdit = false;
   }
 
-  /** Records the change that would undo an edit by hand, which confetd leaves in place. */
-  recordKeptEdit(edited: Buffer | undefined, desired: Buffer | undefined, isSensitive: boolean): void {
-    this.#excerpt = excerptOf(edited, desired, isSensitive, this.replacesForeign);
-    this.#isExcerptOfEdit = true;
+  recordWritten(versions: Versions): void {
+    this.#written = this.#changeOf(versions);
+    this.forgetUnwritten();
+  }
+
+  recordUnwritten(versions: Versions, isRejected: boolean): void {
+    this.#unwritten = { ...this.#changeOf(versions), isRejected, baseSha256: sha256(versions.before) };
+  }
+
+  forgetUnwritten(): void {
+    this.#unwritten = undefined;
+  }
+
+  #changeOf({ before, after, revision, isSensitive }: Versions): RecordedChange {
+    return { excerpt: excerptOf(before, after, isSensitive, this.replacesForeign), revision };
   }
 }
 

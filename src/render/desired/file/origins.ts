@@ -1,4 +1,4 @@
-import type { Subtree } from '../../backends/index.js';
+import type { Subtree } from '../../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { type Sensitivity, sharingGroups } from '../sensitive/sensitivity.js';
 import type { ManagedFile } from './managed-file.js';

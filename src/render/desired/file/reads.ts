@@ -1,7 +1,7 @@
-import { inSubtrees, isWithin } from '../../backends/index.js';
+import { inSubtrees, isWithin } from '../../../backends/index.js';
+import type { Dependencies } from '../../../templates/index.js';
 import type { Resource } from '../../confdir/index.js';
-import type { FileVersion, ReadSet, Reason } from '../../model/index.js';
-import type { Dependencies } from '../../template/index.js';
+import type { FileRecord, ReadSet, Reason } from '../../model/index.js';
 import { decidingSubtrees } from '../definitions/definition.js';
 import { mayContain } from '../definitions/items.js';
 import type { Selector } from '../keys/key-index.js';
@@ -12,7 +12,7 @@ import { formerSubtrees } from '../lists.js';
 /** What {@link FileReads} needs to know of its `ManagedFile`. */
 export interface ReadingFile {
   readonly resource: Resource;
-  readonly record: { readonly value: { readonly applied?: FileVersion | undefined } };
+  readonly record: { readonly value: Partial<Pick<FileRecord, 'applied' | 'keptEdit'>> };
   readonly renderer: { readonly dependencies: Dependencies | undefined };
   readonly reason: Reason | undefined;
   readonly reloadFailure: Reason | undefined;
@@ -111,7 +111,9 @@ export class FileReads {
 
   /** Any new revision may unblock the file, whichever keys it changes, as when the source lags behind the file. */
   get awaitsRevision(): boolean {
-    return this.#dependsOn === 'revision';
+    const { keptEdit } = this.#file.record.value;
+    // An emergency edit gets its baseline with the revision at which the source has caught up.
+    return this.#dependsOn === 'revision' || (keptEdit !== undefined && keptEdit.baseline === undefined);
   }
 
   /** Undefined during an evaluation, and while a guard looks at all of the resource's `keys`. */

@@ -1,6 +1,6 @@
-import type { Mirror } from '../../backends/index.js';
+import type { Mirror } from '../../../backends/index.js';
+import { describeSkipped, type SkippedKey } from '../../../templates/index.js';
 import type { Undo, Warning } from '../../model/index.js';
-import { describeSkipped, type SkippedKey } from '../../template/index.js';
 import { combineUndos, undoOf } from './undo.js';
 
 interface SkippedEntry extends SkippedKey {

@@ -1,12 +1,14 @@
-// Decides whether a change is to blame for a value that would be read as syntax. Somebody else's bad value must refuse
+// Decides whether a change is the cause of a value that would be read as syntax. Somebody else's bad value must refuse
 // no change, or a file with two of them could never be repaired.
-import type { Dependencies, RefusedValue } from '../../template/index.js';
+import type { Dependencies, RefusedValue } from '../../../templates/index.js';
 
 /** The result of running a file's template with keys that may not be stored. */
 export interface Trial {
   /** What the template has looked up. If it has failed, also what it looked up when it last ran to its end. */
   readonly lookups: readonly Dependencies[];
   readonly hasFailed: boolean;
+  /** What the template has printed, unless it has failed. */
+  readonly text?: string;
   readonly refused: readonly RefusedValue[];
   readonly prefix: string;
 }
@@ -36,9 +38,9 @@ export function findOwnRefusal(
         ? tagsWithMore.has(value.tag)
         : keys.some((key) => written.includes(prefix + key));
     });
-  const blamed = own ?? (before?.hasFailed === false ? refused[0] : undefined);
-  const error = blamed?.error();
-  return error && (isSensitive ? (error.summary ?? blamed?.tag) : error.message);
+  const cause = own ?? (before?.hasFailed === false ? refused[0] : undefined);
+  const error = cause?.error();
+  return error && (isSensitive ? (error.summary ?? cause?.tag) : error.message);
 }
 
 /** The values of `after` that are left when each value of `before` has cancelled one with the same ID. */

@@ -1,7 +1,7 @@
 // Which keys an operator has to roll back, so that a file recovers from a bad change.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Mirror } from '../../backends/index.js';
+import type { Mirror } from '../../../backends/index.js';
 import { hasHistory } from '../../guards/index.js';
 import { type Reason, stateOf, type Undo } from '../../model/index.js';
 import { type Dirty, isClientWrite } from './dirty.js';

@@ -1,4 +1,3 @@
-import type { ChangedKey } from '../../../proto/generated/render.js';
 import {
   type ChangeBatch,
   cleanKey,
@@ -6,7 +5,8 @@ import {
   keyOfChange,
   type Mirror,
   revisionOfChange,
-} from '../../backends/index.js';
+} from '../../../backends/index.js';
+import type { ChangedKey } from '../../../proto/generated/render.js';
 
 /** A range of revisions, both ends inclusive. */
 export interface Range {

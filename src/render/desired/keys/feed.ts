@@ -1,6 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../../lib/io/index.js';
-import type { ChangedKey } from '../../../proto/generated/render.js';
 import {
   type ChangeBatch,
   type Mirror,
@@ -10,7 +8,9 @@ import {
   type Subtree,
   SubtreeSet,
   subtreesToRequest,
-} from '../../backends/index.js';
+} from '../../../backends/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import type { ChangedKey } from '../../../proto/generated/render.js';
 import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 

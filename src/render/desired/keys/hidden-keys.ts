@@ -1,5 +1,5 @@
+import { denialOf, Mirror, type Source, type Subtree } from '../../../backends/index.js';
 import { type Clock, withDeadline } from '../../../lib/io/index.js';
-import { denialOf, Mirror, type Source, type Subtree } from '../../backends/index.js';
 import { hasHistory } from '../../guards/index.js';
 
 /** The file's reload group waits for the read. */

@@ -1,5 +1,5 @@
+import { isRestoredSince, type Snapshot, type SourcePosition } from '../../../backends/index.js';
 import { clusterOf } from '../../../lib/index.js';
-import { isRestoredSince, type Snapshot, type SourcePosition } from '../../backends/index.js';
 import { hasHistory } from '../../guards/index.js';
 import type { GuardReason } from '../../model/index.js';
 

@@ -1,4 +1,4 @@
-import { isRestoredSince, type Source, type SourceListener } from '../../backends/index.js';
+import { isRestoredSince, type Source, type SourceListener } from '../../../backends/index.js';
 import { hasHistory } from '../../guards/index.js';
 import type { SourceGuard } from './source-guard.js';
 

@@ -1,8 +1,8 @@
 // Summarizes the lookups of a render, so that a file's record can say which keys the version on disk has read.
 
 import { compileGlob } from '../../../lib/index.js';
+import type { Dependencies } from '../../../templates/index.js';
 import type { ReadSet } from '../../model/index.js';
-import type { Dependencies } from '../../template/index.js';
 import type { Selector } from './key-index.js';
 
 /** More lookups are replaced by the directories that contain them, with at most `MAX_DEPTH` levels. */
@@ -18,8 +18,12 @@ export function readSetOf(prefix: string, lookups: Dependencies): ReadSet {
   const escaped = prefix.replace(/[\\*?[]/g, '\\$&');
   const patterns = [...lookups.patterns].map((pattern) => escaped + pattern);
   if (keys.length + trees.length + patterns.length <= MAX_LOOKUPS) return { keys, trees, patterns };
-  const searched = patterns.map((pattern) => pattern.replace(/\/?[^/]*[\\*?[].*/s, ''));
-  return { keys: [], trees: ancestorsOf([...keys, ...trees, ...searched], MAX_DEPTH), patterns: [] };
+  return { keys: [], trees: ancestorsOf(pathsOfReadSet({ keys, trees, patterns }), MAX_DEPTH), patterns: [] };
+}
+
+/** Every key of a read set is one of these paths, or is below one. */
+export function pathsOfReadSet({ keys, trees, patterns }: ReadSet): readonly string[] {
+  return [...keys, ...trees, ...patterns.map((pattern) => pattern.replace(/\/?[^/]*[\\*?[].*/s, ''))];
 }
 
 export function isInReadSet(set: ReadSet | undefined, name: string): boolean {

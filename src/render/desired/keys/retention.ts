@@ -1,7 +1,7 @@
 import * as v from 'valibot';
+import { type ChangeBatch, inSubtrees, type Snapshot } from '../../../backends/index.js';
 import { Mutex, messageOf, type StateFileName } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import { type ChangeBatch, inSubtrees, type Snapshot } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { StateDirectory } from '../../disk/index.js';
 import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.js';

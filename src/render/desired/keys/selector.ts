@@ -1,6 +1,6 @@
+import { type Subtree, textPrefix } from '../../../backends/index.js';
 import { compileGlob } from '../../../lib/index.js';
-import { type Subtree, textPrefix } from '../../backends/index.js';
-import type { Dependencies } from '../../template/index.js';
+import type { Dependencies } from '../../../templates/index.js';
 import type { Selector } from './key-index.js';
 import type { Visible } from './view.js';
 

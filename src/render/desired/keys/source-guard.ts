@@ -1,4 +1,4 @@
-import type { Snapshot, SourcePosition } from '../../backends/index.js';
+import type { Snapshot, SourcePosition } from '../../../backends/index.js';
 import { hasHistory } from '../../guards/index.js';
 import {
   changeBetween,

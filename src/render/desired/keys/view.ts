@@ -1,9 +1,9 @@
-import { compileGlob, type Glob } from '../../../lib/index.js';
-import { isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.js';
 import {
   ENVIRONMENT,
+  hasKeysBelow,
   inByteOrder,
   inSubtrees,
+  isOnlyDirectory,
   keyOfVariable,
   type LayerKeys,
   listedVariable,
@@ -14,19 +14,25 @@ import {
   textPrefix,
   variableFor,
   variableOfKey,
-} from '../../backends/index.js';
-import { isVault } from '../../guards/index.js';
+} from '../../../backends/index.js';
+import { compileGlob, type Glob } from '../../../lib/index.js';
+import { isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.js';
 import {
   canMatch,
   type Dependencies,
   type KeyArgument,
+  KeyCopies,
   type KeyEntry,
   type KeyView,
+  type Listings,
   type ListLookup,
   looksLikeVariable,
+  type MisspelledField,
   pathBase,
+  type TagNames,
   type Validation,
-} from '../../template/index.js';
+} from '../../../templates/index.js';
+import { isVault } from '../../guards/index.js';
 
 /** The part of the mirror that a resource's template may see. */
 export interface Visible {
@@ -97,6 +103,24 @@ export class MirrorView implements KeyView {
     return this.#trimmed(pair);
   }
 
+  get copies(): KeyCopies {
+    this.#lookups.copies ??= new KeyCopies();
+    return this.#lookups.copies;
+  }
+
+  onMisspelledField(field: MisspelledField): void {
+    this.#lookups.fields ??= new Map();
+    const { fields } = this.#lookups;
+    if (fields.size < MAX_MISSPELLED_FIELDS && !fields.has(field.found)) fields.set(field.found, new Map());
+    fields.get(field.found)?.set(field.key, field);
+  }
+
+  /** Must be called when the template has run to its end. */
+  onComplete(names: TagNames): void {
+    this.#lookups.names = names;
+    this.#lookups.hasVariables = this.#mirror.layers.some(({ origin }) => origin === ENVIRONMENT);
+  }
+
   onValid(pattern: string, keys: readonly string[]): void {
     this.validKeys.set(pattern, keys);
   }
@@ -126,7 +150,7 @@ export class MirrorView implements KeyView {
 
   glob(pattern: string): readonly Pair[] {
     const glob = compileGlob(pattern);
-    this.#lookups.globs.set(pattern, glob);
+    this.#lookups.addGlob(pattern, glob);
     if (glob.literal !== '' && !glob.literal.startsWith('/')) this.#lookups.relative.add(pattern);
     const found = this.#matching(pattern, glob);
     // The prefix itself is also a key, named `/`, which a scan for the prefix and a literal slash misses.
@@ -164,7 +188,9 @@ export class MirrorView implements KeyView {
   entry(directory: string, name: string): KeyEntry {
     const key = `${directory}/${name}`;
     const full = this.#prefix + key;
-    const pair = this.#pair(full);
+    const found = this.#pair(full);
+    const isHidden = found !== undefined && this.#isHiddenVariable(full);
+    const pair = isHidden ? undefined : found;
     if (pair !== undefined) this.#lookups.read(pair);
     // The key of a variable such as `apiToken` is in lower case, which hides its last word.
     if (pair !== undefined && isSecretName(name)) this.#lookups.secrecy ??= 'suspected';
@@ -184,10 +210,10 @@ export class MirrorView implements KeyView {
 
   entries(directory: string): readonly KeyEntry[] {
     const full = this.#prefix + directory;
-    this.#lookups.directories.add(full);
+    this.#lookups.addDirectory(full);
     const { entries, pairs } = this.#contents(full);
     for (const pair of pairs) this.#lookups.read(pair);
-    if (pairs.length > 0) this.#lookups.listings.add(`${directory.replace(/[\\*?[]/g, '\\$&')}/*`);
+    if (pairs.length > 0) this.#lookups.valueListings.add(`${directory.replace(/[\\*?[]/g, '\\$&')}/*`);
     this.#lookups.listed('ls', `${full}/`, entries.length);
     return entries;
   }
@@ -308,6 +334,15 @@ export class MirrorView implements KeyView {
     return pairs[layers.findLastIndex((layer, index) => overrides(layer, pairs[index]))]?.value ?? value;
   }
 
+  /** Whether the variable for a name gives way to the directory of another layer. */
+  #isHiddenVariable(name: string): boolean {
+    const { layers } = this.#mirror;
+    if (layers.length === 1 || this.#variable(name) === undefined) return false;
+    // The answer depends on whether another layer has any key there.
+    this.#lookups.trees.add(name);
+    return isOnlyDirectory(layers, name);
+  }
+
   /** Finds `APP_MAX_CONNS` for `/app/max_conns`, although the env backend lists it as `/app/max/conns`. */
   #variable(name: string): Pair | undefined {
     const environment = this.#environmentFor(name);
@@ -358,7 +393,7 @@ export class MirrorView implements KeyView {
       return undefined;
     }
     const directory = this.#prefix + trimmed;
-    this.#lookups.directories.add(directory);
+    this.#lookups.addDirectory(directory);
     return directory;
   }
 
@@ -397,18 +432,10 @@ export class MirrorView implements KeyView {
 }
 
 const SLASH = 47;
+const MAX_MISSPELLED_FIELDS = 100;
 
 function lettersOf(name: string): string {
   return name.toLowerCase().replace(/[_.-]/g, '');
-}
-
-function hasKeysBelow(layer: LayerKeys, directory: string): boolean {
-  let isFound = false;
-  layer.scan(`${directory}/`, () => {
-    isFound = true;
-    return false;
-  });
-  return isFound;
 }
 
 /** Everything that a render looked up, by the names in the mirror. */
@@ -418,7 +445,7 @@ class RecordedLookups implements Dependencies {
   readonly globs = new Map<string, Glob>();
   readonly directories = new Set<string>();
   /** A pattern for the keys in each of `directories` whose values were read. They need no matching of their own. */
-  readonly listings = new Set<string>();
+  readonly valueListings = new Set<string>();
   readonly records = new Set<string>();
   readonly trees = new Set<string>();
   readonly markers = new Set<string>();
@@ -426,6 +453,14 @@ class RecordedLookups implements Dependencies {
   readonly relative = new Set<string>();
   readonly validations = new Map<string, Validation>();
   converted: Set<string> | undefined;
+  copies: KeyCopies | undefined;
+  /** By the name that was found, and then by key. */
+  fields: Map<string, Map<string | undefined, MisspelledField>> | undefined;
+  names: TagNames | undefined;
+  hasVariables = false;
+  /** The entries of `globs` and `directories` that were only read for a copy. */
+  #copiedGlobs: Set<string> | undefined;
+  #copiedDirectories: Set<string> | undefined;
   secrecy: Dependencies['secrecy'];
   found = false;
   newest = 0;
@@ -435,7 +470,7 @@ class RecordedLookups implements Dependencies {
   readonly #vaults: readonly LayerKeys[];
 
   get patterns(): Iterable<string> {
-    return new Set([...this.globs.keys(), ...this.listings]);
+    return new Set([...this.globs.keys(), ...this.valueListings]);
   }
 
   constructor(prefix: string, subtrees: readonly string[] | undefined, vaults: readonly LayerKeys[]) {
@@ -446,6 +481,43 @@ class RecordedLookups implements Dependencies {
 
   get lists(): Iterable<ListLookup> {
     return this.#lists.values();
+  }
+
+  get misspelledFields(): readonly MisspelledField[] {
+    return [...(this.fields ?? [])].flatMap(([found, byKey]) =>
+      this.names?.has(found) === false ? [...byKey.values()] : [],
+    );
+  }
+
+  get listings(): Listings | undefined {
+    const { names, copies } = this;
+    if (names === undefined || this.hasVariables) return undefined;
+    const has = (directory: string): boolean =>
+      this.directories.has(directory) && !this.#copiedDirectories?.has(directory);
+    const returnsKey = (name: string): boolean => {
+      const parent = name.slice(0, name.lastIndexOf('/'));
+      // `ls` of a key lists that key.
+      if ([parent, name].some((path) => has(path) && this.#lists.has(`ls ${path}/`))) return true;
+      const key = this.#trim(name) ?? '';
+      for (const [pattern, glob] of this.globs)
+        if (!this.#copiedGlobs?.has(pattern) && glob.matches(key)) return true;
+      return false;
+    };
+    return { names, copies, has, returnsKey };
+  }
+
+  addGlob(pattern: string, glob: Glob): void {
+    if (!this.copies?.isCopying) this.#copiedGlobs?.delete(pattern);
+    else if (!this.globs.has(pattern))
+      this.#copiedGlobs = (this.#copiedGlobs ?? new Set<string>()).add(pattern);
+    this.globs.set(pattern, glob);
+  }
+
+  addDirectory(name: string): void {
+    if (!this.copies?.isCopying) this.#copiedDirectories?.delete(name);
+    else if (!this.directories.has(name))
+      this.#copiedDirectories = (this.#copiedDirectories ?? new Set<string>()).add(name);
+    this.directories.add(name);
   }
 
   listed(kind: ListLookup['kind'], path: string, size: number): void {

@@ -1,8 +1,9 @@
 // Finds out which secrets a render has read, and which a file on disk has.
+
+import { inSubtrees, type Mirror, type Pair } from '../../../backends/index.js';
 import { bytesOf, hasPrivateKey, isSecretName, isSecretPair } from '../../../lib/text/index.js';
-import { inSubtrees, type Mirror, type Pair } from '../../backends/index.js';
+import type { Dependencies, RenderContext } from '../../../templates/index.js';
 import type { Secrecy } from '../../model/index.js';
-import type { Dependencies, RenderContext } from '../../template/index.js';
 import type { Inputs } from '../inputs.js';
 
 type Environment = RenderContext['env'];

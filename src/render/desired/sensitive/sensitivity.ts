@@ -1,7 +1,7 @@
+import type { Mirror } from '../../../backends/index.js';
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
 import { substituteDest } from '../../../lib/subprocess/index.js';
 import { hasPrivateKey } from '../../../lib/text/index.js';
-import type { Mirror } from '../../backends/index.js';
 import { type Configuration, isPrinted, type Resource } from '../../confdir/index.js';
 import { OTHERS_READ, sha256 } from '../../disk/index.js';
 import type { Secrecy } from '../../model/index.js';

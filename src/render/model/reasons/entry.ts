@@ -2,8 +2,7 @@
 
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
 import { printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { Severity, Step, StepCommand } from '../../../proto/index.js';
-import type { Caveat } from '../../../success/index.js';
+import type { Step, StepCommand } from '../../../proto/index.js';
 
 export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
 
@@ -30,7 +29,7 @@ export interface Situation {
 }
 
 /**
- * All that confetd knows about one reason or warning. `Fields` is the data that comes with its code. Two fields have the
+ * How confetd explains one reason or warning. `Fields` is the data that comes with its code. Two fields have the
  * same meaning everywhere, and are for people only:
  *
  * - `detail` is the message of another layer, such as a template engine, a service or the operating system.
@@ -43,15 +42,6 @@ export interface ReasonEntry<Fields> {
   readonly summary: string;
   /** What the message may quote, which decides who sees it: see `Reason.Quotes` in render.proto. By default, anything. */
   readonly quotes?: 'nothing' | 'names' | 'ownFile';
-  /** How a warning counts for a command whose change concerns the file: see `success/findings.ts`. */
-  readonly caveat?: Caveat;
-  /**
-   * How the reason counts in the daemon's list of problems; `none` keeps it out. By default, that is so for a pending
-   * change, a past event and a note, and all else is a warning.
-   */
-  severity?(fields: Fields): Severity | 'none';
-  /** Whether a warning makes `status` exit with 1, as the states Failed and Blocked do. */
-  readonly isError?: true;
   /** Whether a warning tells what has happened at the last change, rather than what is wrong now. */
   readonly isPastEvent?: true;
   /** Whether the old file stays as a whole, so that the changes of its other keys don't arrive either. */
@@ -75,7 +65,6 @@ export type Variants<Table> = {
 }[keyof Table];
 
 export const always = (): boolean => true;
-export const critical = (): Severity => 'critical';
 
 /** A step that consists of a command of confetctl. `purpose` introduces it, such as `To end the pause`. */
 export function run(purpose: string, command: StepCommand, ...operands: readonly string[]): Step {

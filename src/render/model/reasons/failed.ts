@@ -1,14 +1,13 @@
 import type { ErrorPosition } from '../../../lib/index.js';
 import type { Exit } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
-import type { Severity, Step } from '../../../proto/index.js';
-import type { TimeoutSetting } from '../../service/index.js';
+import type { Step } from '../../../proto/index.js';
+import type { TimeoutSetting } from '../../../services/index.js';
 import { type PairProblem, pairText } from './certificates.js';
 import {
   always,
   commandText,
   correctionSteps,
-  critical,
   detailOf,
   entry,
   lines,
@@ -77,7 +76,6 @@ const NOT_LOADED = {
   /** There are no other files to roll back to. */
   ServiceFailed: entry<ServiceResult & TimedOut>({
     summary: "its service didn't take its files",
-    severity: critical,
     message: (result) =>
       lines(
         `${result.service} ${failureVerb(result)} its files: ${serviceText(result)}`,
@@ -124,7 +122,6 @@ export const FAILED = {
   /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
   WriteFailed: entry<{ errno?: string | undefined; detail: string }>({
     summary: "it can't be written",
-    severity: severityOfWrite,
     keepsOldFile: always,
     quotes: 'ownFile',
     message: ({ detail, errno }) => detail + writeAdvice(errno),
@@ -133,7 +130,6 @@ export const FAILED = {
 
   StateFailed: entry<{ errno?: string | undefined; detail: string }>({
     summary: "its record in the state directory can't be read or saved",
-    severity: severityOfWrite,
     quotes: 'ownFile',
     message: detailOf,
     steps: (_, situation) => [retryAfterCorrection(situation)],
@@ -176,7 +172,6 @@ export const FAILED = {
 
   ReloadFailed: entry<CommandResult & { rolledBack: boolean }>({
     summary: 'reload failed',
-    severity: critical,
     keepsOldFile: ({ rolledBack }) => rolledBack,
     message: (reload) =>
       `reload failed: ${commandText(reload)}${reload.rolledBack ? '; the file was rolled back' : ''}`,
@@ -233,8 +228,6 @@ export const FAILED = {
       ProbeFailure & { cause?: Variants<typeof NOT_LOADED> | undefined }
   >({
     summary: "its service didn't take the new file",
-    severity: ({ rolledBack, cause }) =>
-      rolledBack && cause?.code !== 'ServiceFailed' ? 'warning' : 'critical',
     keepsOldFile: ({ rolledBack }) => rolledBack,
     message(result) {
       const { service, rolledBack, awaitsStart, cause } = result;
@@ -265,15 +258,16 @@ export const FAILED = {
   /** The service has exited, or keeps exiting, since it loaded the files. */
   ServiceCrashed: entry<OfService & { needsOperator?: true }>({
     summary: 'its service has crashed',
-    severity: critical,
     message: ({ service, detail }) =>
       `${service} has crashed: ${detail}. If the last change caused that, correct or undo it`,
-    steps: ({ service, needsOperator }, situation) => [
-      ...(needsOperator
-        ? []
-        : [run(`To start ${service} with the files as they are`, 'retry', situation.dest)]),
-      ...undoSteps(situation),
-    ],
+    // If confetd can't start the service, neither a retry nor a rollback would end the problem.
+    steps: ({ service, needsOperator }, situation) =>
+      needsOperator
+        ? [{ text: `Start ${service} by hand` }]
+        : [
+            run(`To start ${service} with the files as they are`, 'retry', situation.dest),
+            ...undoSteps(situation),
+          ],
   }),
 
   /** Concerns the whole daemon. `detail` is the backend's error. */
@@ -300,11 +294,6 @@ export const FAILED = {
     },
   }),
 };
-
-/** A full disk is critical. */
-function severityOfWrite({ errno }: { readonly errno?: string | undefined }): Severity {
-  return errno === 'ENOSPC' || errno === 'EDQUOT' ? 'critical' : 'warning';
-}
 
 const NOT_ROLLED_BACK = "The file can't be rolled back: the log says why. This is tried again";
 

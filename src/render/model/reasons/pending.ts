@@ -8,9 +8,16 @@ const OLD_WORKERS = {
   noRoom: 'reloads wait until old workers exit, because the service is close to its limit of processes',
 };
 
+const APPLYING_SUMMARY = 'is being rendered, checked or reloaded';
+
 /** The change will be applied without help. */
 export const PENDING = {
-  Applying: entry({ summary: 'is being rendered, checked or reloaded', quotes: 'nothing' }),
+  Applying: entry<{ slowTemplate?: string | undefined }>({
+    summary: APPLYING_SUMMARY,
+    quotes: 'nothing',
+    message: ({ slowTemplate }) =>
+      slowTemplate === undefined ? APPLYING_SUMMARY : `waits for its slow template ${slowTemplate}`,
+  }),
 
   Debouncing: entry({ summary: 'waits until its keys are quiet (wait)', quotes: 'nothing' }),
 
@@ -33,7 +40,6 @@ export const PENDING = {
   /** Each reload changes `keys`, which causes the next one. Without a `service`, it is `reload_cmd` that does. */
   ReloadLoop: entry<{ service?: string | undefined; keys: readonly string[] }>({
     summary: 'its reload seems to trigger itself',
-    severity: () => 'warning',
     message: ({ service, keys }) =>
       `${service === undefined ? 'reload_cmd' : `the reload of ${service}`} seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes, which the file is rendered from`,
   }),
@@ -72,7 +78,6 @@ export const PENDING = {
   /** Each run of the hook changes `keys`, which causes the next one. */
   HookLoop: entry<{ keys: readonly string[] }>({
     summary: 'the hook seems to trigger itself',
-    severity: () => 'warning',
     message: ({ keys }) =>
       `the hook seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes. Have it write outside of its keys, or narrow them`,
   }),

@@ -7,8 +7,8 @@ import {
   namesSrc,
   type RunCommand,
 } from '../../../lib/subprocess/index.js';
+import { type CheckContext, runForFiles } from '../../../services/index.js';
 import { missingProgram } from '../../reconcile/index.js';
-import { type CheckContext, runForFiles } from '../../service/index.js';
 import type { RenderDeps } from '../../wiring.js';
 import { CopyTree, pathsIn } from './copy-tree.js';
 import { wasDenied, wasNotExecutable } from './privileges.js';

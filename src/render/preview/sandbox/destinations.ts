@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
 import { messageOf } from '../../../lib/index.js';
 import { hasPrivateKey } from '../../../lib/text/index.js';
+import { runForFiles } from '../../../services/index.js';
 import type { RenderFiles } from '../../disk/index.js';
-import { runForFiles } from '../../service/index.js';
 import type { RenderDeps } from '../../wiring.js';
 import { lacksCapability, wasDenied } from './privileges.js';
 import { ReadWatch, showsReads } from './reads.js';

@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
 import type { RunCommand } from '../../../lib/subprocess/index.js';
-import { runForFiles } from '../../service/index.js';
+import { runForFiles } from '../../../services/index.js';
 import { limitCapabilities, setAmbientCapabilities } from './linux.js';
 import { lacksCapability, wasDenied } from './privileges.js';
 import { ReadWatch } from './reads.js';

@@ -1,9 +1,6 @@
 import { maskCredentials } from '../../../lib/credentials/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { ManagedFile, Sensitivity } from '../../desired/index.js';
-import type { RecordUpdate, Reload } from '../../model/index.js';
 import {
   type ActivationContext,
   commandService,
@@ -16,7 +13,10 @@ import {
   type ServiceResult,
   type ServiceSpec,
   type Services,
-} from '../../service/index.js';
+} from '../../../services/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { ManagedFile, Sensitivity } from '../../desired/index.js';
+import type { RecordUpdate, Reload } from '../../model/index.js';
 import { type ReconcileListener, whileRunning } from '../listener.js';
 import { redactOutput } from './output.js';
 import { lastLinesWithError } from './reload-output.js';
@@ -205,6 +205,7 @@ export class Activator {
           Math.min(first, file.matchedRevision > 0 ? file.matchedRevision + 1 : revision),
         Number.POSITIVE_INFINITY,
       ),
+      keys: [...new Set(managed.flatMap(({ takenKeys }) => takenKeys))],
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
       isRollout: request.isRollout,
       checkMs: max(checks.map((result) => result?.durationMs)),

@@ -13,6 +13,13 @@ import {
   substituteDest,
 } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
+import {
+  type CheckContext,
+  type CommandFiles,
+  reportsHostError,
+  runForFiles,
+  type Services,
+} from '../../../services/index.js';
 import { checkUserOf, type Resource } from '../../confdir/index.js';
 import type { ManagedFile, Redact, Sensitivity } from '../../desired/index.js';
 import {
@@ -22,15 +29,9 @@ import {
   type RecordUpdate,
   reasonOf,
 } from '../../model/index.js';
-import {
-  type CheckContext,
-  type CommandFiles,
-  reportsHostError,
-  runForFiles,
-  type Services,
-} from '../../service/index.js';
 import { type ReconcileListener, whileRunning } from '../listener.js';
 import { type FileInPlace, PER_FILE, type PlannedCheck, planCheck, planVerification } from './check-plan.js';
+import { type CheckResult, notInstalled } from './check-result.js';
 import {
   aboutDestination,
   diagnostics,
@@ -79,7 +80,7 @@ export class Checker {
   }
 
   /**
-   * Checks the staged file at `path`. The `failure` names the destination instead. `namesPrevious` is set if a
+   * Checks the staged file at `path`. A failure names the destination instead. `namesPrevious` is set if a
    * `blindCheckCmd` has failed, and the command or its output names the destination. Fails if the check can't be run.
    */
   async check(
@@ -88,11 +89,7 @@ export class Checker {
     content: Buffer,
     revision: number,
     resource = file.resource,
-  ): Promise<{
-    readonly command: CommandRecord;
-    readonly failure: Reason | undefined;
-    readonly namesPrevious?: boolean;
-  }> {
+  ): Promise<CheckResult & { readonly command: CommandRecord; readonly namesPrevious?: boolean }> {
     const { sensitivity, listener } = this.#deps;
     const { dest, mainFileHint } = resource;
     const planned = planCheck(file, resource, revision);
@@ -103,16 +100,21 @@ export class Checker {
       context: await this.#context(planned),
     });
     const program = skippedProgram(result);
-    // Reported once, not for every change.
-    if (program !== undefined && skippedProgram(file.record.value.check) !== program)
-      listener.emit({ type: 'skipped', dests: [dest], reason: `${program} is not installed` });
-    if (result.ok) return { command, failure: undefined };
+    if (program !== undefined) {
+      const skipped = notInstalled(program);
+      // Reported once, not for every change.
+      if (skippedProgram(file.record.value.check) !== program)
+        listener.emit({ type: 'skipped', dests: [dest], reason: skipped.detail });
+      return { ...skipped, command };
+    }
+    if (result.ok) return { result: 'passed', command };
     const redact = sensitivity.outputRedactor([resource]);
     const isPublic = !sensitivity.isSensitive(resource);
-    const failure = checkFailure(result, { path, dest, content, isPublic }, mainFileHint, redact);
-    if (resource.blindCheckCmd === undefined || result.exit.type !== 'exited') return { command, failure };
+    const reason = checkFailure(result, { path, dest, content, isPublic }, mainFileHint, redact);
+    const failed = { result: 'failed', reason, dest, command } as const;
+    if (resource.blindCheckCmd === undefined || result.exit.type !== 'exited') return failed;
     const text = `${commandText(substituteDest(planned.command, dest))}\n${result.output}`;
-    return { command, failure, namesPrevious: text.includes(basename(dest)) || PER_FILE.test(text) };
+    return { ...failed, namesPrevious: text.includes(basename(dest)) || PER_FILE.test(text) };
   }
 
   /** Runs each of the selected verify commands of the files once, up to the first that fails. */
@@ -153,11 +155,11 @@ export class Checker {
       // Without a service, `check_cmd` examines only new files, as in confd. A `combinedVerifyCmd` takes the place of
       // the check, and runs below, once for all files.
       if (service === undefined || checkCmd === undefined || combinedVerifyCmd !== undefined) continue;
-      const { command, failure } = await this.check(file, dest, Buffer.alloc(0), revision, resource).catch(
-        (error: unknown) => ({ command: undefined, failure: reasonOf(error) }),
+      const checked = await this.check(file, dest, Buffer.alloc(0), revision, resource).catch(
+        (error: unknown) => ({ result: 'failed', reason: reasonOf(error), command: undefined }) as const,
       );
-      updates.push({ dest, type: 'Ran', kind: 'check', command });
-      if (failure !== undefined) failures.set(dest, failure);
+      updates.push({ dest, type: 'Ran', kind: 'check', command: checked.command });
+      if (checked.result === 'failed') failures.set(dest, checked.reason);
     }
     for (const command of planVerification(inPlace)) {
       const { reason } = (await this.#verify({ ...command, inputs: command.files }, updates)) ?? {};

@@ -1,4 +1,4 @@
-import { errorLines } from '../../service/index.js';
+import { errorLines } from '../../../services/index.js';
 import { lastLines } from './output.js';
 
 const SEVERITY = /\b(?:error|crit|alert|emerg|fatal|panic)\b/i;

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
 import { type CommandSpec, commandText } from '../../../lib/subprocess/index.js';
-import type { FoundWarning } from '../../model/index.js';
 import {
   programNames,
   type Service,
   type ServiceSpec,
   type ServiceWarning,
   type WarningSource,
-} from '../../service/index.js';
+} from '../../../services/index.js';
+import { EMPTY_BACKEND, type FoundWarning } from '../../model/index.js';
 
 /** Bounds on the distinct warnings of one output, and on the text of each. */
 const MAX_WARNINGS = 1_000;
@@ -38,12 +38,13 @@ export function findWarnings(
 /** Counts the repetitions of each warning, and bounds their number and their texts. */
 export function distinctWarnings(warnings: readonly ServiceWarning[]): readonly FoundWarning[] {
   const found = new Map<string, FoundWarning>();
-  for (const { text, path, fingerprint, isOwn = false } of warnings) {
-    const id = hash('sha256', fingerprint).slice(0, 16);
+  for (const { text, path, fingerprint, isOwn = false, isEmptyBackend, kind, dests } of warnings) {
+    const prefix = isEmptyBackend ? EMPTY_BACKEND : kind === undefined ? '' : `${kind} `;
+    const id = prefix + hash('sha256', fingerprint).slice(0, 16);
     const count = (found.get(id)?.count ?? 0) + 1;
     const shown = text.slice(0, MAX_CHARACTERS);
     const quoted = [...shown.matchAll(QUOTED)].map(([, , word = '']) => word);
-    found.set(id, { id, count, text: shown, path, quoted, isOwn });
+    found.set(id, { id, count, text: shown, path, quoted, isOwn, ...(dests && { dests }) });
   }
   return [...found.values()].slice(0, MAX_WARNINGS);
 }

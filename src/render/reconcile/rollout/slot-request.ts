@@ -1,7 +1,14 @@
 /** Describes the files of a reload group, and what has become of their change, in the terms of `rollout-slots.ts`. */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { Mirror } from '../../backends/index.js';
+import type { Mirror } from '../../../backends/index.js';
+import {
+  type Health,
+  type Probe,
+  probesTimeoutMs,
+  type ServiceSpec,
+  slowProofTimeoutMs,
+} from '../../../services/index.js';
 import type { Resource, Rollout } from '../../confdir/index.js';
 import {
   attributesOf,
@@ -24,13 +31,6 @@ import {
   stateOf,
   type Warning,
 } from '../../model/index.js';
-import {
-  type Health,
-  type Probe,
-  probesTimeoutMs,
-  type ServiceSpec,
-  slowProofTimeoutMs,
-} from '../../service/index.js';
 import type { Change } from '../change.js';
 import type { GroupFiles } from '../group-files.js';
 import type { Content, Digests, SlotOutcome, SlotRequest } from './rollout-slots.js';

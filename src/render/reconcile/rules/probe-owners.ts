@@ -6,9 +6,10 @@
  * break every site, so it also *borrows* their probes. So does a removed file, whose own site is gone. A borrowed probe
  * counts only if it has passed before the change, because otherwise its result says nothing about the borrower.
  */
+
+import { type Probe, type ProbeBaseline, probeKey } from '../../../services/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { ProbeDoubt } from '../../model/index.js';
-import { type Probe, type ProbeBaseline, probeKey } from '../../service/index.js';
 
 export interface ProbedFile {
   readonly resource: Resource;

@@ -1,4 +1,6 @@
 /** How soon a group may reload again. All waiting happens before the swap, so that later changes join it. */
+
+import type { Pressure } from '../../../services/index.js';
 import {
   isRelatedToLoop,
   isSelfTriggered,
@@ -8,7 +10,6 @@ import {
   nextLoopCount,
 } from '../../guards/index.js';
 import type { ChangeFacts, PendingReason, ReloadLoop, ReloadSettings } from '../../model/index.js';
-import type { Pressure } from '../../service/index.js';
 
 /** Applies where nothing shows what a reload costs. The reload may be a restart, and systemd limits those. */
 const DEFAULT_INTERVAL_MS = 1_000;

@@ -134,8 +134,10 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const endsOutage = isClear && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
   // Whether rule 2 applies. During an outage it doesn't, unless another changeset is undecided too: on a new host, the
   // verification fails without the certificate and its key, and with either alone, which only looks like an outage.
+  // So does the lack of a main file, whose own check has failed without those two.
   const mayNeedOthers = [...known.failed].some(
-    ([changeset, { isUndecided }]) => !tried.has(changeset) && (cause !== 'unknown' || isUndecided),
+    ([changeset, { isUndecided, reason }]) =>
+      !tried.has(changeset) && (cause !== 'unknown' || isUndecided || reason.code === 'CheckFailed'),
   );
   const failures = batch === undefined ? 0 : endsOutage ? known.clearFailures : known.failures + 1;
   const clearFailures = batch === undefined ? 0 : known.clearFailures + (isClear ? 1 : 0);

@@ -1,5 +1,6 @@
 /** Has the service load files, and records what it has loaded: the changes of a batch, or files that are already in place. */
 import { isDeepStrictEqual } from 'node:util';
+import { type Preparation, probeKey, type ServiceSpec } from '../../../services/index.js';
 import { inRole } from '../../confdir/index.js';
 import { type ManagedFile, refreshAll } from '../../desired/index.js';
 import { readDestination } from '../../disk/index.js';
@@ -13,7 +14,6 @@ import {
   type Reload,
   reasonOf,
 } from '../../model/index.js';
-import { type Preparation, probeKey, type ServiceSpec } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
 import {
   type Activated,
@@ -49,7 +49,7 @@ type LoadParts = Pick<
 
 /**
  * Updates, reloads or starts the service, and waits for the proof that it runs with the swapped files. Throws if they have
- * to be rolled back. `service/activation/activate.ts` has the order of the signal, a deferred check, the proof and the probe.
+ * to be rolled back. `services/activation/activate.ts` has the order of the signal, a deferred check, the proof and the probe.
  */
 export async function load(batch: Batch, group: LoadParts, prepared: Prepared | undefined): Promise<void> {
   const { pacing } = group;
@@ -147,12 +147,13 @@ async function activateChanges(
   const others = due.filter(({ dest }) => !changed.has(dest));
   const files = [
     ...changes.map((change): LoadedFile => {
-      const { file, desired, restoreOnFailure } = change;
+      const { file, desired, restoreOnFailure, earlierSwapAt } = change;
       const { revision, sha256 } = desired.version;
       const described = describeChange(change, sets, reloader);
       // If an earlier change is still to be loaded, the service doesn't run with the applied content.
-      const before = file.outdated?.isOnlySignalled === false ? undefined : described.before;
-      return { ...described, before, file, revision, sha256, restoreOnFailure };
+      const isBehind = file.outdated?.isOnlySignalled === false && earlierSwapAt === undefined;
+      const before = isBehind ? undefined : described.before;
+      return { ...described, before, earlierSwapAt, file, revision, sha256, restoreOnFailure };
     }),
     ...(await Promise.all(others.map((file) => describeInPlace(file, batch, reloader, group)))),
   ].map((file) => (hasLostBase ? { ...file, isBeforeAssumed: true } : file));

@@ -26,8 +26,8 @@ export function keep(
   { records }: Pick<GroupParts, 'records'>,
 ): void {
   records.write(
-    changes.flatMap(({ dest, resource: { item }, desired: { version } }): RecordUpdate[] => [
-      { dest, type: 'Applied', version, item },
+    changes.flatMap(({ dest, resource: { item }, desired: { version }, replacedSha256 }): RecordUpdate[] => [
+      { dest, type: 'Applied', version, item, replaced: replacedSha256 },
       ...(batch.settings.reload === 'later' ? [{ dest, type: 'Outdated' } as const] : []),
     ]),
   );

@@ -27,6 +27,8 @@ export async function readJournal(batch: Batch, group: GroupParts): Promise<Jour
     return file === undefined ? [] : { file, entry };
   });
   const files = declared.map(({ file }) => file);
+  // Otherwise the earlier process's write would pass for an emergency edit, for which no reload is due.
+  for (const { file, entry } of declared) file.drift.onReplaced(clock.monotonicMs(), entry.after.sha256);
 
   // conf.d has moved a file to another group, which may be reloading the same service now. So this group only restores
   // the files, and leaves their reload due.
@@ -36,7 +38,7 @@ export async function readJournal(batch: Batch, group: GroupParts): Promise<Jour
   const changes = await Promise.all(
     declared.map(async ({ file, entry }) => {
       const swapped = state === 'incomplete' ? undefined : await readDestination(entry.dest, disk.files);
-      return journaledChange(file, entry, swapped?.content);
+      return journaledChange(file, entry, swapped);
     }),
   );
 

@@ -1,5 +1,6 @@
 /** The steps that put new files on disk: stage and check them, write the journal, and swap them in. */
 
+import { redactQuotes } from '../../../services/index.js';
 import {
   destsOf,
   type Reason,
@@ -9,7 +10,6 @@ import {
   rejectionWarning,
   stateOf,
 } from '../../model/index.js';
-import { redactQuotes } from '../../service/index.js';
 import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
 import type { Change } from '../change.js';
 import { isDeferrable } from '../commands/check-plan.js';

@@ -9,7 +9,6 @@ import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.j
 import type { Change } from '../change.js';
 import { type FileInPlace, isDeferrable } from '../commands/check-plan.js';
 import type { Checker } from '../commands/checker.js';
-import { hasJudged } from '../commands/output.js';
 import type { GroupParts } from '../group-parts.js';
 import { findLikelyCauses } from '../rules/likely-causes.js';
 import type { Prepared } from './prepare.js';
@@ -151,15 +150,4 @@ export async function findBrokenEdits(
   );
   const { failures } = await group.checker.checkInPlace(edited);
   return edited.flatMap(({ file }) => (failures.has(file.dest) ? file : []));
-}
-
-/** Whether a check rejects a file as it is in place. Never rejects. */
-export async function failsCheckInPlace(
-  file: ManagedFile,
-  keys: Batch['keys'],
-  { disk, checker }: Pick<GroupParts, 'disk' | 'checker'>,
-): Promise<boolean> {
-  const { failures } = await checker.checkInPlace(await asInPlace([file], { keys, all: new Map() }, disk));
-  const failure = failures.get(file.dest);
-  return failure?.code === 'CheckFailed' && hasJudged(failure.exit);
 }

@@ -1,5 +1,5 @@
-import { ConfetdError, messageOf, withoutBrackets } from '../../../lib/index.js';
-import type { Dns, SrvTarget } from '../../../lib/io/index.js';
+import { ConfetdError, withoutBrackets } from '../../../lib/index.js';
+import { type Dns, etcdSrvRecords, etcdSrvUrls } from '../../../lib/io/index.js';
 
 export interface SrvDiscoveryOptions {
   readonly domain: string;
@@ -31,12 +31,13 @@ export async function discoverSrv(
   { domain, suffix, name, peerUrls }: SrvDiscoveryOptions,
   dns: Dns,
 ): Promise<SrvCluster> {
-  const targets = await listTargets(domain, suffix, dns);
+  const urls = await findSrvUrls(domain, suffix, dns);
+  const targets = urls.map((url) => ({ url, hostPort: url.replace(/^https?:\/\//, '') }));
   const own = await findOwnTarget(targets, peerUrls, dns);
   if (own === undefined) {
     throw new ConfetdError(
       'usage',
-      `--discovery-srv ${domain}: cannot find local etcd member "${name}" in SRV records: they list ${targets.map(({ url }) => url).join(', ')}, but this member is ${peerUrls.join(', ')}: add it, or set --initial-advertise-peer-urls to one of them`,
+      `--discovery-srv ${domain}: cannot find local etcd member "${name}" in SRV records: they list ${urls.join(', ')}, but this member is ${peerUrls.join(', ')}: add it, or set --initial-advertise-peer-urls to one of them`,
     );
   }
   const scheme = new URL(own.url).protocol;
@@ -51,45 +52,15 @@ export async function discoverSrv(
   return { initialCluster: [`${name}=${own.url}`, ...others].join(), ownUrl: own.url };
 }
 
-/** The peer URLs of all members, for a daemon that isn't one of them. Fails like {@link discoverSrv}. */
+/** The peer URLs of all members. Fails like {@link discoverSrv}. */
 export async function findSrvUrls(domain: string, suffix: string, dns: Dns): Promise<readonly string[]> {
-  return (await listTargets(domain, suffix, dns)).map(({ url }) => url);
-}
-
-async function listTargets(domain: string, suffix: string, dns: Dns): Promise<readonly PeerAddress[]> {
-  const recordName = (service: string): string =>
-    `_${service}${suffix === '' ? '' : `-${suffix}`}._tcp.${domain.replace(/\.$/, '')}`;
-  const services = [
-    { scheme: 'https', record: recordName('etcd-server-ssl') },
-    { scheme: 'http', record: recordName('etcd-server') },
-  ];
-  const targets: PeerAddress[] = [];
-  for (const { scheme, record } of services) {
-    for (const { host, port } of await lookupSrv(dns, record)) {
-      targets.push({ hostPort: `${host}:${port}`, url: `${scheme}://${host}:${port}` });
-    }
-  }
-  const records = services.map(({ record }) => record).join(' and ');
-  if (targets.length === 0) {
-    throw new ConfetdError(
-      'usage',
-      `--discovery-srv ${domain}: ${records} don't exist: create one of them with a target for each member, or correct the domain`,
-    );
-  }
-  return targets;
-}
-
-async function lookupSrv(dns: Dns, record: string): Promise<readonly SrvTarget[]> {
-  try {
-    return await dns.srv(record);
-  } catch (error) {
-    // With only one of the records, the members could disagree about the cluster.
-    throw new ConfetdError(
-      'unavailable',
-      `--discovery-srv: error querying DNS for ${record}: ${messageOf(error)}; check this host's resolver`,
-      { cause: error },
-    );
-  }
+  const records = etcdSrvRecords('server', domain, suffix);
+  const urls = await etcdSrvUrls(dns, records);
+  if (urls.length > 0) return urls;
+  throw new ConfetdError(
+    'usage',
+    `--discovery-srv ${domain}: ${records.map(({ record }) => record).join(' and ')} don't exist: create one of them with a target for each member, or correct the domain`,
+  );
 }
 
 /** The target with one of this member's URLs or, failing that, with the same scheme, port and IP address. */

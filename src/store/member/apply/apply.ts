@@ -28,7 +28,7 @@ import type { ApplyContext } from './context.js';
 import { revisionHeader } from './convert.js';
 import { applyDeleteRange, applyPut, applyRange } from './kv.js';
 import { applyMemberAttributes } from './membership.js';
-import { applyTxn, hasRanges } from './txn.js';
+import { applyTxn, countDeletions, hasRanges } from './txn.js';
 
 /** The kinds of request that can be applied in time slices, between which the event loop runs. */
 export type SlicedKind = Extract<
@@ -51,7 +51,9 @@ export function mayBeLong(kind: RequestKind): kind is SlicedKind {
   if (kind.$case === 'leaseRevoke' || kind.$case === 'v2') return true;
   // Deleting a role updates every user that has it.
   if (kind.$case === 'auth') return kind.value.change?.$case === 'roleDelete';
-  return kind.$case === 'txn' ? hasRanges(kind.value) : kind.value.rangeEnd.length > 0;
+  if (kind.$case !== 'txn') return kind.value.rangeEnd.length > 0;
+  // Only the buffer of a long entry can delete keys without holding their values.
+  return hasRanges(kind.value) || countDeletions(kind.value) > 1;
 }
 
 function isSliced(kind: RequestKind): kind is SlicedKind {

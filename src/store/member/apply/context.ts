@@ -19,6 +19,11 @@ export interface ApplyContext {
   readonly auth: AuthState;
   /** The index of the entry in the log. */
   readonly index: number;
+  /**
+   * Whether a client of this member waits for the response. Otherwise the response may lack its key-value pairs. Nothing
+   * else may depend on this, because it differs between members.
+   */
+  readonly isAwaited: boolean;
   /** All writes of one entry: they share a revision and are written in one batch with the entry's index. */
   readonly txn: WriteTxn;
 }

@@ -52,7 +52,7 @@ export function revisionHeader(revision: number): rpc.ResponseHeader {
 }
 
 /** Converts stored pairs to the form that clients see. */
-export function* toRpcKeyValues(kvs: readonly KeyValue[], budget: SliceBudget): Sliced<RpcKeyValue[]> {
+function* toRpcKeyValues(kvs: readonly KeyValue[], budget: SliceBudget): Sliced<RpcKeyValue[]> {
   const converted: RpcKeyValue[] = [];
   for (const kv of kvs) {
     converted.push(toRpcKeyValue(kv));

@@ -52,11 +52,11 @@ function asRequestError(error: unknown): ConfetdError {
   return error;
 }
 
-/** The author and time to record with the request's revision; undefined if the request doesn't contain them. */
+/** The author, time and message to record with the request's revision; undefined if the request doesn't contain them. */
 function toOrigin({ id, origin }: Request): Origin | undefined {
   if (id === undefined || origin === undefined) return undefined;
-  const { timeMs, user, certificate, account, byMember } = origin;
-  return { timeMs, user, certificate, account, member: id.member, isInternal: byMember };
+  const { timeMs, user, certificate, account, byMember, message } = origin;
+  return { timeMs, user, certificate, account, member: id.member, isInternal: byMember, message };
 }
 
 export interface EntryApplierDeps {
@@ -67,6 +67,7 @@ export interface EntryApplierDeps {
   readonly alarms: Alarms;
   readonly auth: AuthState;
   readonly authorizer: Pick<ApplyAuthorizer, 'authorize'>;
+  readonly proposals: { has(id: RequestId | undefined): boolean };
   readonly operations: Pick<OperationCounts, 'record'>;
   readonly v2Stats: Pick<V2Stats, 'record'>;
 }
@@ -122,7 +123,7 @@ export class EntryApplier {
     const txn = this.#deps.store.begin(toOrigin(request));
     let result: ApplyResult;
     try {
-      result = { id, response: applyRequest(this.#context(txn, entry), kind) };
+      result = { id, response: applyRequest(this.#context(txn, entry, id), kind) };
       this.#deps.operations.record(kind.$case, result.response);
     } catch (error) {
       result = { id, error: asRequestError(error) };
@@ -132,9 +133,9 @@ export class EntryApplier {
     return result;
   }
 
-  #context(txn: WriteTxn, { index }: Entry): ApplyContext {
-    const { store, lessor, alarms, auth } = this.#deps;
-    return { store, lessor, alarms, auth, txn, index };
+  #context(txn: WriteTxn, { index }: Entry, id: RequestId | undefined): ApplyContext {
+    const { store, lessor, alarms, auth, proposals } = this.#deps;
+    return { store, lessor, alarms, auth, txn, index, isAwaited: proposals.has(id) };
   }
 
   #applyLong(
@@ -160,7 +161,7 @@ export class EntryApplier {
   *#slices(txn: WriteTxn, entry: Entry, id: RequestId | undefined, kind: SlicedKind): Sliced<ApplyResult> {
     let result: ApplyResult;
     try {
-      result = { id, response: yield* applyInSlices(this.#context(txn, entry), kind) };
+      result = { id, response: yield* applyInSlices(this.#context(txn, entry, id), kind) };
       this.#deps.operations.record(kind.$case, result.response);
     } catch (error) {
       result = { id, error: asRequestError(error) };

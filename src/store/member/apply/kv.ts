@@ -2,13 +2,7 @@ import { etcdError, type Interval, type Sliced, toByteString } from '../../../li
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import { checkKey, toRpcKeyValue } from '../../mvcc/index.js';
 import type { ApplyContext, ReadContext } from './context.js';
-import {
-  revisionHeader,
-  toLongRangeResponse,
-  toRangeQuery,
-  toRangeResponse,
-  toRpcKeyValues,
-} from './convert.js';
+import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './convert.js';
 
 /**
  * Throws if the state doesn't allow a put in a transaction. All puts are checked before the first one takes effect. If
@@ -51,7 +45,7 @@ export function applyPut(context: ApplyContext, request: rpc.PutRequest): rpc.Pu
 
 /** Deletes a single key. */
 export function applyDelete(
-  { txn, lessor }: ApplyContext,
+  { txn, lessor, isAwaited }: ApplyContext,
   request: rpc.DeleteRangeRequest,
 ): rpc.DeleteRangeResponse {
   const deleted = txn.delete(toByteString(request.key));
@@ -59,21 +53,24 @@ export function applyDelete(
   return {
     header: revisionHeader(txn.revision),
     deleted: deleted === undefined ? 0 : 1,
-    prevKvs: request.prevKv && deleted !== undefined ? [toRpcKeyValue(deleted)] : [],
+    prevKvs: request.prevKv && isAwaited && deleted !== undefined ? [toRpcKeyValue(deleted)] : [],
   };
 }
 
 export function* applyDeleteRange(
-  { txn, lessor }: ApplyContext,
+  { txn, lessor, isAwaited }: ApplyContext,
   request: rpc.DeleteRangeRequest,
 ): Sliced<rpc.DeleteRangeResponse> {
-  const deleted = yield* txn.deleteRange(toByteString(request.key), toByteString(request.rangeEnd));
-  yield* lessor.endTtls(txn, deleted);
-  return {
-    header: revisionHeader(txn.revision),
-    deleted: deleted.length,
-    prevKvs: request.prevKv ? yield* toRpcKeyValues(deleted, txn.budget) : [],
-  };
+  const prevKvs: rpc.DeleteRangeResponse['prevKvs'] = [];
+  const deleted = yield* txn.deleteRange(
+    toByteString(request.key),
+    toByteString(request.rangeEnd),
+    (previous) => {
+      lessor.endTtl(txn, previous.lease);
+      if (request.prevKv && isAwaited) prevKvs.push(toRpcKeyValue(previous));
+    },
+  );
+  return { header: revisionHeader(txn.revision), deleted, prevKvs };
 }
 
 /** Reads a single key. */

@@ -5,6 +5,9 @@ import type { ApplyContext, ReadContext } from './context.js';
 import { revisionHeader } from './convert.js';
 import { applyDelete, applyDeleteRange, applyGet, applyPut, applyRange, checkPut } from './kv.js';
 
+/** The most pairs, and bytes, that a comparison over a range holds at once. */
+const COMPARED_PAGE = { limit: 1_000, maxBytes: 1024 * 1024 };
+
 /** A transaction with its branches chosen, including those of nested transactions. */
 interface TxnPath {
   readonly succeeded: boolean;
@@ -58,6 +61,8 @@ function* execute(path: TxnPath, reads: ReadContext, writes?: ApplyContext): Sli
     let response: rpc.ResponseOp['response'];
     if (nested !== undefined) {
       response = { $case: 'responseTxn', value: yield* execute(nested, reads, writes) };
+    } else if (request?.$case === 'requestRange' && writes?.isAwaited === false) {
+      response = { $case: 'responseRange', value: rpc.RangeResponse.fromPartial({}) };
     } else if (request?.$case === 'requestRange') {
       const value = spansRange(operation)
         ? yield* applyRange(reads, request.value)
@@ -86,6 +91,16 @@ export function* readTxn(context: ReadContext, request: rpc.TxnRequest): Sliced<
 export function hasRanges({ compare, success, failure }: rpc.TxnRequest): boolean {
   if (compare.some(({ rangeEnd }) => rangeEnd.length > 0)) return true;
   return success.some(spansRange) || failure.some(spansRange);
+}
+
+/** The number of deletions in all branches of a transaction. */
+export function countDeletions({ success, failure }: rpc.TxnRequest): number {
+  let count = 0;
+  for (const { request } of [...success, ...failure]) {
+    if (request?.$case === 'requestDeleteRange') count++;
+    else if (request?.$case === 'requestTxn') count += countDeletions(request.value);
+  }
+  return count;
 }
 
 function spansRange({ request }: rpc.RequestOp): boolean {
@@ -122,13 +137,18 @@ function* evaluateCompares(context: ReadContext, compares: readonly rpc.Compare[
 }
 
 function* compareRange(context: ReadContext, compare: rpc.Compare): Sliced<boolean> {
-  const range = { key: toByteString(compare.key), end: toByteString(compare.rangeEnd) };
+  const [start, end] = [toByteString(compare.key), toByteString(compare.rangeEnd)];
   const keysOnly = compare.target !== rpc.Compare_CompareTarget.Value;
-  const { kvs } = yield* context.txn.range(rangeQuery(range, { keysOnly }));
-  // etcd treats an empty range like a missing key.
-  return kvs.length === 0
-    ? compareKeyValue(compare, undefined)
-    : kvs.every((kv) => compareKeyValue(compare, kv));
+  for (let key = start; ; ) {
+    const query = rangeQuery({ key, end }, { ...COMPARED_PAGE, keysOnly, skipCount: true });
+    const { kvs, more } = yield* context.txn.range(query);
+    const last = kvs.at(-1);
+    // Only the first page can be empty. etcd treats an empty range like a missing key.
+    if (last === undefined) return compareKeyValue(compare, undefined);
+    if (!kvs.every((kv) => compareKeyValue(compare, kv))) return false;
+    if (!more) return true;
+    key = `${last.key}\0`;
+  }
 }
 
 function compareKeyValue(compare: rpc.Compare, kv: KeyValue | undefined): boolean {

@@ -216,12 +216,23 @@ export class PendingProposals {
     }
   }
 
+  /** Whether a proposal of this process waits for the entry with this ID. */
+  has(id: RequestId | undefined): boolean {
+    return this.#find(id) !== undefined;
+  }
+
   /** Removes and returns the proposal that an applied entry belongs to, if this process proposed it. */
   remove(id: RequestId | undefined): Proposal | undefined {
+    const proposal = this.#find(id);
+    if (proposal !== undefined) this.#delete(proposal);
+    return proposal;
+  }
+
+  #find(id: RequestId | undefined): Proposal | undefined {
     if (id === undefined || id.boot !== this.#proposer.boot || id.member !== this.#proposer.member)
       return undefined;
     const proposal = this.#slots[this.#slotOf(id.sequence)];
-    return proposal?.sequence === id.sequence && this.#delete(proposal) ? proposal : undefined;
+    return proposal?.sequence === id.sequence ? proposal : undefined;
   }
 
   /** Removes and rejects a proposal, and counts the failure. */

@@ -103,7 +103,7 @@ export class Proposer {
     }
     const proposal = proposals.register(kind, principal, requiredTerm, clock);
     const { length } = proposal.data;
-    // The ID and the author in an entry don't count: they are longer than in etcd, whose requests must fit here too.
+    // The ID and the origin in an entry don't count: they are longer than in etcd, whose requests must fit here too.
     if (length > options.maxRequestBytes && requestBytes(kind) > options.maxRequestBytes) {
       proposals.fail(proposal, etcdError('requestTooLarge'));
     } else if (!quota.admits(kind, length)) {

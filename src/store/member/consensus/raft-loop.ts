@@ -60,7 +60,7 @@ export interface DiskWait {
  * of the event loop is handled together.
  *
  * A member without peers needs no heartbeats and no election, so it ticks only while it has work, and when a background
- * task has a deadline: see docs/decisions/0029-an-idle-member-does-not-tick.md.
+ * task has a deadline: see docs/decisions/0035-performance.md.
  */
 export class RaftLoop {
   readonly #deps: RaftLoopDeps;

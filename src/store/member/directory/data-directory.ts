@@ -73,7 +73,7 @@ export async function openDataDirectory(
   const stateDirectory = await StateDirectory.open(`${directory}/member/snap`, deps);
   const { backend } = stateDirectory;
   try {
-    // These two refuse a newer format, and so precede the first write.
+    // `readApplied` and `LocalState.open` refuse a newer format, so they must precede the first write.
     readApplied(backend);
     const localState = await LocalState.open(disk, `${directory}/member`);
     const identity = readIdentity(directory, backend);

@@ -22,13 +22,18 @@ export interface Incarnation {
   readonly boot: number;
   /** A random ID, chosen at that start. */
   readonly bootId: bigint;
+  /** `Hello.logVersion`; undefined in a record that confetd 0.1.0 has written. */
+  readonly logVersion?: number | undefined;
 }
 
 interface StoredLocalState {
   readonly caughtUp: boolean;
   /** Member ID → its newest {@link Incarnation}. `instance` is the directory ID. All IDs are in hex. */
   readonly peers: Readonly<
-    Record<string, { readonly instance: string; readonly boot: number; readonly bootId: string }>
+    Record<
+      string,
+      Pick<Incarnation, 'boot' | 'logVersion'> & { readonly instance: string; readonly bootId: string }
+    >
   >;
   readonly revisionMarks: readonly RevisionMark[];
 }
@@ -59,9 +64,9 @@ export class LocalState {
     this.#caughtUp = caughtUp;
     this.#revisionMarks = revisionMarks;
     this.#peers = new Map(
-      Object.entries(peers).map(([id, { instance, boot, bootId }]) => [
+      Object.entries(peers).map(([id, { instance, boot, bootId, logVersion }]) => [
         parseId(id),
-        { directoryId: parseId(instance), boot, bootId: parseId(bootId) },
+        { directoryId: parseId(instance), boot, bootId: parseId(bootId), logVersion },
       ]),
     );
   }
@@ -163,9 +168,9 @@ export class LocalState {
       const stored: StoredLocalState = {
         caughtUp: this.#caughtUp,
         peers: Object.fromEntries(
-          [...this.#peers].map(([id, { directoryId, boot, bootId }]) => [
+          [...this.#peers].map(([id, { directoryId, boot, bootId, logVersion }]) => [
             formatId(id),
-            { instance: formatId(directoryId), boot, bootId: formatId(bootId) },
+            { instance: formatId(directoryId), boot, bootId: formatId(bootId), logVersion },
           ]),
         ),
         revisionMarks: this.#revisionMarks,
@@ -180,7 +185,12 @@ export class LocalState {
 }
 
 function isSameIncarnation(a: Incarnation, b: Incarnation): boolean {
-  return a.directoryId === b.directoryId && a.boot === b.boot && a.bootId === b.bootId;
+  return (
+    a.directoryId === b.directoryId &&
+    a.boot === b.boot &&
+    a.bootId === b.bootId &&
+    a.logVersion === b.logVersion
+  );
 }
 
 function parseId(hex: string): bigint {

@@ -13,12 +13,12 @@ export function encodeRequest(
   principal: Principal,
   timeMs: number,
 ): Buffer {
-  const { user, certificate, account, authRevision, isInternal } = principal;
+  const { user, certificate, account, authRevision, isInternal, message } = principal;
   // No spread here: a principal may also have a `timeMs`, and V8 would copy it and then change the object's shape.
   return Request.encode({
     id,
     kind,
-    origin: { timeMs, user, certificate, account, authRevision, byMember: isInternal },
+    origin: { timeMs, user, certificate, account, authRevision, byMember: isInternal, message },
   }).finish();
 }
 

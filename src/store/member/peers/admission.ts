@@ -6,11 +6,12 @@ import type { Incarnation, LocalState, MembershipLookup } from '../directory/loc
 /** Version of the protocol between members; a peer with a higher one is rejected. */
 export const PEER_PROTOCOL = 1;
 
-/**
- * Version of the kinds of entries in the log; a peer with a lower one is rejected, because it would halt at an entry
- * that it doesn't know.
- */
-export const LOG_VERSION = 3;
+/** The newest version of the log's entries that this member applies in full. */
+export const LOG_VERSION = 4;
+/** A peer with a lower version is rejected, because it would halt at a kind of entry that it doesn't know. */
+export const MIN_LOG_VERSION = 3;
+/** A peer with a lower version applies a change without its message. */
+const MESSAGES_LOG_VERSION = 4;
 
 /** Maximum number of other members' directory IDs in a handshake message (`Hello.references`). */
 const MAX_HELLO_DIRECTORY_IDS = 64;
@@ -122,7 +123,7 @@ export class PeerAdmission {
     if (cluster.isRemoved(remote.memberId)) return HandshakeResult.REMOVED;
     if (cluster.isSingleMember()) return HandshakeResult.ALONE;
     if (!this.#belongsToCluster(remote)) return HandshakeResult.UNKNOWN_MEMBER;
-    if (remote.logVersion < LOG_VERSION) return HandshakeResult.OLDER_VERSION;
+    if (remote.logVersion < MIN_LOG_VERSION) return HandshakeResult.OLDER_VERSION;
     const known = localState.knownPeer(remote.memberId);
     if (known === undefined) return HandshakeResult.ADMITTED;
     if (known.directoryId !== remote.instance) return HandshakeResult.OTHER_INSTANCE;
@@ -145,8 +146,24 @@ export class PeerAdmission {
   }
 }
 
-function toIncarnation({ instance, boot, bootId }: Hello): Incarnation {
-  return { directoryId: instance, boot, bootId };
+/**
+ * Whether every other member kept the messages of changes when it was last seen. One that was never seen from here may
+ * be of any release, so it counts as old, unless it has never started.
+ */
+export function peersKeepMessages(
+  self: bigint,
+  cluster: Pick<RaftCluster, 'members'>,
+  localState: Pick<LocalState, 'knownPeer'>,
+): boolean {
+  return cluster.members().every(({ id, clientUrls }) => {
+    if (id === self) return true;
+    const known = localState.knownPeer(id);
+    return known === undefined ? clientUrls.length === 0 : (known.logVersion ?? 0) >= MESSAGES_LOG_VERSION;
+  });
+}
+
+function toIncarnation({ instance, boot, bootId, logVersion }: Hello): Incarnation {
+  return { directoryId: instance, boot, bootId, logVersion };
 }
 
 /**

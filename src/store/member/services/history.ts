@@ -13,12 +13,13 @@ import {
   readChanges,
   type Store,
   type StoredChange,
+  searchTime,
 } from '../../mvcc/index.js';
 import { revisionHeader } from '../apply/convert.js';
 
 /** Reads one page of the changes of a key or a range. Rejects like {@link Store.range}. */
 export async function readKeyHistory(store: Store, request: ChangesRequest): Promise<ChangesResponse> {
-  const { key, rangeEnd, revision, next, limit, since } = request;
+  const { key, rangeEnd, revision, next, limit, since, timeMs } = request;
   store.checkRevision(revision);
   const compacted = store.compactedRevision;
   // The search ends at `since` as it does at a compaction.
@@ -31,12 +32,17 @@ export async function readKeyHistory(store: Store, request: ChangesRequest): Pro
   };
   return await store.withReadView(function* (view: ReadView): Sliced<ChangesResponse> {
     const page = yield* readChanges(source, query, view.budget);
+    const timePosition =
+      timeMs === undefined
+        ? undefined
+        : yield* searchTime({ rows: store.tables, compacted }, view.revision, timeMs, view.budget);
     const members = view.table('members');
     return {
       header: revisionHeader(view.revision),
       changes: page.changes.map((change) => toKeyChange(change, members)),
       next: page.next,
       compactRevision: compacted,
+      timePosition,
     };
   });
 }

@@ -45,6 +45,8 @@ export interface RowRange {
   /** Reads from the end towards the start. */
   readonly reverse?: boolean;
   readonly keysOnly?: boolean;
+  /** Allows a large value to be left empty, which bounds the size of the result. The caller gets it by its key. */
+  readonly omitsLargeValues?: boolean;
   /** Reads the rows from the disk even if a cache has them, in order to notice damage there. */
   readonly bypassesCache?: boolean;
 }
@@ -111,7 +113,8 @@ export interface Backend {
   range(table: TableName, range: RowRange): Row[];
   /**
    * Writes one batch atomically; resolves when it is durable and visible to reads. Only one write at a time. A long
-   * batch is consumed over several event loop iterations, so its contents must not change until then. After a rejection
+   * batch is consumed over several event loop iterations, so its contents must not change until then. Reads see none
+   * of it before all of it is consumed, so its values may be read from this backend on the way. After a rejection
    * with {@link BackendFullError} the write may be retried; after any other error the state is unknown and nothing more
    * may be written.
    */

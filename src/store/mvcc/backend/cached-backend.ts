@@ -115,7 +115,7 @@ export class CachedBackend implements Backend {
     const rest = this.#backend.range(table, { ...range, start, limit: wanted });
     // A result that has reached its limit says nothing about the keys after its last row.
     const reached = rest.length === wanted ? `${rest.at(-1)?.key}\0` : copyOf(end);
-    if (!keysOnly) this.#add(spans, copyOf(start), reached, rest);
+    if (!keysOnly && !range.omitsLargeValues) this.#add(spans, copyOf(start), reached, rest);
     return rows.concat(rest);
   }
 

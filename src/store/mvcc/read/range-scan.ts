@@ -4,6 +4,7 @@ import { type Bounds, latestBounds } from '../keys.js';
 import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf } from '../record.js';
 import type { TableAccess } from '../table-access.js';
 import type { KeyRange, KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
+import type { KnownCounts } from './known-counts.js';
 import { RevisionScan } from './revision-scan.js';
 
 /**
@@ -61,6 +62,12 @@ export class RangeScan {
   #next: ByteString;
   #done = false;
   #count = 0;
+  readonly #counts: KnownCounts | undefined;
+  readonly #countsFrom: ReadonlyMap<ByteString, number> | undefined;
+  /** The final count, once the scan has met a key from which an earlier one has counted. */
+  #knownTotal: number | undefined;
+  /** The keys at which a later read may begin, this page or the next one, each with the number of keys before it. */
+  readonly #pageStarts: [key: ByteString, before: number][] = [];
   #matches = 0;
   /** Whether there are more matches than the result can hold. */
   #isTruncated = false;
@@ -69,8 +76,14 @@ export class RangeScan {
   #sliceBytes = 0;
   #chunkRows = INITIAL_CHUNK_ROWS;
 
-  /** `revision` is the revision to read at, `storeRevision` the current one. */
-  constructor(tables: TableAccess, query: RangeQuery, revision: number, storeRevision: number) {
+  /** `revision` is the revision to read at, `storeRevision` the current one. `counts` is for committed revisions only. */
+  constructor(
+    tables: TableAccess,
+    query: RangeQuery,
+    revision: number,
+    storeRevision: number,
+    counts?: KnownCounts,
+  ) {
     this.#tables = tables;
     this.#query = query;
     this.#revision = revision;
@@ -83,6 +96,8 @@ export class RangeScan {
       query.minCreateRevision !== 0 ||
       query.maxCreateRevision !== 0;
     this.#compare = comparator(query);
+    this.#counts = (query.limit > 0 || query.countOnly) && query.skipCount !== true ? counts : undefined;
+    this.#countsFrom = this.#counts?.upTo(query.end, revision);
   }
 
   get done(): boolean {
@@ -97,7 +112,9 @@ export class RangeScan {
       const limit = Math.min(this.#chunkRows, rows - visited, this.#rowsNeeded);
       visited += storeRevision === this.#revision ? this.#readLatest(limit) : this.#readVersions(limit);
       if (this.#query.skipCount === true && this.#isTruncated) this.#done = true;
+      if (this.#knownTotal !== undefined && this.#onlyCounts) this.#done = true;
     }
+    if (this.#done) this.#recordCounts();
     return visited;
   }
 
@@ -107,21 +124,42 @@ export class RangeScan {
     const kvs = limit > 0 ? this.#kvs.slice(0, limit) : this.#kvs;
     return {
       kvs: keysOnly ? kvs.map((kv) => ({ ...kv, value: EMPTY_VALUE })) : kvs,
-      count: this.#count,
+      count: this.#total,
       more: this.#isTruncated || (!countOnly && limit > 0 && this.#matches > limit),
       revision: this.#storeRevision,
     };
+  }
+
+  get #total(): number {
+    return this.#knownTotal ?? this.#count;
+  }
+
+  /** Whether further rows can change only the count. */
+  get #onlyCounts(): boolean {
+    return this.#query.countOnly || this.#isTruncated;
+  }
+
+  #countKey(key: ByteString): void {
+    const remaining = this.#knownTotal === undefined ? this.#countsFrom?.get(key) : undefined;
+    if (remaining !== undefined) this.#knownTotal = this.#count + remaining;
+    else if (this.#count === 0) this.#pageStarts.push([key, 0]);
+    this.#count++;
+  }
+
+  #recordCounts(): void {
+    for (const [key, before] of this.#pageStarts)
+      this.#counts?.add({ revision: this.#revision, key, end: this.#query.end, count: this.#total - before });
   }
 
   /**
    * Reads at the newest revision: every row of `latest` matches, and values aren't read if only the count is needed.
    */
   #readLatest(limit: number): number {
-    const keysOnly = this.#query.countOnly || this.#isTruncated;
+    const keysOnly = this.#onlyCounts;
     const { end } = this.#bounds;
     const { rows, resumeAfter } = this.#tables.chunk('latest', { start: this.#next, end, limit, keysOnly });
     for (const { key, value } of rows) {
-      if (keysOnly) this.#count++;
+      if (keysOnly) this.#countKey(key);
       else this.#visit(key, value);
     }
     this.#adaptChunkSize(rows);
@@ -164,13 +202,13 @@ export class RangeScan {
   }
 
   #visit(key: ByteString, record: Buffer): void {
-    this.#count++;
-    const { countOnly, limit, keysOnly } = this.#query;
-    // Further rows can change only the count.
-    if (countOnly || this.#isTruncated || !this.#matchesFilters(record)) return;
+    this.#countKey(key);
+    const { limit, keysOnly } = this.#query;
+    if (this.#onlyCounts || !this.#matchesFilters(record)) return;
     this.#matches++;
     if (this.#compare === undefined && this.#isFull) {
       this.#isTruncated = true;
+      this.#pageStarts.push([key, this.#count - 1]);
       return;
     }
     const byValue = this.#query.target === 'value' && this.#compare !== undefined;

@@ -2,6 +2,7 @@ import { type ByteString, etcdError, type SliceBudget, type Sliced } from '../..
 import type { RowReads, TableAccess } from '../table-access.js';
 import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
 import type { AuxiliaryTable, WriteTxn } from '../write-txn.js';
+import type { KnownCounts } from './known-counts.js';
 import { RangeScan, scanInSlices, singleKeyResult } from './range-scan.js';
 import { keyValueAt } from './single-key.js';
 
@@ -14,6 +15,7 @@ export interface ReadView extends Pick<WriteTxn, 'revision' | 'budget' | 'get' |
 /** The part of the store that a view reads. */
 export interface ViewSource {
   readonly tables: TableAccess;
+  readonly counts: KnownCounts;
   table(name: AuxiliaryTable): RowReads;
   readonly revision: number;
   readonly compactedRevision: number;
@@ -46,7 +48,8 @@ export class RevisionView implements ReadView {
 
   *range(query: RangeQuery): Sliced<RangeResult> {
     if (query.end === '') return this.rangeSingleKey(query);
-    const scan = new RangeScan(this.#store.tables, query, this.#resolveRevision(query), this.revision);
+    const { tables, counts } = this.#store;
+    const scan = new RangeScan(tables, query, this.#resolveRevision(query), this.revision, counts);
     return yield* scanInSlices(scan, this.budget, this.#store);
   }
 

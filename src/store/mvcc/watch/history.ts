@@ -3,11 +3,12 @@ import { StoredEvent_Previous, type V2Record } from '../../../proto/generated/st
 import { readOrigin } from '../authors.js';
 import type { Row } from '../backend/backend.js';
 import { type DecodedEvent, decodeEvent, deletedKeyValue } from '../events.js';
-import { eventKey, pastKey, revisionOfEvent } from '../keys.js';
+import { eventKey, revisionOfEvent } from '../keys.js';
+import { type Deletion, DeletionEvent } from '../live-event.js';
 import { decodeRecord } from '../record.js';
 import type { Tables } from '../tables.js';
 import type { KeyValue, Origin, StoreEvent } from '../types.js';
-import { type Run, recordAt } from '../versions.js';
+import { pairEndedAt, type Run, recordAt } from '../versions.js';
 import type { EventSource, EventView } from './event-view.js';
 
 /** The part of the store from which past events are read. */
@@ -77,6 +78,7 @@ export class RevisionReader {
   readonly #view: EventView;
   #from: ByteString;
   #first: EventSource | undefined;
+  #deletion: Deletion | undefined;
 
   constructor(store: HistorySource, view: EventView, revision: number) {
     this.revision = revision;
@@ -96,11 +98,28 @@ export class RevisionReader {
     const end = eventKey(this.revision + 1, 0);
     const rows = this.#tables.range('events', { start: this.#from, end, limit });
     this.#from = `${rows.at(-1)?.key ?? this.#from}\0`;
-    const events = rows.map(({ value }) => new PastEvent(this.#store, this.revision, decodeEvent(value)));
+    const events = rows.map(({ value }) => this.#toEvent(decodeEvent(value)));
     this.#first ??= events[0];
     const first = this.#first;
     return first === undefined ? [] : events.filter((event) => this.#view.isVisible(event, first));
   }
+
+  /** A watcher gets all events of the revision at once, so a deletion takes the small form if that can express it. */
+  #toEvent(record: DecodedEvent): EventSource {
+    const { type, key, previous, expired, v2, timeMs } = record;
+    const hasRevisionFields = v2 !== undefined || timeMs !== 0;
+    const [store, revision] = [this.#store, this.revision];
+    if (type !== 'delete' || previous !== StoredEvent_Previous.VERSION_AND_RUN || hasRevisionFields)
+      return new PastEvent(store, revision, record);
+    if (this.#deletion?.expired !== expired)
+      this.#deletion = { revision, expired, previous: (deleted) => readPrevious(store, revision, deleted) };
+    return new DeletionEvent(key, this.#deletion);
+  }
+}
+
+/** The pair that a revision replaced or deleted; undefined if it is compacted. */
+function readPrevious(store: HistorySource, revision: number, key: ByteString): KeyValue | undefined {
+  return revision - 1 < store.compactedRevision ? undefined : pairEndedAt(store.tables, key, revision);
 }
 
 class PastEvent implements EventSource, StoreEvent {
@@ -149,11 +168,10 @@ class PastEvent implements EventSource, StoreEvent {
   }
 
   previous(): KeyValue | undefined {
-    const { tables, compactedRevision } = this.#store;
     const { key, previous } = this.#record;
-    if (previous === StoredEvent_Previous.NONE || this.#revision - 1 < compactedRevision) return undefined;
-    const record = tables.get('past', pastKey(this.#revision, key));
-    return record === undefined ? undefined : decodeRecord(key, record);
+    return previous === StoredEvent_Previous.NONE
+      ? undefined
+      : readPrevious(this.#store, this.#revision, key);
   }
 
   #read(): KeyValue {

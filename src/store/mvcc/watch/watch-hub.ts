@@ -1,5 +1,5 @@
 import type { Clock } from '../../../lib/io/index.js';
-import type { LiveEvent } from '../events.js';
+import type { LiveEvent } from '../live-event.js';
 import type { Watcher, WatchSink, WatchSpec } from '../types.js';
 import { type EventSource, type EventView, KEYS, PATHS } from './event-view.js';
 import { type HistorySource, readHistory } from './history.js';

@@ -43,6 +43,7 @@ export class BoltReader {
   readonly #meta: Meta;
   readonly #roots: ReadonlyMap<string, Buffer>;
   #window: { readonly start: number; readonly bytes: Buffer } = { start: 0, bytes: Buffer.alloc(0) };
+  #pagesRead = 0;
 
   private constructor(file: ReadOnlyFile, meta: Meta, roots: ReadonlyMap<string, Buffer>) {
     this.#file = file;
@@ -76,6 +77,11 @@ export class BoltReader {
   /** Size of the database in bytes, including free pages. */
   get bytes(): number {
     return this.#meta.pages * this.#meta.pageBytes;
+  }
+
+  /** The share of the pages that has been read, from 0 to 1. Free pages are never read. */
+  get fractionRead(): number {
+    return Math.min(1, this.#pagesRead / this.#meta.pages);
   }
 
   /** Names of the buckets, in order. */
@@ -129,6 +135,7 @@ export class BoltReader {
     const span = header.overflow + 1;
     if (header.page !== page || page + span > pages || span * pageBytes > MAX_SPAN_BYTES)
       throw corruptPageError(page);
+    this.#pagesRead += span;
     return span === 1 ? head : await this.#bytes(page * pageBytes, span * pageBytes);
   }
 

@@ -1,4 +1,30 @@
-import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import { ConfetdError, codeOfStatus, type ErrorCode, messageOf, systemCode } from '../../../lib/index.js';
+import type { CallFailure } from './outgoing-call.js';
+
+/** The codes that members send as a gRPC status. Any other one comes from something between them. */
+const PEER_CODES: readonly ErrorCode[] = [
+  'invalid_argument',
+  'resource_exhausted',
+  'unimplemented',
+  'internal',
+  'data_loss',
+];
+
+/** Explains why a call to a peer has failed. */
+export function peerCallError(url: string, failure: CallFailure): ConfetdError {
+  if (failure.type === 'status') {
+    const code = codeOfStatus(failure.status);
+    return new ConfetdError(PEER_CODES.includes(code) ? code : 'unavailable', `${url}: ${failure.message}`);
+  }
+  if (failure.type === 'invalidResponse')
+    return new ConfetdError('unavailable', `${url} sent an invalid response: ${failure.message}`);
+  const { httpStatus = 200, cause = 'the connection was closed' } = failure;
+  if (httpStatus === 200) return connectError(url, cause);
+  return new ConfetdError(
+    'unavailable',
+    `${url} returned HTTP status ${httpStatus}: it is not a confetd member`,
+  );
+}
 
 /** Explains why a peer could not be reached. */
 export function connectError(url: string, error: unknown): ConfetdError {

@@ -5,7 +5,7 @@ import { ConfetdError } from '../../../lib/index.js';
 import { type Clock, KeepAlive } from '../../../lib/io/index.js';
 import { type ClientTlsOptions, serverName } from '../../../lib/net/index.js';
 import { keepAliveLimits, type PeerLimits } from '../limits.js';
-import { connectError } from './connect-error.js';
+import { connectError, peerCallError } from './connect-error.js';
 import { type CalledMethod, OutgoingCall } from './outgoing-call.js';
 import { parsePeerUrl } from './peer-url.js';
 
@@ -72,7 +72,11 @@ export class PeerSession {
   call<Request, Response>(method: CalledMethod<Request, Response>): OutgoingCall<Request, Response> {
     if (!this.isOpen)
       throw this.#failure ?? new ConfetdError('unavailable', `${this.url}: the connection was closed`);
-    return new OutgoingCall(this.#session, method, this.url, this.#maxBytes);
+    return new OutgoingCall(method, {
+      open: (headers) => this.#session.request(headers, { endStream: false }),
+      maxBytes: this.#maxBytes,
+      errorOf: (failure) => peerCallError(this.url, failure),
+    });
   }
 
   /** Resets the keepalive timer; must be called when the peer shows that it is alive. */

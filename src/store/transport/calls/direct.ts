@@ -9,7 +9,7 @@ import { type ConnectDeps, connectSocket } from './dial.js';
 
 /*
  * A direct connection carries the message batches of one stream with gRPC's framing but without HTTP/2, which would
- * take most of the CPU time of a small batch (docs/decisions/0012). It begins as an HTTP/1.1 upgrade (RFC 9110, section
+ * take most of the CPU time of a small batch (docs/decisions/0035). It begins as an HTTP/1.1 upgrade (RFC 9110, section
  * 7.8). The ticket, a token that the peer issued in the handshake, ties the connection to its gRPC stream.
  */
 

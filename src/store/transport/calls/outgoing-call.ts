@@ -1,12 +1,12 @@
 import {
-  type ClientHttp2Session,
   type ClientHttp2Stream,
   constants,
   type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
 } from 'node:http2';
-import { ConfetdError, type ErrorCode, messageOf } from '../../../lib/index.js';
+import { unescape as percentDecoded } from 'node:querystring';
+import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { framed, MessageReader } from '../../../proto/index.js';
-import { connectError } from './connect-error.js';
 
 /** A method of the generated service. */
 export interface CalledMethod<Request, Response> {
@@ -15,51 +15,73 @@ export interface CalledMethod<Request, Response> {
   readonly responseDeserialize: (bytes: Buffer) => Response;
 }
 
-/** A gRPC call to a peer. */
+export type CallFailure =
+  /** The server has ended the call with a status other than OK. */
+  | { readonly type: 'status'; readonly status: number; readonly message: string }
+  | { readonly type: 'invalidResponse'; readonly message: string }
+  /** The call has ended without a status, or with fewer responses than were awaited. */
+  | { readonly type: 'incomplete'; readonly httpStatus?: number; readonly cause?: unknown };
+
+export interface CallOptions<Response> {
+  /** Opens a stream with these headers, and any of the caller's own. */
+  readonly open: (headers: OutgoingHttpHeaders) => ClientHttp2Stream;
+  /** Limits the size of each response. */
+  readonly maxBytes: number;
+  readonly errorOf: (failure: CallFailure) => ConfetdError;
+  /** Receives the responses in place of {@link OutgoingCall.next}. */
+  readonly onResponse?: (response: Response) => void;
+}
+
+/** A gRPC call of a member to its peer, or of a proxy to a member. Decision 11 says why grpc-js doesn't make these. */
 export class OutgoingCall<Request, Response> {
   /** Resolves when the call ends, with undefined for success. Never rejects. */
   readonly ended: Promise<ConfetdError | undefined>;
   readonly #stream: ClientHttp2Stream;
   readonly #method: CalledMethod<Request, Response>;
-  readonly #url: string;
-  readonly #reader: MessageReader;
-  #status: ConfetdError | null | undefined;
-  #failure: unknown;
+  readonly #errorOf: CallOptions<Response>['errorOf'];
   #resolveNext: ((response: Response) => void) | undefined;
   #buffered: Response[] = [];
 
-  /** `maxBytes` limits the size of each response; `url` is the peer's, for error messages. */
   constructor(
-    session: ClientHttp2Session,
     method: CalledMethod<Request, Response>,
-    url: string,
-    maxBytes: number,
+    { open, maxBytes, errorOf, onResponse = (response) => this.#deliver(response) }: CallOptions<Response>,
   ) {
+    const stream = open({
+      ':method': 'POST',
+      ':path': method.path,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+    });
+    this.#stream = stream;
     this.#method = method;
-    this.#url = url;
-    this.#reader = new MessageReader(maxBytes);
-    this.#stream = session.request(
-      {
-        ':method': 'POST',
-        ':path': method.path,
-        'content-type': 'application/grpc+proto',
-        te: 'trailers',
-      },
-      { endStream: false },
-    );
-    const onHeaders = (headers: IncomingHttpHeaders): void => {
-      this.#status ??= parseStatus(headers, url);
-    };
-    this.#stream.on('response', onHeaders);
-    this.#stream.on('trailers', onHeaders);
-    this.#stream.on('data', (chunk: Buffer) => this.#onData(chunk));
-    // If the peer has ended the call, it doesn't need any more data.
-    this.#stream.on('end', () => this.#stream.close(constants.NGHTTP2_CANCEL));
-    this.#stream.on('error', (error) => {
-      this.#failure ??= error;
+    this.#errorOf = errorOf;
+    const reader = new MessageReader(maxBytes);
+    const headers: IncomingHttpHeaders = {};
+    let invalid: CallFailure | undefined;
+    let cause: unknown;
+    for (const event of ['response', 'trailers'])
+      stream.on(event, (received: IncomingHttpHeaders) => Object.assign(headers, received));
+    stream.on('data', (chunk: Buffer) => {
+      try {
+        for (const bytes of reader.read(chunk))
+          if (!stream.destroyed) onResponse(method.responseDeserialize(bytes));
+      } catch (error) {
+        invalid = { type: 'invalidResponse', message: messageOf(error) };
+        this.cancel();
+      }
+    });
+    // A server that has ended the call doesn't need any more data.
+    stream.on('end', () => {
+      if (!stream.writableFinished) stream.close(constants.NGHTTP2_CANCEL);
+    });
+    stream.on('error', (error) => {
+      cause ??= error;
     });
     this.ended = new Promise((resolve) => {
-      this.#stream.on('close', () => resolve(this.#finalError()));
+      stream.on('close', () => {
+        const failure = invalid ?? failureOf(headers, cause);
+        resolve(failure && errorOf(failure));
+      });
     });
   }
 
@@ -99,6 +121,12 @@ export class OutgoingCall<Request, Response> {
     this.#stream.end();
   }
 
+  /** Stops or continues reading responses. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused) this.#stream.pause();
+    else this.#stream.resume();
+  }
+
   /** Aborts the call. */
   cancel(): void {
     this.#stream.close(constants.NGHTTP2_CANCEL);
@@ -111,71 +139,27 @@ export class OutgoingCall<Request, Response> {
     if (response !== undefined) return Promise.resolve(response);
     return new Promise((resolve, reject) => {
       this.#resolveNext = resolve;
-      void this.ended.then((error) =>
-        reject(error ?? new ConfetdError('unavailable', `${this.#url}: the call ended without a response`)),
-      );
+      void this.ended.then((error) => {
+        if (this.#resolveNext === resolve) reject(error ?? this.#errorOf({ type: 'incomplete' }));
+      });
     });
   }
 
-  #onData(chunk: Buffer): void {
-    try {
-      for (const bytes of this.#reader.read(chunk)) {
-        const response = this.#method.responseDeserialize(bytes);
-        const resolveNext = this.#resolveNext;
-        this.#resolveNext = undefined;
-        if (resolveNext !== undefined) resolveNext(response);
-        // None of our methods returns more than one response at a time.
-        else if (this.#buffered.length === 0) this.#buffered.push(response);
-        else throw new ConfetdError('invalid_argument', 'more responses than requested');
-      }
-    } catch (error) {
-      this.#failure = new ConfetdError(
-        'unavailable',
-        `${this.#url} sent an invalid response: ${messageOf(error)}`,
-      );
-      this.cancel();
-    }
-  }
-
-  #finalError(): ConfetdError | undefined {
-    if (this.#failure instanceof ConfetdError) return this.#failure;
-    if (this.#status instanceof ConfetdError) return this.#status;
-    if (this.#status === null) return undefined;
-    if (this.#failure !== undefined) return connectError(this.#url, this.#failure);
-    return new ConfetdError('unavailable', `${this.#url}: the connection was closed`);
+  #deliver(response: Response): void {
+    const resolveNext = this.#resolveNext;
+    this.#resolveNext = undefined;
+    if (resolveNext !== undefined) resolveNext(response);
+    // No method between peers returns more than one response at a time.
+    else if (this.#buffered.length === 0) this.#buffered.push(response);
+    else throw new ConfetdError('invalid_argument', 'more responses than requested');
   }
 }
 
-/** Error codes for the gRPC statuses that members use (grpc/doc/statuscodes.md). */
-const CODES: Readonly<Record<string, ErrorCode>> = {
-  '3': 'invalid_argument',
-  '8': 'resource_exhausted',
-  '12': 'unimplemented',
-  '13': 'internal',
-  '15': 'data_loss',
-};
-
-/** The status of a call according to its headers or trailers: null for OK, undefined if they contain no status. */
-function parseStatus(headers: IncomingHttpHeaders, url: string): ConfetdError | null | undefined {
-  const httpStatus = headers[':status'];
-  const status = headers['grpc-status'];
-  if (status === '0') return null;
-  if (typeof status !== 'string') {
-    if (httpStatus === undefined || Number(httpStatus) === 200) return undefined;
-    return new ConfetdError(
-      'unavailable',
-      `${url} returned HTTP status ${String(httpStatus)}: it is not a confetd member`,
-    );
-  }
-  const text = headers['grpc-message'];
-  const message = typeof text === 'string' ? percentDecode(text) : `gRPC status ${status}`;
-  return new ConfetdError(CODES[status] ?? 'unavailable', `${url}: ${message}`);
-}
-
-function percentDecode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+/** Undefined if the headers and trailers of a call have the status OK. */
+function failureOf(headers: IncomingHttpHeaders, cause: unknown): CallFailure | undefined {
+  const { 'grpc-status': status, 'grpc-message': message = `gRPC status ${String(status)}` } = headers;
+  if (status === undefined)
+    return { type: 'incomplete', httpStatus: Number(headers[':status'] ?? 200), cause };
+  if (status === '0') return undefined;
+  return { type: 'status', status: Number(status), message: percentDecoded(String(message)) };
 }

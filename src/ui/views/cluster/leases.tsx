@@ -21,7 +21,7 @@ export function Leases() {
   const readable = session.value?.access.readable ?? [];
   const { value, error } = useAsync(
     async () => ({
-      ...(await fetchLeases(searchedRanges(readable, encodeUtf8(prefix.value)))),
+      ...(await fetchLeases(searchedRanges(readable, encodeUtf8(prefix.value.trim())))),
       at: serverTime(),
     }),
     [prefix.value, refreshCount.value, JSON.stringify(readable)],

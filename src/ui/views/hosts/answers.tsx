@@ -1,14 +1,23 @@
-import { signal } from '@preact/signals';
+import { signal, useSignalEffect } from '@preact/signals';
 import { displayOutput } from '../../api/bytes.js';
 import type { HostAnswer } from '../../api/controls.js';
 import { refreshSoon } from '../../live.js';
+import { hasRecovered } from '../../model/host.js';
 import { formatList } from '../../model/text.js';
+import { hosts } from '../../state.js';
 import { errorMessage } from '../hooks.js';
+
+interface Line {
+  readonly text: string;
+  readonly isFailure: boolean;
+}
 
 interface Outcome {
   /** The label of the button. */
   readonly title: string;
-  readonly lines: readonly { readonly text: string; readonly isFailure: boolean }[];
+  readonly answers: readonly HostAnswer[];
+  /** Why there are no answers. */
+  readonly note?: Line;
 }
 
 /** The outcome is kept outside of the card, which disappears as soon as a host begins to work on the file. */
@@ -16,16 +25,31 @@ const outcome = signal<Outcome | undefined>(undefined);
 
 /** Shows the answers of the hosts to a command once they arrive. */
 export async function showAnswers(title: string, answers: Promise<readonly HostAnswer[]>): Promise<void> {
-  outcome.value = { title, lines: [{ text: 'Waiting for an answer …', isFailure: false }] };
-  const lines = await answers.then(toLines, (error: unknown) => [
-    { text: errorMessage(error), isFailure: true },
-  ]);
-  outcome.value = { title, lines };
+  outcome.value = { title, answers: [], note: { text: 'Waiting for an answer …', isFailure: false } };
+  outcome.value = await answers.then(
+    (all) => ({ title, answers: all }),
+    (error: unknown) => ({ title, answers: [], note: { text: errorMessage(error), isFailure: true } }),
+  );
   refreshSoon();
 }
 
+const RECOVERED = 'up to date now';
+
+/** Replaces the answer "retrying" once the host has recovered. Returns any other answer as it is. */
+function withResult(one: HostAnswer): HostAnswer {
+  const {
+    host,
+    control: { action, dest },
+    answer,
+  } = one;
+  if (action !== 'retry' || answer?.state !== 'done' || answer.text.startsWith(RECOVERED)) return one;
+  const view = hosts.value.find((other) => other.host.name === host);
+  if (view === undefined || !hasRecovered(view, dest)) return one;
+  return { ...one, answer: { ...answer, text: dest === undefined ? RECOVERED : `${RECOVERED}: ${dest}` } };
+}
+
 /** Hosts that give the same answer share a line. Failures come first. */
-function toLines(answers: readonly HostAnswer[]): Outcome['lines'] {
+function toLines(answers: readonly HostAnswer[]): readonly Line[] {
   const groups = new Map<string, { readonly hosts: string[]; readonly isFailure: boolean }>();
   for (const { host, answer } of answers) {
     const text = answer?.text ?? 'no answer, so the command may not have been carried out';
@@ -34,12 +58,19 @@ function toLines(answers: readonly HostAnswer[]): Outcome['lines'] {
     groups.set(text, group);
   }
   return [...groups]
-    .map(([text, { hosts, isFailure }]) => ({ text: `${formatList(hosts)}: ${text}`, isFailure }))
+    .map(([text, group]) => ({ text: `${formatList(group.hosts)}: ${text}`, isFailure: group.isFailure }))
     .sort((a, b) => Number(b.isFailure) - Number(a.isFailure));
 }
 
 /** What the hosts have answered to the user's last command. */
 export function Answers() {
+  // The result is stored, so that a later failure doesn't bring "retrying" back.
+  useSignalEffect(() => {
+    const { value: shown } = outcome;
+    const answers = shown?.answers.map(withResult) ?? [];
+    if (shown && answers.some((one, index) => one !== shown.answers[index]))
+      outcome.value = { ...shown, answers };
+  });
   const { value } = outcome;
   if (value === undefined) return null;
   const dismiss = () => {
@@ -49,7 +80,7 @@ export function Answers() {
     <div class="answers">
       <div role="status">
         <b>{value.title}</b>
-        {value.lines.map(({ text, isFailure }) => (
+        {(value.note ? [value.note] : toLines(value.answers)).map(({ text, isFailure }) => (
           <p key={text} class={isFailure ? 'failed' : undefined}>
             {displayOutput(text)}
           </p>

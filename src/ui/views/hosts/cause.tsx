@@ -1,4 +1,4 @@
-import type { ChangeSummary, Occurrence } from '../../../fleet/index.js';
+import type { ChangeSummary, HostProblem } from '../../../fleet/index.js';
 import { authorName, authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import { encodeUtf8 } from '../../api/bytes.js';
 import { changes } from '../../state.js';
@@ -6,7 +6,11 @@ import { KeyLink } from '../key-link.js';
 import { Time } from '../time.js';
 
 /** Shows which change caused a problem, and when. A change that merely waits, as during a pause, isn't shown. */
-export function CausingChange({ occurrence: { state, reason, cause } }: { readonly occurrence: Occurrence }) {
+export function CausingChange({
+  occurrence: { state, reason, cause },
+}: {
+  readonly occurrence: HostProblem;
+}) {
   const isAtFault = state === 'failed' || reason.steps?.some(({ command }) => command === 'rollback');
   if (cause === undefined || !isAtFault) return null;
   const at = cause.at || findRecentChange(cause)?.at;

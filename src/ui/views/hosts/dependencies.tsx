@@ -4,6 +4,7 @@ import { displayLine, encodeUtf8 } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import { fetchHistory } from '../../api/history.js';
 import { type FileDetails, toState } from '../../api/render.js';
+import { changes } from '../../state.js';
 import { useAsync } from '../hooks.js';
 import { KeyLink } from '../key-link.js';
 import { Time } from '../time.js';
@@ -24,12 +25,16 @@ export function FileDependencies({ details }: { readonly details: FileDetails })
     <section>
       <h2>Dependencies</h2>
       <ul class="list">
-        {keys?.list?.map(({ key = '', exists }) => (
+        {keys?.list?.map(({ key = '', exists, revision }) => (
           <li key={key}>
             <KeyLink name={encodeUtf8(key)} />
             {noteUnlessCause(
               key,
-              exists ? <LastChangeTime key={causes.join()} name={key} /> : <small>doesn't exist</small>,
+              exists ? (
+                <LastChangeTime name={key} revision={toNumber(revision)} />
+              ) : (
+                <small>doesn't exist</small>
+              ),
             )}
           </li>
         ))}
@@ -80,8 +85,11 @@ function revisionSuffix(revision: number): string {
   return revision > 0 ? `, revision ${revision.toLocaleString('en')}` : '';
 }
 
-function LastChangeTime({ name }: { readonly name: string }) {
-  const { value } = useAsync(() => fetchHistory({ key: encodeUtf8(name), end: '' }, 1), []);
+function LastChangeTime({ name, revision }: { readonly name: string; readonly revision: number }) {
+  const key = encodeUtf8(name);
+  // The details may have been fetched before the renderer saw the change.
+  const newest = changes.value?.find((change) => change.key === key)?.revision;
+  const { value } = useAsync(() => fetchHistory({ key, end: '' }, 1), [revision, newest]);
   const [change] = value?.changes ?? [];
   if (change?.at === undefined) return null;
   return (

@@ -1,12 +1,11 @@
 import { useSignal } from '@preact/signals';
+import { inKeyRanges } from '../../../backends/index.js';
 import { shellOperand } from '../../../lib/text/index.js';
-import { isProblem, stateText } from '../../../proto/index.js';
-import { inKeyRanges } from '../../../render/backends/index.js';
+import type { ResourceStatus } from '../../../proto/generated/render.js';
+import { stateName, stateText } from '../../../proto/index.js';
 import { decodeUtf8, displayOutput } from '../../api/bytes.js';
 import { decode } from '../../api/decode.js';
-import { toNumber } from '../../api/gateway.js';
 import { type FileDetails, fetchFileWithTexts, toState } from '../../api/render.js';
-import { parseUnifiedDiff } from '../../model/diff.js';
 import { fileBadge, type HostView } from '../../model/host.js';
 import { declaredPath } from '../../model/paths.js';
 import { copiesOf } from '../../model/places.js';
@@ -15,13 +14,12 @@ import { baseName, capitalize } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { changes, hosts, isServingHost, localStatus } from '../../state.js';
 import { BadgeIcon, StatusBadge } from '../badge.js';
-import { Diff } from '../diff.js';
+import { HiddenFiles } from '../hidden.js';
 import { useAsync } from '../hooks.js';
-import { PRIVATE_DIFF_NOTICE, SENSITIVE_DIFF_NOTICE } from '../keys/preview.js';
-import { MaskedDiff } from '../masked.js';
 import { CausingChange } from './cause.js';
 import { Commands } from './commands.js';
 import { FileDependencies } from './dependencies.js';
+import { FileChange } from './file-change.js';
 import { FileHistory } from './history.js';
 import { Warning } from './problems.js';
 import { NextSteps } from './steps.js';
@@ -37,6 +35,9 @@ interface FileProps {
 export function FilePage({ name, dest }: FileProps) {
   const view = hosts.value.find(({ host }) => host.name === name);
   if (view === undefined) return <h1>There is no host named {name}</h1>;
+  const local = isServingHost(name)
+    ? localStatus.value?.resources.find((file) => file.dest === dest)
+    : undefined;
   return (
     <>
       <section>
@@ -54,10 +55,12 @@ export function FilePage({ name, dest }: FileProps) {
           {name} {view.isUnknown ? "can't report without a majority" : 'has stopped reporting'}, so the state
           of this file is unknown.
         </p>
-      ) : isServingHost(name) ? (
-        <LocalFile view={view} dest={dest} />
+      ) : local !== undefined ? (
+        <LocalFile view={view} file={local} />
+      ) : view.status !== undefined ? (
+        <UnlistedFile view={view} />
       ) : (
-        <RemoteFile view={view} dest={dest} />
+        <ReportedFile view={view} dest={dest} />
       )}
     </>
   );
@@ -112,18 +115,31 @@ interface HostFileProps {
   readonly dest: string;
 }
 
-/** A file of another host: its reported state, and the command that shows its details there. */
-function RemoteFile({ view, dest }: HostFileProps) {
+/** A path that the serving host's status lacks. */
+function UnlistedFile({ view }: Pick<HostFileProps, 'view'>) {
+  const { hidden = 0, filesKnown } = view.status ?? {};
   const { name } = view.host;
-  const badge = fileBadge(view, dest);
-  const isKnown = badge !== 'unknown' && (view.badges.has(dest) || view.files.includes(dest));
+  if (!filesKnown) return <p>{name} doesn't know all of its files yet.</p>;
+  if (hidden === 0) return <p>confetd manages no such file on {name}.</p>;
+  return (
+    <section>
+      <p>The state of this file is unknown: {name} has no such file, or you may not see it.</p>
+      <HiddenFiles view={view} />
+    </section>
+  );
+}
+
+/** A file that the page knows only from a report: its state, and the command that shows its details. */
+function ReportedFile({ view, dest }: HostFileProps) {
+  const { name } = view.host;
+  const isKnown = fileBadge(view, dest) !== 'unknown' && (view.badges.has(dest) || view.files.includes(dest));
   const pattern = declaredPath(view.files, dest);
   return (
     <div class="columns">
       <div>
         {isKnown ? (
           <FileState view={view} dest={dest} />
-        ) : pattern !== dest && badge === 'up_to_date' ? (
+        ) : pattern !== dest && fileBadge(view, pattern) === 'up_to_date' ? (
           <p>
             {name} reports no problem with this file, but doesn't say which files of <code>{pattern}</code> it
             has.
@@ -135,10 +151,17 @@ function RemoteFile({ view, dest }: HostFileProps) {
       <aside>
         <section>
           <h2>Details</h2>
-          <p>
-            The file, its template and its history are available only on {name}. If that host is a member, its
-            own page shows them. Or run there:
-          </p>
+          {isServingHost(name) ? (
+            <p>
+              The file, its template and its history are only for a user who may read all of its keys. Or run
+              on {name}, as root:
+            </p>
+          ) : (
+            <p>
+              The file, its template and its history are available only on {name}. If that host is a member,
+              its own page shows them. Or run there:
+            </p>
+          )}
           <Commands lines={[`confetctl why --local ${shellOperand(dest)}`]} />
         </section>
       </aside>
@@ -147,22 +170,19 @@ function RemoteFile({ view, dest }: HostFileProps) {
 }
 
 /** A file of the serving host, whose details the page can fetch. */
-function LocalFile({ view, dest }: HostFileProps) {
+function LocalFile({ view, file }: { readonly view: HostView; readonly file: ResourceStatus }) {
   const { name } = view.host;
   const refreshCount = useSignal(0);
   // The details are fetched again when the file's state changes, not for every revision.
-  const {
-    subtrees = [],
-    status,
-    swaps,
-    drifts,
-  } = localStatus.value?.resources.find((file) => file.dest === dest) ?? {};
+  const { dest, subtrees, status, swaps, drifts, renders } = file;
   const newest =
     changes.value?.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''))?.revision ?? 0;
   const hasApplied = (status?.appliedRevision ?? 0) >= newest;
   const stateKey = JSON.stringify([status?.reason, status?.warnings]);
   // A change of the template or a repair rewrites the file without a change of keys.
-  const inputs = [newest, hasApplied, stateKey, swaps, drifts, refreshCount.value];
+  // Each render of a file that is held back may give another diff. Fetching the details of a failed one repeats its check.
+  const heldRenders = ['up_to_date', 'failed'].includes(stateName(status)) ? 0 : renders;
+  const inputs = [newest, hasApplied, stateKey, swaps, drifts, heldRenders, refreshCount.value];
   const { value: details, error } = useAsync(() => fetchFileWithTexts(dest), inputs);
   const refresh = () => {
     refreshCount.value++;
@@ -170,7 +190,7 @@ function LocalFile({ view, dest }: HostFileProps) {
   return (
     <div class="columns">
       <div>
-        <FileState view={view} dest={dest} details={details} />
+        <FileState view={view} dest={dest} file={file} details={details} />
         {error !== '' && (
           <p class="alert" role="alert">
             The details couldn't be loaded: {error}{' '}
@@ -180,7 +200,7 @@ function LocalFile({ view, dest }: HostFileProps) {
           </p>
         )}
         {details === undefined && error === '' && <p class="muted">Loading …</p>}
-        {details !== undefined && <LastChange details={details} />}
+        {details !== undefined && <FileChange details={details} />}
         {details !== undefined && <FileTexts details={details} />}
       </div>
       {details !== undefined && (
@@ -194,15 +214,17 @@ function LocalFile({ view, dest }: HostFileProps) {
 }
 
 interface FileStateProps extends HostFileProps {
+  /** Both are only known for a file of the serving host. */
+  readonly file?: ResourceStatus;
   readonly details?: FileDetails | undefined;
 }
 
-function FileState({ view, dest, details }: FileStateProps) {
-  const problem = problemOfFile(view, dest, isServingHost(view.host.name) ? localStatus.value : undefined);
+function FileState({ view, dest, file, details }: FileStateProps) {
+  const problem = problemOfFile(view, dest, file && localStatus.value);
   const { status, service } = details?.status ?? {};
   if (problem === undefined) {
     // The details may be newer than the host's report.
-    const badge = status === undefined ? fileBadge(view, dest) : toState(status);
+    const badge = status ? toState(status) : file ? stateName(file.status) : fileBadge(view, dest);
     const reason = status?.reason?.message;
     const reported = view.details?.warnings ?? [];
     const warnings =
@@ -239,38 +261,6 @@ function FileState({ view, dest, details }: FileStateProps) {
         </>
       )}
       <NextSteps cause={problem} />
-    </section>
-  );
-}
-
-function LastChange({ details }: { readonly details: FileDetails }) {
-  const { diff = '', diff_is_private: isDiffPrivate, sensitive, subtrees, status, reconciles = [] } = details;
-  const isUnapplied = isProblem(toState(status?.status));
-  const title = isUnapplied ? 'Unapplied change' : 'Last change';
-  const written = reconciles.find((reconcile) => reconcile.written && toState(reconcile) === 'up_to_date');
-  return (
-    <section>
-      <h2>
-        {title}{' '}
-        {!isUnapplied && written !== undefined && (
-          <small>revision {toNumber(written.revision).toLocaleString('en')}</small>
-        )}
-      </h2>
-      {diff !== '' ? (
-        <MaskedDiff subtrees={subtrees}>
-          <Diff lines={parseUnifiedDiff(diff)} label={title} />
-        </MaskedDiff>
-      ) : (
-        <p class="muted">
-          {sensitive
-            ? SENSITIVE_DIFF_NOTICE
-            : isDiffPrivate
-              ? PRIVATE_DIFF_NOTICE
-              : status?.status?.reason?.code === 'Modified'
-                ? 'There is no diff of this edit.'
-                : "The file hasn't changed since confetd was started, or the diff is too long."}
-        </p>
-      )}
     </section>
   );
 }

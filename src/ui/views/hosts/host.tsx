@@ -1,11 +1,13 @@
+import { allOccurrences } from '../../../fleet/index.js';
 import { stateText } from '../../../proto/index.js';
 import { displayOutput } from '../../api/bytes.js';
 import { fileBadge, isOffline } from '../../model/host.js';
 import { isPattern } from '../../model/paths.js';
-import { allOccurrences, findingsOf } from '../../model/problems.js';
+import { findingsOf } from '../../model/problems.js';
 import { linkTo } from '../../route.js';
-import { findings, hosts, isServingHost, localStatus } from '../../state.js';
+import { findings, hosts } from '../../state.js';
 import { StatusBadge } from '../badge.js';
+import { HiddenFiles } from '../hidden.js';
 import { Hooks } from './hook-list.js';
 import { Problems } from './problems.js';
 
@@ -22,7 +24,7 @@ export function HostPage({ name }: { readonly name: string }) {
   );
   const { summary, presence } = host;
   // Only the serving host names the items of a for_each.
-  const own = isServingHost(name) ? localStatus.value?.resources.map(({ dest }) => dest).sort() : undefined;
+  const own = view.status && [...view.listed].sort();
   const files = [...new Set([...badges.keys(), ...(own ?? view.files)])].filter(
     (file) => !own || !isPattern(file),
   );
@@ -46,11 +48,12 @@ export function HostPage({ name }: { readonly name: string }) {
             facts?.filter((fact) => fact).join(', ') ?? 'The host has no report that this page can read.',
           )}
         </p>
+        <HiddenFiles view={view} />
       </section>
       <Problems
         problems={hostProblems}
         offline={isOffline(view) ? [view] : []}
-        notices={findingsOf([view]).notices}
+        notices={findingsOf(view.problems, [view]).notices}
       />
       <section>
         <h2>Files</h2>

@@ -1,6 +1,6 @@
 import { describeTotals, type HostState, hostState } from '../../../fleet/index.js';
 import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
-import { type HostView, hostBadge, isOffline } from '../../model/host.js';
+import { describeHidden, type HostView, hostBadge, isOffline } from '../../model/host.js';
 import { formatList } from '../../model/text.js';
 import {
   changes,
@@ -17,6 +17,7 @@ import {
 } from '../../state.js';
 import { Changes } from '../changes.js';
 import { ErrorBoundary } from '../error-boundary.js';
+import { HiddenFiles } from '../hidden.js';
 import { Drift } from './drift.js';
 import { Grid } from './grid.js';
 import { Hooks } from './hook-list.js';
@@ -35,16 +36,14 @@ export function OverviewPage() {
   const stopped = views.filter(({ host }) => host.presence === 'stopped').map(({ host }) => host.name);
   const { problems, notices } = findings.value;
   const hasProblems = problems.length + notices.length > 0 || memberTrouble.value !== undefined;
-  if (!hasFiles && !hasHooks && !hasProblems && ignored.length === 0 && canRead(ALL_KEYS))
+  const isEmpty =
+    !hasFiles && !hasHooks && !hasProblems && views.every((view) => describeHidden(view) === '');
+  if (isEmpty && ignored.length === 0 && canRead(ALL_KEYS))
     return localStatus.value === undefined ? <StoreOnly /> : <GettingStarted />;
   return (
     <>
       <section>
-        <h1>
-          {hasFiles || hasHooks || hasProblems || canRead(ALL_KEYS)
-            ? heading.value
-            : 'No file uses the keys that you can read'}
-        </h1>
+        <h1>{isEmpty && !canRead(RESERVED) ? `No files on ${servingHost.value}` : heading.value}</h1>
         {!hasMajority.value && (
           <p class="muted">
             No host can report without a majority.{' '}
@@ -59,7 +58,10 @@ export function OverviewPage() {
             {stopped.length > 0 && ` Stopped: ${formatList(stopped)}.`}
           </p>
         )}
-        {!canRead(RESERVED) && hasMajority.value && (cluster.value?.members.length ?? 0) > 1 && (
+        {views.map((view) => (
+          <HiddenFiles key={view.host.name} view={view} />
+        ))}
+        {!canRead(RESERVED) && hasMajority.value && (isEmpty || (cluster.value?.members.length ?? 0) > 1) && (
           <p class="muted">
             You see only the files of {servingHost.value}. All hosts are shown to users with the permission{' '}
             <code>read {RESERVED.key} --prefix</code>.

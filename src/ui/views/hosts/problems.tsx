@@ -1,13 +1,12 @@
 import { useSignal } from '@preact/signals';
-import { ALIVE_PREFIX, type Cause, type ReportedReason } from '../../../fleet/index.js';
+import { ALIVE_PREFIX, type Cause, isOfHost, type Problem } from '../../../fleet/index.js';
 import { plural, shellOperand, shellQuote } from '../../../lib/text/index.js';
 import { warningLabel } from '../../../proto/index.js';
 import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
 import { fetchHistory } from '../../api/history.js';
 import { fetchFileDetails } from '../../api/render.js';
 import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
-import type { HostView } from '../../model/host.js';
-import { isCritical, isOfHost } from '../../model/occurrences.js';
+import { type HostView, isCritical } from '../../model/host.js';
 import {
   countDests,
   destsOf,
@@ -15,12 +14,11 @@ import {
   hostsOf,
   isFile,
   namingTitle,
-  type ShownCause,
   titleText,
 } from '../../model/problems.js';
 import { capitalize, formatList } from '../../model/text.js';
 import { linkTo } from '../../route.js';
-import { hosts, isServingHost, localStatus } from '../../state.js';
+import { fleet, hosts, isServingHost, localStatus } from '../../state.js';
 import { BadgeIcon } from '../badge.js';
 import { Toggle } from '../controls.js';
 import { Diff } from '../diff.js';
@@ -36,9 +34,9 @@ import { NextSteps } from './steps.js';
 const MAX_CARDS = 10;
 
 interface ProblemsProps {
-  readonly problems: readonly ShownCause[];
+  readonly problems: readonly Cause[];
   readonly offline: readonly HostView[];
-  readonly notices: readonly ShownCause[];
+  readonly notices: readonly Cause[];
 }
 
 /** One card for each cause, the most severe first. */
@@ -57,7 +55,7 @@ export function Problems({ problems, offline, notices }: ProblemsProps) {
   );
 }
 
-function Cards({ causes }: { readonly causes: readonly ShownCause[] }) {
+function Cards({ causes }: { readonly causes: readonly Cause[] }) {
   const showsAll = useSignal(false);
   return (
     <>
@@ -81,7 +79,7 @@ function keyOf({ occurrences: [{ host, dest, reason }] }: Cause): string {
   return JSON.stringify([host, dest, reason.code, reason.message]);
 }
 
-function Card({ cause }: { readonly cause: ShownCause }) {
+function Card({ cause }: { readonly cause: Cause }) {
   const { occurrences, consequences } = cause;
   const [first] = occurrences;
   const { host, dest, state, reason } = first;
@@ -142,7 +140,7 @@ function Card({ cause }: { readonly cause: ShownCause }) {
 }
 
 /** The severity and the reason, as alerts name them, and the subjects that the heading doesn't name. */
-function Labels({ cause: { occurrences } }: { readonly cause: ShownCause }) {
+function Labels({ cause: { occurrences } }: { readonly cause: Cause }) {
   const { severity, code } = (occurrences.find(isCritical) ?? occurrences[0]).reason;
   if (!severity) return null;
   const subjects = new Set(occurrences.flatMap(({ dest, subject }) => (dest === '' && subject) || []));
@@ -167,7 +165,7 @@ function Message({ cause }: { readonly cause: Cause }) {
 }
 
 /** A consequence ends with its cause, so its own message and steps are folded away. */
-function Consequence({ cause }: { readonly cause: ShownCause }) {
+function Consequence({ cause }: { readonly cause: Cause }) {
   const [first] = cause.occurrences;
   const { dest, reason } = first;
   const where = isOfHost(first) ? ` on ${formatList(hostsOf(cause))}` : '';
@@ -198,7 +196,7 @@ function ManualEditDiff({ dest, message }: { readonly dest: string; readonly mes
 }
 
 /** A warning that needs no card, because its subject is clear. */
-export function Warning(warning: Pick<ReportedReason, 'code' | 'message' | 'isExpected'>) {
+export function Warning(warning: Pick<Problem['reason'], 'code' | 'message' | 'isExpected'>) {
   return (
     <p class="note">
       <BadgeIcon badge="warning" colored />
@@ -222,12 +220,14 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
   const names = views.map(({ host }) => host.name);
   const [first] = views;
   const summary = views.length === 1 ? first?.host.summary : undefined;
-  // The last change of the host's liveness key is the expiry of its lease.
-  const { value } = useAsync(
+  // The last change of the host's liveness key is the expiry of its lease. A member is known to be down before that.
+  const stored = fleet.value.hosts.find(({ host }) => host.name === names[0])?.host.presence;
+  const { value, isCurrent } = useAsync(
     () => fetchHistory({ key: encodeUtf8(ALIVE_PREFIX + names[0]), end: '' }, 1),
-    [names[0]],
+    [names[0], stored],
   );
-  const since = value?.changes[0]?.at;
+  const last = value?.changes[0];
+  const since = isCurrent && last?.kind !== 'put' ? last?.at : undefined;
   const forget = (name: string) =>
     `confetctl forget ${connectionFlags().map(shellQuote).join(' ')} ${shellOperand(name)}`;
   return (

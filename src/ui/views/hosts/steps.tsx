@@ -1,13 +1,23 @@
 import { useSignal } from '@preact/signals';
 import type { VNode } from 'preact';
-import { type Cause, ROLLOUTS_PREFIX, requestPrefix } from '../../../fleet/index.js';
-import { commandLine } from '../../../proto/index.js';
+import { type Cause, ROLLOUTS_PREFIX, SHARED_SCOPE, scopePrefix } from '../../../fleet/index.js';
+import { prefixEnd } from '../../../lib/index.js';
+import { commandLine, referenceStep } from '../../../proto/index.js';
 import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
-import { controlHosts, controlServingHost } from '../../api/controls.js';
+import { controlHosts, controlServingHost, type HostControl } from '../../api/controls.js';
 import { sendRolloutAction } from '../../api/rollouts.js';
 import { destsOf } from '../../model/problems.js';
 import { controlLabel, controlsOf, groupSteps, type StepGroup } from '../../model/steps.js';
-import { connection, fleet, hasMajority, hosts, isServingHost, rolloutList, session } from '../../state.js';
+import {
+  connection,
+  fleet,
+  hasMajority,
+  hosts,
+  isServingHost,
+  localStatus,
+  rolloutList,
+  session,
+} from '../../state.js';
 import { ErrorAlert } from '../controls.js';
 import { useAction } from '../hooks.js';
 import { Modal } from '../keys/modal.js';
@@ -20,8 +30,12 @@ const MAX_STEPS = 5;
 
 /** The daemon's next steps, in its order. A step is a button if the user may take it here, and otherwise a command. */
 export function NextSteps({ cause }: { readonly cause: Cause }) {
-  const groups = groupSteps(cause.steps);
+  const listed = cause.occurrences.find(({ subject }) => subject !== undefined);
+  const groups = groupSteps(
+    listed && cause.steps.length === 0 ? [referenceStep(listed.reason)] : cause.steps,
+  );
   if (groups.length === 0) return null;
+  const hasSeveralRollbacks = groups.filter(([{ command }]) => command === 'rollback').length > 1;
   return (
     <ol class="next-steps" aria-label="What to do">
       {groups.slice(0, MAX_STEPS).map((steps) => {
@@ -29,7 +43,8 @@ export function NextSteps({ cause }: { readonly cause: Cause }) {
         return (
           <li key={JSON.stringify(steps)}>
             <p>{withCode(displayOutput(steps[0].text) + (lines.length > 0 ? ':' : '.'))}</p>
-            {lines.length > 0 && (buttonFor(steps, destsOf(cause)) ?? <Commands lines={lines} />)}
+            {lines.length > 0 &&
+              (buttonFor(steps, destsOf(cause), hasSeveralRollbacks) ?? <Commands lines={lines} />)}
           </li>
         );
       })}
@@ -54,19 +69,31 @@ function commandLines(steps: StepGroup): readonly string[] {
   );
 }
 
-function mayWrite(key: string): boolean {
-  return session.value?.access.allows('write', encodeUtf8(key)) === true;
+/** Whether the user may read and write a key, or all keys of a directory, which ends with a slash. */
+function mayChange(path: string): boolean {
+  const key = encodeUtf8(path);
+  const end = path.endsWith('/') ? prefixEnd(key) : '';
+  const { access } = session.value ?? {};
+  return access?.allows('read', key, end) === true && access.allows('write', key, end);
 }
 
-function buttonFor(steps: StepGroup, shown: readonly string[]): VNode | undefined {
+/** The serving host says what the user may control there. */
+function mayControl({ dest }: HostControl): boolean {
+  const { all = false, dests = [] } = localStatus.value?.controllable ?? {};
+  return session.value?.readOnlyReason === undefined && (all || dests.some((one) => one === dest));
+}
+
+function buttonFor(steps: StepGroup, shown: readonly string[], namesRevision: boolean): VNode | undefined {
   const [{ command, operands = [], revision }] = steps;
   if (command === 'rollback') {
-    if (!revision || operands.length === 0 || !operands.every(mayWrite)) return undefined;
-    return <RollbackButton keys={operands.map(encodeUtf8)} revision={revision} />;
+    if (!revision || operands.length === 0 || !operands.every(mayChange)) return undefined;
+    return (
+      <RollbackButton keys={operands.map(encodeUtf8)} revision={revision} namesRevision={namesRevision} />
+    );
   }
   if (command === 'rollout resume') {
     const rollout = rolloutList.value.rollouts.find(({ name }) => name === operands[0]);
-    if (rollout === undefined || !mayWrite(ROLLOUTS_PREFIX + rollout.name)) return undefined;
+    if (rollout === undefined || !mayChange(ROLLOUTS_PREFIX + rollout.name)) return undefined;
     const label = displayOutput(`Resume the rollout of ${rollout.name}`);
     return (
       <StepButton
@@ -82,7 +109,7 @@ function buttonFor(steps: StepGroup, shown: readonly string[]): VNode | undefine
     hosts.value.flatMap(({ host, isRunning }) => (isRunning ? host.name : [])),
   );
   const isDirect = controls.every((control) => control.hosts.every(isServingHost));
-  const isAllowed = isDirect ? session.value?.access.canWrite : mayWrite(requestPrefix('control'));
+  const isAllowed = isDirect ? controls.every(mayControl) : mayChange(scopePrefix('control', SHARED_SCOPE));
   if (controls.length === 0 || !isAllowed) return undefined;
   const label = displayOutput(controlLabel(controls, shown));
   const known = hosts.value.map(({ host }) => host);

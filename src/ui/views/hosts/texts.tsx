@@ -2,14 +2,13 @@ import { displayMultiline, fromBase64 } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import type { FileDetails } from '../../api/render.js';
 import { shortPath } from '../../model/text.js';
-import { PRIVATE_DIFF_NOTICE } from '../keys/preview.js';
+import { privateTextNotice } from '../hidden.js';
 import { MaskedDiff } from '../masked.js';
 
 type FileText = NonNullable<FileDetails['content']>;
 
 const OMISSIONS: Readonly<Record<string, string>> = {
   SENSITIVE: 'Neither the file nor its template is shown, because the file is sensitive.',
-  PRIVATE: PRIVATE_DIFF_NOTICE,
   UNREADABLE: "The file doesn't exist, or confetd can't read it.",
   FOREIGN: "Not shown: the file on disk wasn't rendered from these keys.",
 };
@@ -48,6 +47,7 @@ export function FileTexts({
 }
 
 function Text({ file, label }: { readonly file: FileText; readonly label: string }) {
+  if (file.omitted === 'PRIVATE') return <p class="muted">{privateTextNotice()}</p>;
   if (file.omitted !== undefined) return <p class="muted">{OMISSIONS[file.omitted] ?? 'Not shown.'}</p>;
   const [bytes, size] = [fromBase64(file.text), toNumber(file.size)];
   if (size === 0) return <p class="muted">The file is empty.</p>;

@@ -1,28 +1,38 @@
-import { useSignal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
 import type { ByteString } from '../../../lib/index.js';
 import { decodeUtf8, displayMultiline, encodeUtf8 } from '../../api/bytes.js';
 import type { KeyValue } from '../../api/kv.js';
 import { isMasked } from '../../masking.js';
 import { diffTexts } from '../../model/diff.js';
 import { formatJson, isJsonDocument } from '../../model/json.js';
+import { withLineEnding } from '../../model/line-endings.js';
 import { MAX_TXN_KEYS } from '../../model/transactions.js';
-import { addPendingEdit, pendingEditOf, pendingEdits } from '../../pending-edits.js';
+import { addPendingEdit, type Edit, pendingEditOf, pendingEdits } from '../../pending-edits.js';
+import { isSaving } from '../../saving.js';
+import { TypedText, useDraft } from '../../typed-text.js';
 import { Diff } from '../diff.js';
 import { MaskedValue } from '../masked.js';
+import { ConflictAlert } from './conflict.js';
+import { LeaseChange } from './lease-change.js';
 import { SaveForm } from './save.js';
+import { ValueField } from './value-field.js';
 
 interface KeyEditorProps {
   readonly name: ByteString;
   /** The version of the key when editing began; undefined if the key didn't exist. */
   readonly base: KeyValue | undefined;
+  /** Whether `base` has already been replaced after a conflict. */
+  readonly hasConflict?: boolean | undefined;
   /** The initial text of the editor; undefined to delete the key. */
   readonly text: string | undefined;
+  /** The lease of the version that is being restored. Undefined keeps the key's lease. */
+  readonly lease?: string | undefined;
   /** Why nothing can be saved under this name. */
   readonly problem?: string | undefined;
   /** In a dialog, the editor has a visible label, and leaves the focus to the field before it. */
   readonly isInDialog?: boolean;
   readonly onSaved?: () => void;
+  /** The key of the pending edit that this one replaces, if the name may have changed. */
+  readonly replaces?: ByteString | undefined;
   readonly close: () => void;
 }
 
@@ -31,25 +41,31 @@ interface KeyEditorProps {
  * there is a pending transaction, every edit goes into it.
  */
 export function KeyEditor(props: KeyEditorProps) {
-  const { name, text: initialText, problem, isInDialog = false, onSaved, close } = props;
-  const text = useSignal(initialText);
-  /** The version that was found by a conflict. The name of a new key may have changed since. */
-  const conflict = useSignal<{ readonly name: ByteString; readonly base: KeyValue | undefined } | undefined>(
-    undefined,
-  );
-  const textarea = useRef<HTMLTextAreaElement>(null);
-  useEffect(() => {
-    if (!isInDialog) textarea.current?.focus();
-  }, []);
-  const { base } = conflict.value?.name === name ? conflict.value : props;
-  const value = text.value === undefined ? undefined : encodeUtf8(text.value);
+  const {
+    name,
+    text: initialText,
+    lease,
+    problem,
+    isInDialog = false,
+    onSaved,
+    replaces = name,
+    close,
+  } = props;
+  const id = isInDialog ? 'dialog' : name;
+  const text = useDraft(`value ${id}`, initialText ?? '');
+  const message = useDraft(`message ${id}`, '');
+  /** The edit after its last conflict. The name of a new key may have changed since. */
+  const rebased = useDraft<Edit | undefined>(`conflict ${id}`, undefined);
+  const { base, hasConflict } = rebased.value?.key === name ? rebased.value : props;
+  const value = initialText === undefined ? undefined : encodeUtf8(text.value);
+  const edit: Edit = { key: name, value, lease, base, hasConflict };
   // An editor that starts empty reveals no stored value, so it needs no mask.
   const isHidden = isMasked(name, initialText) && initialText !== undefined && initialText !== '';
   const { length: pendingCount } = pendingEdits.value;
-  const isFull = pendingCount >= MAX_TXN_KEYS && pendingEditOf(name) === undefined;
+  const isFull = pendingCount >= MAX_TXN_KEYS && pendingEditOf(replaces) === undefined;
   const validationError =
     problem ??
-    (value === base?.value
+    (value === base?.value && (lease === undefined || lease === base?.lease)
       ? 'Nothing has changed yet'
       : isFull
         ? `A transaction has at most ${MAX_TXN_KEYS} keys: save it first`
@@ -59,7 +75,7 @@ export function KeyEditor(props: KeyEditorProps) {
       type="button"
       class={pendingCount > 0 ? 'primary' : undefined}
       onClick={() => {
-        addPendingEdit({ key: name, value, base });
+        addPendingEdit(edit, replaces, message.value);
         close();
       }}
     >
@@ -68,22 +84,12 @@ export function KeyEditor(props: KeyEditorProps) {
   );
   return (
     <>
+      {(text.value !== (initialText ?? '') || message.value !== '') && <TypedText />}
       {isHidden && <MaskedValue name={name} value={initialText} />}
-      {text.value !== undefined && !isHidden && (
+      {value !== undefined && !isHidden && (
         <>
-          <label class="field value">
-            {isInDialog && <span aria-hidden="true">Value</span>}
-            <textarea
-              rows={Math.min(20, text.value.split('\n').length + 1)}
-              aria-label="Value"
-              spellcheck={false}
-              value={text.value}
-              ref={textarea}
-              onInput={(event) => {
-                text.value = event.currentTarget.value;
-              }}
-            />
-          </label>
+          <ValueField text={text} isInDialog={isInDialog} />
+          <LeaseChange lease={lease} base={base} />
           <JsonTools
             text={text.value}
             stored={base?.value}
@@ -100,21 +106,25 @@ export function KeyEditor(props: KeyEditorProps) {
           <Diff label="The change" lines={diffTexts(displayValue(base?.value), displayValue(value))} />
         )}
       {validationError !== undefined || pendingCount > 0 ? (
-        <p class="row value">
-          {validationError === undefined && addButton}
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
-          <small role="status">
-            {validationError ?? 'It is previewed and saved with the other unsaved changes'}
-          </small>
-        </p>
+        <>
+          <ConflictAlert edits={[edit]} />
+          <p class="row value">
+            {validationError === undefined && addButton}
+            <button type="button" onClick={close}>
+              Cancel
+            </button>
+            <small role="status">
+              {validationError ?? 'It is previewed and saved with the other unsaved changes'}
+            </small>
+          </p>
+        </>
       ) : (
         <SaveForm
-          writes={[{ key: name, value, base }]}
+          writes={[edit]}
+          message={message}
           label={value === undefined ? 'Delete the key' : 'Save'}
           onConflict={([latest]) => {
-            conflict.value = { name, base: latest };
+            rebased.value = latest;
           }}
           onSaved={onSaved}
           close={close}
@@ -140,10 +150,10 @@ function JsonTools({ text, stored = '', replace }: JsonToolsProps) {
       <p class="value warning">The stored value is JSON, but this one isn't.</p>
     ) : null;
   const formatted = formatJson(text) ?? text;
-  if (formatted === text) return null;
+  if (formatted === withLineEnding(text, '\n')) return null;
   return (
     <p class="value">
-      <button type="button" class="text" onClick={() => replace(formatted)}>
+      <button type="button" class="text" disabled={isSaving.value} onClick={() => replace(formatted)}>
         Format JSON
       </button>
     </p>

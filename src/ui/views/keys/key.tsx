@@ -1,17 +1,24 @@
 import { useSignal } from '@preact/signals';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { ByteString } from '../../../lib/index.js';
-import { decodeUtf8, displayLine, displayMultiline, encodeUtf8, isEditable } from '../../api/bytes.js';
+import { mayEdit } from '../../api/access.js';
+import { decodeUtf8, displayLine, displayMultiline, encodeUtf8 } from '../../api/bytes.js';
 import { fetchHistory, type HistoryChange, type HistoryPage } from '../../api/history.js';
 import { type KeyValue, readRange } from '../../api/kv.js';
+import { formatLease } from '../../api/leases.js';
 import { isSensitive, setMasked } from '../../masking.js';
+import { MAX_SHOWN_BYTES, whyNotEditable } from '../../model/editable.js';
 import { hostsThatSkip } from '../../model/host.js';
 import { formatJson } from '../../model/json.js';
 import { formatList } from '../../model/text.js';
 import { pendingEditOf, pendingEdits, removePendingEdit } from '../../pending-edits.js';
 import { linkTo } from '../../route.js';
 import { changes, hosts, session } from '../../state.js';
+import { useDraft } from '../../typed-text.js';
+import { loadLease } from '../../undoable.js';
 import { ChangeTable, LoadOlderButton } from '../changes.js';
-import { useAsync } from '../hooks.js';
+import { ErrorAlert } from '../controls.js';
+import { useAction, useAsync } from '../hooks.js';
 import { MaskedValue } from '../masked.js';
 import { ReadOnlyHelp } from '../read-only.js';
 import { ValueChange } from '../value-change.js';
@@ -20,16 +27,24 @@ import { KeyEditor } from './editor.js';
 /** A change that the user is about to make. */
 interface OpenEdit {
   readonly base: KeyValue | undefined;
+  readonly hasConflict: boolean | undefined;
   /** Undefined to delete the key. */
   readonly text: string | undefined;
+  readonly lease: string | undefined;
 }
-
-/** Longer values are truncated, because a browser takes seconds to lay out megabytes. */
-const MAX_BYTES = 20_000;
 
 /** One key: its value and its history. */
 export function KeyDetails({ name }: { readonly name: ByteString }) {
-  const openEdit = useSignal<OpenEdit | undefined>(undefined);
+  const openEdit = useDraft<OpenEdit | undefined>(`edit ${name}`, undefined);
+  const heading = useRef<HTMLHeadingElement>(null);
+  const isEditing = openEdit.value !== undefined;
+  // Opening and closing the editor removes the button that had the focus.
+  const wasEditing = useRef(isEditing);
+  useLayoutEffect(() => {
+    if (wasEditing.current !== isEditing && document.activeElement === document.body)
+      heading.current?.focus();
+    wasEditing.current = isEditing;
+  }, [isEditing]);
   // The key is read again after a change of any key, because the list of recent changes can miss some under heavy load.
   const newest = changes.value?.[0]?.revision;
   const saveCount = useSignal(0);
@@ -38,11 +53,16 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
     [newest, saveCount.value, pendingEdits.value.length],
   );
   const pair = result?.pairs[0];
-  const canWrite = result !== undefined && session.value?.access.allows('write', name) === true;
+  const canWrite = result !== undefined && mayEdit(session.value?.access, name);
   const unsaved = pendingEditOf(name);
-  const startEdit = (text: string | undefined) => {
+  const startEdit = (text: string | undefined, lease?: string) => {
     // An edit that continues an unsaved one is based on the same version.
-    openEdit.value = { base: unsaved === undefined ? pair : unsaved.base, text };
+    openEdit.value = {
+      base: unsaved === undefined ? pair : unsaved.base,
+      hasConflict: unsaved?.hasConflict,
+      text,
+      lease,
+    };
   };
   return (
     <>
@@ -50,7 +70,7 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
         <a class="back" href="#keys">
           All keys
         </a>
-        <h1>
+        <h1 tabIndex={-1} ref={heading}>
           <code title={displayLine(name, 2_000)}>{displayLine(name)}</code>
         </h1>
         <Skipped name={name} />
@@ -83,7 +103,10 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
                     <b>Unsaved:</b> <ValueChange change={{ ...unsaved, previous: unsaved.base?.value }} />
                   </span>
                   {unsaved.value !== undefined && (
-                    <button type="button" onClick={() => startEdit(decodeUtf8(unsaved.value ?? ''))}>
+                    <button
+                      type="button"
+                      onClick={() => startEdit(decodeUtf8(unsaved.value ?? ''), unsaved.lease)}
+                    >
                       Edit
                     </button>
                   )}
@@ -100,7 +123,7 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
       <KeyHistory
         name={name}
         revision={pair?.modRevision}
-        startEdit={canWrite && openEdit.value === undefined ? startEdit : undefined}
+        startEdit={canWrite && !isEditing && unsaved === undefined ? startEdit : undefined}
       />
     </>
   );
@@ -119,13 +142,10 @@ function Skipped({ name }: { readonly name: ByteString }) {
 }
 
 /**
- * Opens the editor with a text, or with undefined to delete the key. It is itself undefined without write permission.
+ * Opens the editor with a text, or with undefined to delete the key, and perhaps with a lease to restore. It is itself
+ * undefined without write permission.
  */
-type StartEdit = ((text: string | undefined) => void) | undefined;
-
-function canEdit(value: ByteString): boolean {
-  return value.length <= MAX_BYTES && isEditable(value);
-}
+type StartEdit = ((text: string | undefined, lease?: string) => void) | undefined;
 
 function KeyValueView({
   pair,
@@ -147,8 +167,9 @@ function KeyValueView({
         )}
       </>
     );
-  const { key, value } = pair;
-  const omittedBytes = value.length - MAX_BYTES;
+  const { key, value, lease } = pair;
+  const problem = whyNotEditable(value);
+  const omittedBytes = value.length - MAX_SHOWN_BYTES;
   return (
     <div>
       <MaskedValue name={key} value={value}>
@@ -164,14 +185,17 @@ function KeyValueView({
           </p>
         )}
       </MaskedValue>
+      {lease !== '0' && (
+        <p class="value muted">The key is deleted when its lease {formatLease(lease)} ends.</p>
+      )}
       {startEdit !== undefined && (
         <p class="row">
-          {canEdit(value) ? (
+          {problem === undefined ? (
             <button type="button" onClick={() => startEdit(decodeUtf8(value))}>
               Edit
             </button>
           ) : (
-            <span class="muted">This value can only be changed with confetctl put.</span>
+            <span class="muted">This value {problem}, so it can only be changed with confetctl put.</span>
           )}
           <button type="button" onClick={() => startEdit(undefined)}>
             Delete…
@@ -185,11 +209,11 @@ function KeyValueView({
 /** A value. JSON is formatted, until the user asks for the stored text. */
 function StoredValue({ value }: { readonly value: ByteString }) {
   const isRaw = useSignal(false);
-  const json = value.length <= MAX_BYTES ? formatJson(decodeUtf8(value) ?? '') : undefined;
+  const json = value.length <= MAX_SHOWN_BYTES ? formatJson(decodeUtf8(value) ?? '') : undefined;
   const formatted = json === undefined ? value : encodeUtf8(json);
   const text =
     isRaw.value || json === undefined
-      ? displayMultiline(value, MAX_BYTES)
+      ? displayMultiline(value, MAX_SHOWN_BYTES)
       : displayMultiline(formatted, formatted.length);
   return (
     <>
@@ -252,7 +276,7 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
           change.revision === revision ? (
             <span>current</span>
           ) : (
-            <RestoreButton value={change.value} startEdit={startEdit} />
+            <RestoreButton change={change} startEdit={startEdit} />
           )
         }
       />
@@ -266,16 +290,25 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
 }
 
 function RestoreButton({
-  value,
+  change,
   startEdit,
 }: {
-  readonly value: ByteString | undefined;
+  readonly change: HistoryChange;
   readonly startEdit: StartEdit;
 }) {
-  if (startEdit === undefined || value === undefined || !canEdit(value)) return null;
+  const { value } = change;
+  const { isBusy, error, run } = useAction(async (text: string | undefined) =>
+    startEdit?.(text, await loadLease(change)),
+  );
+  if (startEdit === undefined || value === undefined) return null;
+  const problem = whyNotEditable(value);
+  if (problem !== undefined) return <small>To restore it, use confetctl rollback: it {problem}</small>;
   return (
-    <button type="button" class="text" onClick={() => startEdit(decodeUtf8(value))}>
-      Restore…
-    </button>
+    <>
+      <button type="button" class="text" disabled={isBusy} onClick={() => run(decodeUtf8(value))}>
+        Restore…
+      </button>
+      <ErrorAlert text={error} />
+    </>
   );
 }

@@ -1,10 +1,12 @@
 import { useSignal } from '@preact/signals';
 import { type ByteString, isInRange, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.js';
-import { displayLine, encodeUtf8 } from '../../api/bytes.js';
+import { displayLine } from '../../api/bytes.js';
+import { readRange } from '../../api/kv.js';
 import { clampToDirectory, listDirectory, searchKeys, type TreeEntry } from '../../key-tree.js';
 import { isMasked } from '../../masking.js';
 import { linkTo, selectedKey } from '../../route.js';
 import { changes, saves, session } from '../../state.js';
+import { useDraft } from '../../typed-text.js';
 import { Search } from '../controls.js';
 import { useAsync } from '../hooks.js';
 import { MASK } from '../masked.js';
@@ -16,7 +18,8 @@ import { NewKeyDialog } from './new-key.js';
 export function KeysPage() {
   const { value: selected } = selectedKey;
   const search = useSignal('');
-  const isCreating = useSignal(false);
+  const query = search.value.trim();
+  const isCreating = useDraft('creating', false);
   const { readable = [], canWrite = false } = session.value?.access ?? {};
   const ranges = readable.filter((range) => !isInRange(range, RESERVED));
   return (
@@ -37,11 +40,12 @@ export function KeysPage() {
           )}
         </div>
         <div class="tree">
-          {search.value === '' ? (
+          {query === '' ? (
             ranges.map((range) => <DirectoryListing key={JSON.stringify(range)} directory="" range={range} />)
           ) : (
-            <SearchResults text={search.value} ranges={ranges.flatMap(withoutReserved)} />
+            <SearchResults text={query} ranges={ranges.flatMap(withoutReserved)} />
           )}
+          {query === '' && ranges.length > 0 && <NoKeys ranges={ranges.flatMap(withoutReserved)} />}
           {ranges.length === 0 && <p>You may not read any keys.</p>}
         </div>
         {!canWrite && selected === undefined && (
@@ -69,6 +73,15 @@ export function KeysPage() {
   );
 }
 
+/** Says so if none of the ranges has a key. */
+function NoKeys({ ranges }: { readonly ranges: readonly KeyRange[] }) {
+  const { value: isEmpty } = useAsync(async () => {
+    for (const range of ranges) if ((await readRange(range, 1, true)).pairs.length > 0) return false;
+    return true;
+  }, [changes.value?.[0]?.revision, JSON.stringify(ranges)]);
+  return isEmpty ? <p class="muted">No keys</p> : null;
+}
+
 interface DirectoryListingProps {
   readonly directory: ByteString;
   readonly range: KeyRange;
@@ -78,13 +91,13 @@ interface DirectoryListingProps {
 
 /** One page of a directory's children, followed by the next page once the user requests it. */
 function DirectoryListing({ directory, range, start }: DirectoryListingProps) {
-  const nextPageStart = useSignal<ByteString | undefined>(undefined);
+  const showsNextPage = useSignal(false);
   const newest = changes.value?.find(({ key }) => key.startsWith(directory))?.revision;
-  const { value: listing, error } = useAsync(() => listDirectory(directory, range, start), [newest]);
+  const { value: listing, error } = useAsync(() => listDirectory(directory, range, start), [newest, start]);
   if (listing === undefined && error === '') return <p class="muted">Loading …</p>;
   const { entries = [], next } = listing ?? {};
   const showNextPage = () => {
-    nextPageStart.value = next;
+    showsNextPage.value = true;
   };
   return (
     <>
@@ -104,13 +117,13 @@ function DirectoryListing({ directory, range, start }: DirectoryListingProps) {
               <Leaf key={entry.path} entry={entry} parent={directory} />
             ),
           )}
-          {entries.length === 0 && <li class="muted">No keys</li>}
         </ul>
       )}
-      {nextPageStart.value !== undefined && (
-        <DirectoryListing directory={directory} range={range} start={nextPageStart.value} />
+      {/* The next page begins wherever this one ends now, which each new or deleted key moves. */}
+      {showsNextPage.value && next !== undefined && (
+        <DirectoryListing directory={directory} range={range} start={next} />
       )}
-      {nextPageStart.value === undefined && next !== undefined && error === '' && (
+      {!showsNextPage.value && next !== undefined && error === '' && (
         <button type="button" class="text" onClick={showNextPage}>
           More keys
         </button>
@@ -174,7 +187,7 @@ const DEBOUNCE_MS = 250;
 
 function SearchResults({ text, ranges }: { readonly text: string; readonly ranges: readonly KeyRange[] }) {
   const { value: result, error } = useAsync(
-    (signal) => searchKeys(encodeUtf8(text), ranges, signal),
+    (signal) => searchKeys(text, ranges, signal),
     // A search may read all keys, so other clients' changes don't repeat it.
     [text, saves.value],
     DEBOUNCE_MS,

@@ -1,21 +1,30 @@
-import { useSignal } from '@preact/signals';
 import { isInRange, RESERVED } from '../../../lib/index.js';
+import { mayEdit } from '../../api/access.js';
 import { decodeUtf8, encodeUtf8 } from '../../api/bytes.js';
 import { readRange } from '../../api/kv.js';
-import { pendingEditOf } from '../../pending-edits.js';
+import { type Edit, pendingEditOf } from '../../pending-edits.js';
 import { linkTo, selectedKey } from '../../route.js';
+import { isSaving } from '../../saving.js';
 import { session } from '../../state.js';
+import { TypedText, useDraft } from '../../typed-text.js';
 import { useAsync } from '../hooks.js';
 import { KeyEditor } from './editor.js';
 import { Modal } from './modal.js';
 
 const DEBOUNCE_MS = 200;
 
-export function NewKeyDialog({ close }: { readonly close: () => void }) {
+interface NewKeyDialogProps {
+  /** The new key of the pending transaction that is to be corrected. */
+  readonly pending?: Edit;
+  readonly close: () => void;
+}
+
+export function NewKeyDialog({ pending, close }: NewKeyDialogProps) {
   // A new key is often a sibling of the selected one.
-  const text = useSignal(decodeUtf8(selectedKey.value?.replace(/[^/]*$/, '') ?? '/') ?? '/');
-  const isTouched = useSignal(false);
-  const name = encodeUtf8(text.value);
+  const initialName = decodeUtf8(pending?.key ?? selectedKey.value?.replace(/[^/]*$/, '') ?? '/') ?? '/';
+  const typed = useDraft<string | undefined>('new key', undefined);
+  const text = typed.value ?? initialName;
+  const name = encodeUtf8(text);
   const range = { key: name, end: '' };
   const access = session.value?.access;
   const existing = useAsync(
@@ -25,10 +34,11 @@ export function NewKeyDialog({ close }: { readonly close: () => void }) {
     DEBOUNCE_MS,
   );
   const findProblem = () => {
-    if (name === '' || !isTouched.value) return 'Enter the name of the key';
+    if (name === '' || (typed.value ?? pending) === undefined) return 'Enter the name of the key';
     if (isInRange(range, RESERVED)) return 'This directory is reserved for confetd';
-    if (access?.allows('write', name) !== true) return 'You may not write this key';
-    if (pendingEditOf(name) !== undefined) return 'This key already has an unsaved change';
+    if (!mayEdit(access, name)) return 'You need permission to read and write this key';
+    if (name !== pending?.key && pendingEditOf(name) !== undefined)
+      return 'This key already has an unsaved change';
     return existing.isCurrent && existing.value === true ? 'This key already exists' : undefined;
   };
   return (
@@ -39,20 +49,23 @@ export function NewKeyDialog({ close }: { readonly close: () => void }) {
           spellcheck={false}
           autocomplete="off"
           autocapitalize="off"
-          value={text.value}
+          readOnly={isSaving.value}
+          value={text}
           onInput={(event) => {
-            text.value = event.currentTarget.value;
-            isTouched.value = true;
+            typed.value = event.currentTarget.value;
           }}
         />
       </label>
+      {text !== initialName && <TypedText />}
       <KeyEditor
         name={name}
         base={undefined}
-        text=""
+        hasConflict={name === pending?.key && pending.hasConflict}
+        text={decodeUtf8(pending?.value ?? '')}
         problem={findProblem()}
         isInDialog
         onSaved={() => location.assign(linkTo({ view: 'keys', key: name }).href)}
+        replaces={pending?.key}
         close={close}
       />
     </Modal>

@@ -1,10 +1,10 @@
 import { mayReadElsewhere } from '../../../fleet/index.js';
-import { type ByteString, REPORTS_PERMISSION } from '../../../lib/index.js';
+import type { ByteString } from '../../../lib/index.js';
 import { DISCARDED_TEXT, notRevealable } from '../../../lib/text/index.js';
 import { decodeUtf8, displayOutput } from '../../api/bytes.js';
 import { toNumber } from '../../api/gateway.js';
 import type { KeyWrite } from '../../api/kv.js';
-import { fetchPreview, isRejectedPreview, type Preview, type PreviewedFile } from '../../api/render.js';
+import { fetchPreview, type Preview, type PreviewedFile, refusalsOf } from '../../api/render.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import { readsKey } from '../../model/host.js';
 import { changesAnywhere, type FileImpact, fileImpact, keptRevision } from '../../model/impact.js';
@@ -15,11 +15,9 @@ import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
 import { fetchChangesSince } from '../../recent-changes.js';
 import { hosts, isServingHost, servingHost, session } from '../../state.js';
 import { Diff } from '../diff.js';
+import { privateTextNotice } from '../hidden.js';
 import { type AsyncResult, useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
-
-/** Explanations for a diff that is withheld. */
-export const PRIVATE_DIFF_NOTICE = `Not shown: the file may contain secrets of its host, such as passwords or variables. Sign in to see it, as ${REPORTS_PERMISSION}`;
 
 export const SENSITIVE_DIFF_NOTICE =
   'Not shown: the file is sensitive. On its host, root can see its last change with confetctl why --reveal.';
@@ -69,7 +67,15 @@ export function CheckSummary({ response }: { readonly response: Preview }) {
   const { files = [], more, more_unchecked: moreUnchecked, hidden } = response;
   // The response has the machine's name for a member without one, which the page calls "default".
   const host = servingHost.value;
-  if (isRejectedPreview(response))
+  const refusals = refusalsOf(response);
+  if (refusals.length > 0 && refusals.every((finding) => finding === 'unchecked'))
+    return (
+      <p class="alert">
+        <b>Not all files could be checked on {host}.</b> Nothing was saved.
+        {toNumber(hidden) > 0 && ' To check a file, you need permission to read all of its keys.'}
+      </p>
+    );
+  if (refusals.length > 0)
     return (
       <p class="alert">
         <b>The check failed on {host}.</b> Nothing was saved.
@@ -119,12 +125,14 @@ export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
   if (error !== '') return <p class="failed">{error}</p>;
   if (preview === undefined) return <p class="muted">Rendering the files …</p>;
   const { files = [], more } = preview;
+  const hidden = toNumber(preview.hidden);
   return (
     <div class="preview">
       {files.map((file) => (
         <FileDiff key={file.dest} file={file} impact={{ changing: hostsWithFiles([file]), unchanged: [] }} />
       ))}
-      {files.length === 0 && <p class="muted">This change didn't affect any file.</p>}
+      {hidden > 0 && <p class="muted">{hiddenFiles(hidden)} may have changed.</p>}
+      {files.length + hidden === 0 && <p class="muted">This change didn't affect any file.</p>}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
     </div>
   );
@@ -139,6 +147,7 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
   const local = hosts.value.find(({ host }) => isServingHost(host.name))?.host.name ?? '';
   const unread = unreadKeys.filter((key) => !mayReadElsewhere(hosts.value, local, key));
   const count = impact.files.length + toNumber(more);
+  const hidden = toNumber(preview.hidden);
   const hostNames = impact.hosts;
   const otherHosts = hostsWithOtherFiles(files, writes);
   return (
@@ -147,13 +156,22 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
         {count > 0
           ? `This changes ${count === 1 ? '1 file' : `${count} files`}${hostNames.length > 0 ? ` on ${hostNames.length === 1 ? hostNames[0] : `${hostNames.length} hosts`}` : ''}`
           : files.some(isStopped)
-            ? 'No file can be updated with this change'
-            : 'No file changes'}
+            ? hidden > 0
+              ? 'No file that you may see can be updated with this change'
+              : 'No file can be updated with this change'
+            : hidden > 0
+              ? `${hiddenFiles(hidden)} may change`
+              : otherHosts.length > 0
+                ? `No file changes on ${servingHost.value}`
+                : 'No file changes'}
       </h2>
       {files.map((file) => (
         <FileDiff key={file.dest} file={file} impact={impact.of(file)} mayReveal={preview.may_reveal} />
       ))}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
+      {hidden > 0 && (count > 0 || files.some(isStopped)) && (
+        <p class="warning">{hiddenFiles(hidden)} may change.</p>
+      )}
       {errors.map((error) => (
         <p key={error} class="failed">
           {displayOutput(error)}
@@ -178,6 +196,10 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
       )}
     </>
   );
+}
+
+function hiddenFiles(count: number): string {
+  return `${count === 1 ? '1 file' : `${count} files`} that you may not see`;
 }
 
 interface FileDiffProps {
@@ -209,7 +231,7 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
     : diff === undefined
       ? "The diff is too long, or the file isn't text."
       : diff === '' && diffIsPrivate
-        ? PRIVATE_DIFF_NOTICE
+        ? privateTextNotice()
         : undefined;
   const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
   const verdict = effect === 'UNCHANGED' && check?.result !== 'FAILED' ? undefined : check?.detail;

@@ -1,24 +1,29 @@
-import { useSignal } from '@preact/signals';
+import { type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { changeMessageProblem } from '../../../lib/index.js';
 import { DISCARDED_TEXT } from '../../../lib/text/index.js';
-import { displayLine } from '../../api/bytes.js';
 import { GRPC_CODE, RpcError } from '../../api/gateway.js';
-import { compareAndSwap, type KeyValue, type KeyWrite } from '../../api/kv.js';
-import { fetchCheck, fetchPreview, isRejectedPreview, type Preview } from '../../api/render.js';
+import type { KeyWrite } from '../../api/kv.js';
+import { fetchCheck, fetchPreview, type Preview, refusalsOf } from '../../api/render.js';
+import { type Edit, rebase } from '../../pending-edits.js';
+import { isSaving, save } from '../../saving.js';
 import { connection, saves } from '../../state.js';
 import { ErrorAlert } from '../controls.js';
 import { errorMessage, useAction, useAsync } from '../hooks.js';
-import { ShortValue } from '../masked.js';
+import { ConflictAlert } from './conflict.js';
+import { MessageField, reportMessage } from './message.js';
 import { ChangePreview, CheckSummary, useImpact } from './preview.js';
 
 interface SaveFormProps {
   /** The pending writes, each with the version of the key that it is based on. */
-  readonly writes: readonly KeyWrite[];
+  readonly writes: readonly Edit[];
+  /** What the user has typed as the reason for the change. It may have to outlast this form. */
+  readonly message: Signal<string>;
   /** The label of the submit button, such as "Save". */
   readonly label: string;
-  /** Called after a conflicting write by another client, with the current versions of the keys. */
-  readonly onConflict: (current: readonly (KeyValue | undefined)[]) => void;
+  /** Called after a conflicting write by another client, with the writes to offer next. */
+  readonly onConflict: (rebased: readonly Edit[]) => void;
   readonly onSaved?: (() => void) | undefined;
   readonly close: () => void;
   /** Further buttons. */
@@ -30,27 +35,26 @@ type CheckState =
   | { readonly type: 'finished'; readonly response: Preview }
   | { readonly type: 'error'; readonly message: string };
 
-/** The keys that another client has changed, with their versions at that time. */
-type Conflict = readonly { readonly write: KeyWrite; readonly latest: KeyValue | undefined }[];
-
 const DEBOUNCE_MS = 300;
 
 /**
- * Previews how writes would change the files, and commits them with a compare-and-swap. As with `confetctl apply`, the
- * services' checks run first. Only a second click saves what they have rejected.
+ * Previews how writes would change the files, and commits them with a compare-and-swap. As with `confetctl put --check`,
+ * the services' checks run first, each time. Only a second click saves what they have rejected.
  */
-export function SaveForm({ writes, label, onConflict, onSaved, close, children }: SaveFormProps) {
+export function SaveForm({ writes, message, label, onConflict, onSaved, close, children }: SaveFormProps) {
   // This includes each key's base, so the preview and the checks are repeated after a conflict.
   const writesId = JSON.stringify(writes);
   const shownId = useRef('');
   shownId.current = writesId;
-  useEffect(
+  const closed = useMemo(() => new AbortController(), []);
+  useLayoutEffect(
     () => () => {
-      shownId.current = '';
+      closed.abort();
+      isSaving.value = false;
     },
     [],
   );
-  const conflict = useSignal<Conflict | undefined>(undefined);
+  const isUnknown = useSignal(false);
   const lastCheck = useSignal<{ readonly writesId: string; readonly state: CheckState } | undefined>(
     undefined,
   );
@@ -65,52 +69,78 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
     lastCheck.value = { writesId, state };
     return state;
   };
-  const { isBusy, error, run } = useAction(async (action: 'check' | 'reveal' | 'save') => {
-    if (action !== 'save') {
-      await runChecks(action === 'reveal');
-      return;
-    }
-    if (check.type === 'not run' && isRejected(await runChecks())) return;
+  const write = async () => {
+    lastCheck.value = undefined;
+    isSaving.value = true;
+    const onUnknown = () => {
+      isUnknown.value = true;
+    };
+    const text = message.value.trim();
+    const outcome = await save(writes, { message: text, onUnknown, signal: closed.signal }).finally(() => {
+      if (!closed.signal.aborted) isSaving.value = isUnknown.value = false;
+    });
+    if (outcome?.type === 'lost')
+      throw new RpcError(GRPC_CODE.unavailable, 'not saved: the request was lost, and nothing has changed');
+    if (outcome?.type === 'conflict') onConflict(rebase(writes, outcome.current));
+    if (outcome?.type !== 'saved') return;
+    saves.value++;
+    reportMessage(text, outcome.isMessageKept);
+    onSaved?.();
+    if (!closed.signal.aborted) close();
+  };
+  const { isBusy, error, run } = useAction(async (action: 'check' | 'reveal' | 'save' | 'save anyway') => {
+    if (action === 'save anyway') return await write();
+    const state = await runChecks(action === 'reveal');
     // While the checks ran, the user may have cancelled or typed on.
-    if (shownId.current !== writesId) return;
-    const current = await compareAndSwap(writes);
-    if (current === undefined) {
-      saves.value++;
-      onSaved?.();
-      return close();
-    }
-    conflict.value = writes.flatMap((write, index) =>
-      current[index]?.modRevision === write.base?.modRevision ? [] : [{ write, latest: current[index] }],
-    );
-    onConflict(current);
+    if (action === 'save' && !isRejected(state) && !closed.signal.aborted && shownId.current === writesId)
+      await write();
   });
-  const isDisabled = !preview.isCurrent || isBusy || connection.value.state !== 'live';
+  const outcomeArea = useRef<HTMLDivElement>(null);
+  const buttons = useRef<HTMLParagraphElement>(null);
+  // The clicked button has been disabled, and has lost the focus. A second Enter on it could save what was rejected.
+  useLayoutEffect(() => {
+    if (isBusy) outcomeArea.current?.focus();
+    // The result may have made the preview longer.
+    else if (document.activeElement === outcomeArea.current)
+      buttons.current?.scrollIntoView({ block: 'nearest' });
+  }, [isBusy]);
+  const isDisabled =
+    !preview.isCurrent ||
+    isBusy ||
+    connection.value.state !== 'live' ||
+    changeMessageProblem(message.value) !== undefined;
   return (
-    <form
-      class="save"
-      onSubmit={(event) => {
-        event.preventDefault();
-        run('save');
-      }}
-    >
-      {conflict.value !== undefined && (
-        <ConflictAlert conflict={conflict.value} isSingle={writes.length === 1} />
-      )}
-      <ErrorAlert text={error} />
+    <div class="save">
       <ChangePreview result={result} impact={impact} writes={writes} />
-      <div role="status">
+      <MessageField message={message} />
+      <div class="outcome" role="status" tabIndex={-1} ref={outcomeArea}>
+        {!isBusy && <ConflictAlert edits={writes} />}
         {check.type === 'running' && <p class="muted">Running the checks …</p>}
         {check.type === 'finished' && <CheckSummary response={check.response} />}
         {check.type === 'error' && <p class="alert">Nothing was checked or saved. {check.message}</p>}
+        {isUnknown.value ? (
+          <p class="alert" role="alert">
+            <b>It isn't known yet whether the change was saved,</b> because the host hasn't confirmed it. The
+            page keeps asking.
+          </p>
+        ) : (
+          isBusy && isSaving.value && <p class="muted">Saving …</p>
+        )}
+        {!isBusy && <ErrorAlert text={error} />}
       </div>
-      <p class="row">
-        <button type="submit" class={isRejected(check) ? undefined : 'primary'} disabled={isDisabled}>
+      <p class="row" ref={buttons}>
+        <button
+          type="button"
+          class={isRejected(check) ? undefined : 'primary'}
+          disabled={isDisabled}
+          onClick={() => run(isRejected(check) ? 'save anyway' : 'save')}
+        >
           {label}
           {isRejected(check)
             ? ' anyway'
             : impact.hosts.length > 1 && ` and change ${impact.hosts.length} hosts`}
         </button>
-        {(result.value?.files?.length ?? 0) > 0 && (
+        {((result.value?.files?.length ?? 0) > 0 || check.type === 'error') && (
           <button type="button" disabled={isDisabled} onClick={() => run('check')}>
             Run checks
           </button>
@@ -120,9 +150,9 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
             Reveal sensitive text
           </button>
         )}
-        {children}
+        {!isSaving.value && children}
         <button type="button" onClick={close}>
-          Cancel
+          {isSaving.value ? 'Close' : 'Cancel'}
         </button>
       </p>
       {!isRejected(check) && (
@@ -131,7 +161,7 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
           the meantime
         </small>
       )}
-    </form>
+    </div>
   );
 }
 
@@ -150,26 +180,5 @@ function hidesSecrets({ files = [] }: Preview): boolean {
 }
 
 function isRejected(check: CheckState): boolean {
-  return check.type === 'error' || (check.type === 'finished' && isRejectedPreview(check.response));
-}
-
-function ConflictAlert({ conflict, isSingle }: { readonly conflict: Conflict; readonly isSingle: boolean }) {
-  return (
-    <div class="alert" role="alert">
-      <b>Not saved: someone else has changed {isSingle ? 'this key' : 'a key'} in the meantime.</b> Review the
-      updated preview before saving again.
-      {conflict.map(({ write: { key, value }, latest }) => (
-        <p key={key}>
-          <code>{displayLine(key)}</code> {latest === undefined ? 'no longer exists' : 'is now '}
-          {latest === undefined && value !== undefined && '. Saving again creates it without a lease.'}
-          {latest !== undefined && (
-            <>
-              <ShortValue name={key} value={latest.value} />, revision{' '}
-              {latest.modRevision.toLocaleString('en')}
-            </>
-          )}
-        </p>
-      ))}
-    </div>
-  );
+  return check.type === 'error' || (check.type === 'finished' && refusalsOf(check.response).length > 0);
 }

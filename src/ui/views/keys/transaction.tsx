@@ -1,9 +1,13 @@
 import { useSignal } from '@preact/signals';
-import { displayLine } from '../../api/bytes.js';
-import { pendingEdits, removePendingEdit } from '../../pending-edits.js';
+import { decodeUtf8, displayLine } from '../../api/bytes.js';
+import { type Edit, pendingEdits, pendingMessage, removePendingEdit } from '../../pending-edits.js';
+import { isSaving } from '../../saving.js';
 import { session } from '../../state.js';
 import { ValueChange } from '../value-change.js';
+import { KeyEditor } from './editor.js';
+import { LeaseChange } from './lease-change.js';
 import { Modal } from './modal.js';
+import { NewKeyDialog } from './new-key.js';
 import { SaveForm } from './save.js';
 
 /** Shows that there are pending edits, and opens their review. */
@@ -20,6 +24,9 @@ function PendingBar({ count }: { readonly count: number }) {
   return (
     <section class="row pending-edits" aria-label="Transaction">
       <b role="status">{count === 1 ? '1 unsaved change' : `${count} unsaved changes`}</b>
+      {pendingEdits.value.some(({ hasConflict }) => hasConflict) && (
+        <span class="failed">Someone else has changed a key in the meantime.</span>
+      )}
       <button
         type="button"
         class="primary"
@@ -36,39 +43,81 @@ function PendingBar({ count }: { readonly count: number }) {
 
 function Review({ close }: { readonly close: () => void }) {
   const { value: edits } = pendingEdits;
+  const corrected = useSignal<Edit | undefined>(undefined);
   return (
-    <Modal title="Save as one transaction?" close={close}>
-      <ul class="list key-list">
-        {edits.map(({ key, value, base }) => (
-          <li key={key}>
-            <span>
-              <code>{displayLine(key)}</code> <ValueChange change={{ key, value, previous: base?.value }} />
-            </span>
-            <button
-              type="button"
-              class="text"
-              aria-label={`Discard the change of ${displayLine(key)}`}
-              onClick={() => removePendingEdit(key)}
-            >
-              Discard
-            </button>
-          </li>
-        ))}
-      </ul>
-      <SaveForm
-        writes={edits}
-        label="Save"
-        onConflict={(latest) => {
-          const bases = new Map(edits.map((edit, index) => [edit, latest[index]]));
-          pendingEdits.value = pendingEdits.value.map((edit) =>
-            bases.has(edit) ? { ...edit, base: bases.get(edit) } : edit,
-          );
-        }}
-        onSaved={() => {
-          pendingEdits.value = pendingEdits.value.filter((edit) => !edits.includes(edit));
-        }}
-        close={close}
-      />
+    <>
+      <Modal title="Save as one transaction?" close={close}>
+        <ul class="list key-list">
+          {edits.map((edit) => (
+            <ReviewedEdit
+              key={edit.key}
+              edit={edit}
+              correct={() => {
+                corrected.value = edit;
+              }}
+            />
+          ))}
+        </ul>
+        <SaveForm
+          writes={edits}
+          message={pendingMessage}
+          label="Save"
+          onConflict={(rebased) => {
+            pendingEdits.value = pendingEdits.value.map((edit) => rebased[edits.indexOf(edit)] ?? edit);
+          }}
+          onSaved={() => {
+            for (const { key } of edits) removePendingEdit(key);
+          }}
+          close={close}
+        />
+      </Modal>
+      {corrected.value !== undefined && (
+        <Correction
+          edit={corrected.value}
+          close={() => {
+            corrected.value = undefined;
+          }}
+        />
+      )}
+    </>
+  );
+}
+
+function ReviewedEdit({ edit, correct }: { readonly edit: Edit; readonly correct: () => void }) {
+  const { key, value, lease, base } = edit;
+  const action = (label: string, onClick: () => void) => (
+    <button
+      type="button"
+      class="text"
+      aria-label={`${label} the change of ${displayLine(key)}`}
+      disabled={isSaving.value}
+      onClick={onClick}
+    >
+      {label}
+    </button>
+  );
+  return (
+    <li>
+      <span>
+        <code>{displayLine(key)}</code> <ValueChange change={{ key, value, previous: base?.value }} />
+        <LeaseChange lease={lease} base={base} />
+      </span>
+      <span class="row">
+        {value !== undefined && action('Edit', correct)}
+        {action('Discard', () => removePendingEdit(key))}
+      </span>
+    </li>
+  );
+}
+
+function Correction({ edit, close }: { readonly edit: Edit; readonly close: () => void }) {
+  const { key, value = '', lease, base, hasConflict } = edit;
+  // A name that isn't UTF-8 wouldn't survive the field for the name.
+  if (base === undefined && lease === undefined && decodeUtf8(key) !== undefined)
+    return <NewKeyDialog pending={edit} close={close} />;
+  return (
+    <Modal title={<code>{displayLine(key)}</code>} close={close}>
+      <KeyEditor name={key} text={decodeUtf8(value)} {...{ lease, base, hasConflict, close }} isInDialog />
     </Modal>
   );
 }

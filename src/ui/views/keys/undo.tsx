@@ -1,13 +1,17 @@
 import { signal, useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
+import { mayEdit } from '../../api/access.js';
 import { displayLine } from '../../api/bytes.js';
-import type { HistoryChange } from '../../api/history.js';
 import { formatList } from '../../model/text.js';
+import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
+import type { Edit } from '../../pending-edits.js';
 import { connection, session } from '../../state.js';
+import { TypedText, useDraft } from '../../typed-text.js';
 import { loadRollback, loadUndo, type Undoable } from '../../undoable.js';
 import { useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
 import { Time } from '../time.js';
+import { LeaseChange } from './lease-change.js';
 import { Modal } from './modal.js';
 import { SaveForm } from './save.js';
 
@@ -19,13 +23,11 @@ interface UndoTarget {
 
 const target = signal<UndoTarget | undefined>(undefined);
 
-/** Opens the dialog that undoes a transaction. Renders nothing if the user may not write the key. */
-export function UndoButton({
-  change: { key, revision },
-}: {
-  readonly change: Pick<HistoryChange, 'key' | 'revision'>;
-}) {
-  if (session.value?.access.allows('write', key) !== true) return null;
+/** Opens the dialog that undoes a transaction. Renders nothing if that is too large, or has a key that the user may not write. */
+export function UndoButton({ changes }: { readonly changes: Transaction }) {
+  const [{ revision }] = changes;
+  if (changes.length > MAX_TXN_KEYS || !changes.every(({ key }) => mayEdit(session.value?.access, key)))
+    return null;
   return (
     <button
       type="button"
@@ -41,7 +43,11 @@ export function UndoButton({
 }
 
 /** Opens the same dialog for `confetctl rollback KEYS --revision REVISION`. */
-export function RollbackButton({ keys, revision }: Required<UndoTarget>) {
+export function RollbackButton({
+  keys,
+  revision,
+  namesRevision,
+}: Required<UndoTarget> & { readonly namesRevision: boolean }) {
   return (
     <button
       type="button"
@@ -50,7 +56,8 @@ export function RollbackButton({ keys, revision }: Required<UndoTarget>) {
         target.value = { keys, revision };
       }}
     >
-      Roll back {formatList(keys.map((key) => displayLine(key)))}…
+      Roll back {formatList(keys.map((key) => displayLine(key)))}
+      {namesRevision && ` to revision ${revision.toLocaleString('en')}`}…
     </button>
   );
 }
@@ -100,21 +107,36 @@ function TargetDialog({ revision, keys }: UndoTarget) {
   );
 }
 
+function SkippedKeys({ reason, keys }: { readonly reason: string; readonly keys: readonly ByteString[] }) {
+  if (keys.length === 0) return null;
+  return (
+    <p class="warning">
+      {reason}: {formatList(keys.map((key) => displayLine(key)))}.
+    </p>
+  );
+}
+
 interface UndoFormProps extends Undoable {
   readonly label: string;
   readonly close: () => void;
 }
 
-function UndoForm({ changes, current, leased, skipped, label, close }: UndoFormProps) {
-  const bases = useSignal(current);
-  const expired = changes.find(({ key }, index) => bases.value[index] === undefined && leased.includes(key));
-  if (expired !== undefined)
+function UndoForm({ changes, ended, kept, label, close }: UndoFormProps) {
+  const writes = useSignal<readonly Edit[]>(
+    changes.map(({ key, previous, lease, current }) => ({ key, value: previous, lease, base: current })),
+  );
+  const message = useDraft('undo message', '');
+  const skipped = (
+    <>
+      <SkippedKeys reason="Not restored, because the lease has ended" keys={ended} />
+      <SkippedKeys reason="Not deleted, because of a lease" keys={kept} />
+    </>
+  );
+  if (changes.length === 0)
     return (
       <>
-        <p class="failed">
-          <code>{displayLine(expired.key)}</code> had a lease, and would exist forever if it were restored.
-          Let its service register again, or use confetctl rollback, which skips such keys.
-        </p>
+        <p class="failed">No key can be restored.</p>
+        {skipped}
         <p class="row">
           <button type="button" onClick={close}>
             Cancel
@@ -123,7 +145,7 @@ function UndoForm({ changes, current, leased, skipped, label, close }: UndoFormP
       </>
     );
   const isModified = changes.map(({ value, revision }, index) => {
-    const latest = bases.value[index];
+    const latest = writes.value[index]?.base;
     return value === undefined ? latest !== undefined : latest?.modRevision !== revision;
   });
   const modifiedCount = isModified.filter(Boolean).length;
@@ -137,30 +159,24 @@ function UndoForm({ changes, current, leased, skipped, label, close }: UndoFormP
       )}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a long list is scrolled with the keyboard. */}
       <ul class="key-list" tabIndex={0}>
-        {changes.map(({ key, previous }, index) => (
+        {changes.map(({ key, previous, lease }, index) => (
           <li key={key}>
             <code>{displayLine(key)}</code>{' '}
             {previous === undefined ? 'will be deleted' : 'will be restored to '}
             {previous !== undefined && <ShortValue name={key} value={previous} />}
+            <LeaseChange lease={lease} base={writes.value[index]?.base} />
             {isModified[index] && <b class="failed"> although it has been modified since</b>}
           </li>
         ))}
       </ul>
-      {skipped.length > 0 && (
-        <p class="muted">
-          Keys with a lease are neither created nor deleted:{' '}
-          {formatList(skipped.map((key) => displayLine(key)))}.
-        </p>
-      )}
+      {skipped}
+      {message.value !== '' && <TypedText />}
       <SaveForm
-        writes={changes.map(({ key, previous }, index) => ({
-          key,
-          value: previous,
-          base: bases.value[index],
-        }))}
+        writes={writes.value}
+        message={message}
         label={label}
-        onConflict={(latest) => {
-          bases.value = latest;
+        onConflict={(rebased) => {
+          writes.value = rebased;
         }}
         close={close}
       />

@@ -1,5 +1,6 @@
 // Judges whether the commands agree with each other.
-import { failedIn, type StatusAnswer, summaryOf, type WaitAnswer } from '../answers.js';
+import { failedIn, type StatusAnswer, summaryOf, type TargetStatus, type WaitAnswer } from '../answers.js';
+import type { Truth } from '../truth.js';
 import { type Verdict, wrong } from './verdict.js';
 
 /** What the commands have said while confetd was at rest. */
@@ -11,10 +12,11 @@ export interface Survey {
   readonly isReady: boolean;
   /** The series of `confetd_problem`. */
   readonly exported: readonly string[];
+  readonly truth: Truth;
 }
 
 /** The codes that are no present problem. */
-const UNLISTED = ['EditOverwritten'];
+const UNLISTED = ['EditOverwritten', 'CertificateNamesLost'];
 
 export function* judgeAgreement({
   wait,
@@ -23,14 +25,25 @@ export function* judgeAgreement({
   succeedsAsText,
   isReady,
   exported,
+  truth,
 }: Survey): Generator<Verdict> {
   const disagreement = (what: string): Verdict =>
     wrong('disagreement', `${what}, while status --local says: ${summaryOf(local)}`);
   const isFailing = local.hasConfigError || failedIn(local).length > 0;
 
   if (summaryOf(all) !== summaryOf(local)) yield disagreement(`status says: ${summaryOf(all)}`);
-  if ([local.succeeded, all.succeeded, succeedsAsText].includes(isFailing))
-    yield disagreement(`a status ${isFailing ? 'succeeds' : 'fails'}`);
+  // A backend that is down fails the status only if a change has caused that.
+  const mayBeCaused = local.targets.some(
+    ({ target, problems }) =>
+      problems.some(({ code }) => code === 'BackendDown') &&
+      truth.facts.get(target)?.conditions.includes('wrong health check'),
+  );
+  const failsStatus =
+    isFailing ||
+    local.listed.some((one) => one.startsWith('critical ')) ||
+    (mayBeCaused && !wait.succeeded && !local.succeeded);
+  if ([local.succeeded, all.succeeded, succeedsAsText].includes(failsStatus))
+    yield disagreement(`a status ${failsStatus ? 'succeeds' : 'fails'}`);
   if (wait.succeeded && isFailing) yield disagreement('wait succeeds');
 
   if (exported.join() !== local.listed.join())
@@ -47,7 +60,14 @@ export function* judgeAgreement({
       yield disagreement(`the gauge has [${series.join()}] for ${target.name}`);
   }
 
-  const unready = local.targets.filter(({ state }) => state !== 'up_to_date');
+  // A paused file or hook may be ready, unless the pause alone keeps it from showing what the keys say.
+  const mayBeIdle = ({ target, state }: TargetStatus): boolean => {
+    const { conditions = [], served, wanted } = truth.facts.get(target) ?? {};
+    return (
+      state === 'paused' && (served === wanted || (target.service !== undefined && conditions.length > 1))
+    );
+  };
+  const unready = local.targets.filter((one) => one.state !== 'up_to_date' && !(isReady && mayBeIdle(one)));
   if (isReady === (unready.length === 0 && !local.hasConfigError)) return;
   const isOnlyEdited =
     !local.hasConfigError && unready.every(({ problems }) => problems[0]?.code === 'Modified');

@@ -13,6 +13,9 @@ export const OBSTACLES: readonly Condition[] = [
   'backend down',
 ];
 
+/** The conditions under which confetd may not know what a change would do to a service. */
+export const HOLDS: readonly Condition[] = ['stopped', 'crashed', 'paused', 'unloadable', 'bad value'];
+
 /** The reasons that tell of an attempt, and so stay until the next one. */
 const FAILED_ATTEMPTS: Readonly<Record<string, readonly Condition[]>> = {
   CheckFailed: ['bad value', 'empty list', 'check fails'],
@@ -33,6 +36,9 @@ const CAUSES: Readonly<Record<string, readonly Condition[]>> = {
   NotIncluded: ['not included'],
   Unverified: ['backend down', 'stopped', 'crashed'],
   KeysDeleted: ['empty list'],
+  BackendDown: ['no server up', 'wrong health check', 'application down', 'no server in place'],
+  ServedNameLost: ['harmful value'],
+  LastServerRemoved: ['no server in place'],
   StartWouldFail: ['check fails'],
   Modified: ['edited'],
   EditOverwritten: ['edited'],
@@ -41,13 +47,21 @@ const CAUSES: Readonly<Record<string, readonly Condition[]>> = {
   TemplateFailed: ['unloadable'],
 };
 
+/** The codes that fail no command without `--strict`. */
+export const DOUBTS = ['NotRunning', 'Unverified', 'StartWouldFail', 'EditOverwritten'];
+/** The codes of a value that is in effect and does harm. */
+export const HARMS = ['BackendDown', 'ServedNameLost'];
+
 /** The codes that say that a service doesn't serve a file. */
 export const NOT_SERVED = ['NotRunning', 'ServiceCrashed', 'NotIncluded'];
 /** The warnings with which a file that is up to date may not be served. */
 export const NOT_LOADED = [...NOT_SERVED, 'Unverified'];
 
 export const hasCause = (target: Target, code: string, evidence: Evidence): boolean =>
-  evidence.possibly(target, ...(CAUSES[code] ?? []));
+  // That warning tells of a past replacement, while confetd couldn't read which names are served.
+  code === 'CertificateNamesLost'
+    ? target.pitfall?.key === 'subject' && !target.isCaFile
+    : evidence.possibly(target, ...(CAUSES[code] ?? []));
 
 /** A failed attempt may outlast its cause. `recover` in advice.ts insists that the next attempt comes, and succeeds. */
 export function awaitedRetry(code: string): Exemption | undefined {

@@ -20,7 +20,7 @@ export const EXEMPTIONS = {
   },
   'stopped service keeps the last good file': {
     page: 'explanation/life-of-a-file.md',
-    says: 'While the service is stopped, the last good file stays, whatever the keys now say',
+    says: 'While the service is stopped, the last good file stays, and its state is failed',
   },
   'rolled back with another file': {
     page: 'known-limits.md',
@@ -34,28 +34,20 @@ export const EXEMPTIONS = {
     page: 'reference/states.md',
     says: 'While confetd starts the service again, its files are `Unverified` instead',
   },
-  'status misses a new link': {
+  'busy status misses a new link': {
     page: 'reference/states.md',
-    says: 'Then run `confetctl wait`, which checks and loads the file',
-  },
-  'status repeats the last check': {
-    page: 'explanation/reloads.md',
-    says: 'That check is repeated just as often, until it passes',
-  },
-  'status repeats the last probe': {
-    page: 'reference/conf.d.md',
-    says: 'confetd repeats the probe at least once a minute, and for each wait',
+    says: 'for `status` unless it is busy with the service',
   },
   'rollback misses a deletion': {
     page: 'reference/states.md',
     says: 'After a restart, confetd only knows the keys that exist, so the suggestion misses a deletion',
   },
-  "drain can't observe a site": {
-    page: 'reference/exit-codes.md',
+  "drain can't observe nginx": {
+    page: 'reference/states.md',
     says: "A load balancer that confetd can't observe fails the drain",
   },
   'readiness misses an edit by hand': {
-    page: 'how-to/monitor.md',
+    page: 'how-to/troubleshoot.md',
     says: 'An edit by hand shows in health checks and metrics only after',
   },
 } as const;

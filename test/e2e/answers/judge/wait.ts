@@ -2,57 +2,116 @@
 import type { Problem, WaitAnswer } from '../answers.js';
 import type { Target } from '../targets.js';
 import type { Evidence } from '../truth.js';
-import { awaitedRetry, hasCause, NOT_LOADED, names, OBSTACLES } from './codes.js';
+import { awaitedRetry, DOUBTS, HARMS, HOLDS, hasCause, NOT_LOADED, names, OBSTACLES } from './codes.js';
 import type { Exemption } from './exemptions.js';
+import type { Harms } from './harms.js';
+import { covers, type Question } from './question.js';
 import { type Verdict, wrong } from './verdict.js';
 
-/** What a command that waits was asked to prove. */
-export interface Question {
-  /** The target whose keys the command writes. Without one, the command judges all targets. */
-  readonly target?: Target;
-  /** Whether a key gets another value, so that the answer comes from a new attempt. */
-  readonly isChange: boolean;
-  readonly isStrict: boolean;
-  readonly isDrain: boolean;
+export function* judgeWait(
+  question: Question,
+  answer: WaitAnswer,
+  evidence: Evidence,
+  harms: Harms,
+): Generator<Verdict> {
+  yield* judgeStoring(question, answer, evidence);
+  if (!answer.isStored) return;
+  for (const problem of answer.problems) yield* judgeProblem(question, problem, evidence);
+  yield* (answer.succeeded ? judgeSuccess : judgeFailure)(question, answer, evidence, harms);
 }
 
-export function* judgeWait(question: Question, answer: WaitAnswer, evidence: Evidence): Generator<Verdict> {
-  for (const problem of answer.problems) yield* judgeProblem(question, problem, evidence);
-  yield* (answer.succeeded ? judgeSuccess : judgeFailure)(question, answer.problems, evidence);
+/** Only the removal of a last server is refused, and always if nothing else is wrong with its file. */
+function* judgeStoring(
+  { target, removesLastServer, isChange, isForced }: Question,
+  { isStored }: WaitAnswer,
+  evidence: Evidence,
+): Generator<Verdict> {
+  if (target === undefined || !removesLastServer || isForced) {
+    if (!isStored) yield wrong('false alarm', 'the command is refused');
+  } else if (isStored && isChange && !evidence.possibly(target, 'not included', ...HOLDS))
+    yield wrong('false success', `the removal of the last server of ${target.name} is stored`);
 }
 
 function* judgeSuccess(
   question: Question,
-  warnings: readonly Problem[],
+  { problems: warnings }: WaitAnswer,
   evidence: Evidence,
+  harms: Harms,
 ): Generator<Verdict> {
   const { isChange, isStrict, isDrain } = question;
   if (question.target === undefined && evidence.hasInvalidResource)
     yield wrong('false success', 'conf.d has an error');
+  if (harms.mustFail(question, evidence)) yield wrong('false success', 'the value does harm');
 
   for (const target of evidence.targets.filter((one) => covers(question, one))) {
     const { name } = target;
     if (evidence.certainly(target, 'unloadable'))
       yield wrong('false success', `the template or resource of ${name} is broken`);
     // A load balancer that doesn't run sends no requests.
-    if (isDrain && evidence.possibly(target, 'stopped', 'crashed')) continue;
-    if (!isStrict && names(warnings, target, NOT_LOADED)) continue;
-    if (evidence.isBehind(target, 'after')) yield wrong('false success', `${name} isn't served`);
-    else if (isChange && evidence.isBehind(target, 'before') && evidence.certainly(target, 'backend down'))
-      yield wrong('false success', `the probe of ${name} fails`);
+    const mayBeDown = evidence.possibly(target, 'stopped', 'crashed');
+    if (mayBeDown && (isDrain || (!isStrict && names(warnings, target, NOT_LOADED)))) continue;
+    // A site that was disabled on purpose fails only the changes that no other file reads.
+    const isDisabled = evidence.possibly(target, 'not included') && names(warnings, target, ['NotIncluded']);
+    if (isDisabled && !isStrict && question.target === undefined) continue;
+    if (isDisabled) yield wrong('false success', `no loaded file reads the keys of ${name}`);
+    else if (evidence.isBehind(target, 'after')) yield wrong('false success', `${name} isn't served`);
+    else if (isChange && evidence.isBehind(target, 'before') && evidence.certainly(target, 'backend down')) {
+      if (isStrict || !names(warnings, target, ['Unverified']))
+        yield wrong('false success', `the probe of ${name} fails`);
+    } else if (question.removesLastServer && isChange)
+      yield wrong('false success', `${name} is left without a server`);
+    else if (isStillDown(question, evidence))
+      yield wrong('false success', 'the health check is corrected, but no server is up yet');
   }
+}
+
+/** After the correction of a health check, HAProxy needs several checks to take a server for up. */
+function isStillDown({ target, key, isChange }: Question, evidence: Evidence): boolean {
+  return (
+    isChange &&
+    target !== undefined &&
+    key === target.pitfall?.key &&
+    evidence.has(target, 'after', 'no server up') &&
+    !evidence.has(target, 'after', 'wrong health check', 'application down')
+  );
+}
+
+/** The rule: what is known to be wrong is a failure, and only `--strict` fails on a doubt. */
+function mayFail(question: Question, problem: Problem, evidence: Evidence, harms: Harms): boolean {
+  const { target, code, isWarning } = problem;
+  if (target !== undefined && HARMS.includes(code)) return harms.mayFail(question, target, evidence);
+  if (question.isStrict) return true;
+  if (code === 'NotIncluded') return target === question.target;
+  if (target !== undefined && code === 'LastServerRemoved')
+    return (
+      target === question.target &&
+      (question.removesLastServer || !evidence.has(target, 'before', 'no server in place'))
+    );
+  return !isWarning && !DOUBTS.includes(code);
 }
 
 function* judgeFailure(
   question: Question,
-  problems: readonly Problem[],
+  { problems, isUnobservable }: WaitAnswer,
   evidence: Evidence,
+  harms: Harms,
 ): Generator<Verdict> {
-  const { target, isChange, isStrict, isDrain } = question;
-  if (problems.every(({ isWarning }) => isWarning && !isStrict)) {
-    if (isDrain && target && evidence.possibly(target, 'not included')) yield "drain can't observe a site";
-    else yield wrong('false alarm', 'the command fails, but names no problem that would make it fail');
-  }
+  const { target, key, isChange } = question;
+  if (isUnobservable) {
+    // A running nginx may have loaded a file that is gone, and that file may name any server.
+    const isHidden = (one: Target): boolean =>
+      evidence.possibly(one, 'include is missing') ||
+      (one === target && evidence.possibly(one, 'not included'));
+    if (evidence.targets.some(isHidden)) yield "drain can't observe nginx";
+    else yield wrong('false alarm', "the drain can't observe a load balancer whose files are all there");
+  } else if (!problems.some((problem) => mayFail(question, problem, evidence, harms)))
+    yield wrong('false alarm', 'the command fails, but names no problem that would make it fail');
+
+  // No value of `text` is ever at fault.
+  const blamesText = ({ code, advice: [first = []] }: Problem): boolean =>
+    code === 'ServiceRejected' && first[0] === 'rollback' && first[1] === `/${target?.name}/text`;
+  if (key === 'text' && target && evidence.certainly(target, 'stopped') && problems.some(blamesText))
+    yield wrong('useless advice', `a stopped service can't have rejected the text of ${target.name}`);
 
   const failedCheck = problems.find(({ code }) => code === 'VerifyFailed');
   if (!isChange || !target || !failedCheck || !evidence.certainly(target, 'check fails without it')) return;
@@ -77,7 +136,7 @@ function* judgeProblem(
       (one) => (isWarning || covers(question, one)) && evidence.possibly(one, 'unloadable'),
     );
     if (!isNew && !isBroken) yield wrong('false alarm', `${code} in conf.d doesn't concern this command`);
-  } else if (!isWarning && !covers(question, target))
+  } else if (!isWarning && !covers(question, target) && !HARMS.includes(code))
     yield wrong('false alarm', `${code} of ${target.name} fails a change that it doesn't read`);
   else if (!hasCause(target, code, evidence)) {
     const isNewAttempt = question.isChange && target === question.target && target.service !== undefined;
@@ -98,5 +157,3 @@ function exemptionOfChange(target: Target, code: string, evidence: Evidence): Ex
     evidence.possibly(other, ...OBSTACLES);
   return evidence.targets.some(isCause) ? 'rolled back with another file' : undefined;
 }
-
-const covers = (question: Question, target: Target): boolean => (question.target ?? target) === target;

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { queryDns } from '../../../e2e/recipes/query.js';
@@ -95,3 +95,52 @@ describe.skipIf(knotd === undefined)('the serial of a zone of Knot', () => {
     for (const serial of [30, 20]) await expectApplied(serial);
   });
 });
+
+test.skipIf(knotd === undefined)(
+  'another zone file with the same time is unverified, since Knot skips it',
+  async () => {
+    const [directory, port] = [scratch(), await claimPort()];
+    const config = join(directory, 'knot.conf');
+    const text = (file: string): string => `server:
+    rundir: "${directory}"
+    pidfile: "${directory}/knot.pid"
+    listen: 127.0.0.1@${port}
+database:
+    storage: "${directory}"
+zone:
+  - domain: test
+    file: "${directory}/${file}.zone"
+`;
+    writeFiles(directory, {
+      'a.zone': zone(10),
+      'b.zone': zone(20),
+      'c.zone': zone(30),
+      'knot.conf': text('a'),
+      'templates/knot.hbs': text('{{getv "/file" "a"}}'),
+      'conf.d/knot.toml': `[template]
+src = "knot.hbs"
+dest = "${config}"
+keys = ["/file"]
+min_reload_interval = "0s"
+service = { name = "knot", config = "${config}", pid_file = "${directory}/knot.pid" }`,
+    });
+    for (const name of ['a.zone', 'b.zone']) utimesSync(join(directory, name), 1e9, 1e9);
+    const knot = new Child(knotd ?? '', ['-c', config], { cwd: directory });
+    onTestFinished(async () => {
+      await knot.end('SIGTERM');
+    });
+    await eventually(() => queryDns(port), { what: () => knot.output });
+    const confetd = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+    onTestFinished(async () => {
+      await confetd.stop();
+    });
+    const put = (file: string) => confetd.confetctl('put', '--wait', '--strict', '/file', file);
+    expect(await put('b')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/unverified.*serial 10, but .* has 20/),
+    });
+    expect(await queryDns(port)).toBe(10);
+    expect(await put('c')).toMatchObject({ code: 0 });
+    expect(await queryDns(port)).toBe(30);
+  },
+);

@@ -82,13 +82,17 @@ describe.each(await haproxyPrograms())('a change of the health checks of HAProxy
     });
   });
 
-  test('delays no plain wait, and is unverified for a strict one whose time is up', async () => {
+  test('is unverified for a wait whose time is up', async () => {
     const { daemon, put } = await start({ inter: '10m' });
-    expect(await put('/check', '/helth')).toMatchObject(success);
     const unverified = {
       code: 1,
       stderr: expect.stringMatching(/unverified: haproxy: no server of the backend web/),
     };
+    expect(await put('--timeout=3s', '/check', '/helth')).toMatchObject({ ...unverified, code: 0 });
+    expect(await put('--timeout=3s', '--local', '/check', '/helth')).toMatchObject({
+      ...unverified,
+      code: 0,
+    });
     expect(await put('--strict', '--timeout=3s', '/check', '/helth')).toMatchObject(unverified);
     expect(await put('--strict', '--timeout=3s', '--local', '/check', '/helth')).toMatchObject(unverified);
     expect(await daemon.confetctl('wait', '--strict', '--timeout=3s')).toMatchObject(unverified);

@@ -108,7 +108,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('link', { name: serving, exact: true }).first().click();
     await page.getByRole('link', { name: file }).last().click();
     await page.getByRole('heading', { name: `web.conf on ${serving}` }).waitFor();
-    const change = page.getByLabel('Unapplied change');
+    const change = page.getByLabel('Rejected change');
     await change.waitFor();
     expect(await change.locator('del, ins, span').allTextContents()).toEqual([
       '# Web',
@@ -126,7 +126,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
 
     writeFileSync(join(directory, 'solved'), '');
     await page.getByRole('button', { name: `Retry on ${serving}` }).click();
-    await page.getByText(`${serving}: retrying: ${file}`).waitFor();
+    await page.getByText(`${serving}: up to date now: ${file}`).waitFor();
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(file, 'utf8')).toBe('# Web\nvalue <i>odd</i>\n');
 
@@ -204,10 +204,10 @@ describe.skipIf(CHROMIUM === undefined)('without authentication', () => {
     const { page } = opened;
     await put(daemon, '/web', 'odd');
     await page.getByRole('link', { name: `${directory}/web.conf` }).click();
-    await page.getByRole('heading', { name: 'Unapplied change' }).waitFor();
+    await page.getByRole('heading', { name: 'Rejected change' }).waitFor();
     // The diff has lines of the file.
     await page.getByText('Not shown: the file may contain secrets').first().waitFor();
-    expect(await page.getByLabel('Unapplied change').count()).toBe(0);
+    expect(await page.getByLabel('Rejected change').count()).toBe(0);
     await expect.poll(() => page.getByRole('button', { name: 'Retry' }).count(), POLL_OPTIONS).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
     const retry = await page.getByText('confetctl retry').innerText();

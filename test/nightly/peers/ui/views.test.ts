@@ -89,7 +89,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
     const template = page.getByRole('region', { name: /^Template/ });
     expect(await template.textContent()).toContain('port {{getv "/web/port" "80"}}');
     await put(daemon, '/web/port', 'odd');
-    await page.getByRole('heading', { name: 'Unapplied change' }).waitFor();
+    await page.getByRole('heading', { name: 'Rejected change' }).waitFor();
     expect(await file()).toContain('port 8080');
     await expectAccessible(page, 'file');
     await put(daemon, '/web/port', '81');

@@ -109,17 +109,18 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     expect(await listed.allTextContents()).toEqual(keys);
   });
 
-  test("can't undo the deletion of a leased key, which would then exist forever", async () => {
+  test("can't undo the deletion of a key whose lease has ended", async () => {
     await callAsRoot('lease/grant', { ID: 7, TTL: 3_600 });
     await callAsRoot('kv/put', { key: btoa('/servers/1'), value: btoa('up'), lease: 7 });
     await asRoot('del', '/servers/1');
+    await callAsRoot('lease/revoke', { ID: 7 });
     await using opened = await open();
     const { page } = opened;
     const row = page.getByRole('row').filter({ hasText: 'up → deleted' });
     await row.getByRole('button', { name: 'Undo…' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByText('/servers/1').waitFor();
-    expect(await dialog.textContent()).toContain('/servers/1 had a lease');
+    expect(await dialog.textContent()).toContain('Not restored, because the lease has ended: /servers/1');
     expect(await dialog.getByRole('button').allTextContents()).toEqual(['Cancel']);
   });
 

@@ -10,7 +10,6 @@ export type Cause =
   | 'no proof'
   | 'earlier lack of proof'
   | 'stop during a change'
-  | 'unrecorded write'
   | 'missing key'
   | 'broken template'
   | 'paused rollout'

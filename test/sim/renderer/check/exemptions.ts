@@ -10,7 +10,6 @@ type Limit =
   | 'a stop during a change passes for a crash'
   | 'three quick restarts pass for a crash loop'
   | 'a file stays unverified until its own next reload'
-  | "a write that wasn't recorded passes for an edit"
   | 'a wait first loads an edit of conf.d'
   | 'an item that awaits its render may read any key'
   | 'a failed wait also names a deleted item'
@@ -23,7 +22,7 @@ type Limit =
   // "Waits" in known-limits.md.
   | 'a reload_cmd succeeds whatever becomes of the file'
   | "a wait doesn't cover a later removal"
-  // exit-codes.md.
+  // "What counts as success" in states.md.
   | 'a render reads only the keys up to its error'
   | "a one-shot doesn't fail for a stopped or unverified service without --strict"
   // "Reasons" and "Warnings" in states.md.

@@ -1,4 +1,4 @@
-import { inSubtrees } from '../../../../src/render/backends/subtree.js';
+import { inSubtrees } from '../../../../src/backends/subtree.js';
 import type { HookState } from '../../../../src/render/hooks/index.js';
 import { parse, SHARED_KEY } from '../content.js';
 import type { SimulatedHook } from '../hooks/hook.js';

@@ -46,6 +46,7 @@ export const INVARIANTS = [
   'a failure ends with its cause',
   'asking for the status changes nothing',
   'a scan restores a missing file',
+  'an emergency edit stays until its keys change',
   'a reload by somebody else causes none',
   'a restart changes nothing',
   'nothing happens while conf.d is empty',

@@ -62,6 +62,7 @@ export class LivenessCheck {
     if (hooks === undefined) await this.#emptyList();
     await this.#restoreStore();
     if (hooks !== undefined) await hooks.recover();
+    await this.#editWhileStopped();
     await host.restart(10_000);
   }
 
@@ -148,7 +149,7 @@ export class LivenessCheck {
   }
 
   /**
-   * See known-limits.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. With
+   * See known-limits.md: a broken edit that is kept holds up the other files of its program. With
    * `--interval=0`, an edit fails the change of the one file that it needs: see "Drift" in life-of-a-file.md.
    */
   #isBrokenEdit(edited: ResourceStatus, other: ResourceStatus): boolean {
@@ -157,6 +158,7 @@ export class LivenessCheck {
     if (codeOf(edited) !== 'Modified' || program !== heldUp.program || program?.verifies([text]) !== false)
       return false;
     if (treatment?.file.settings.includes('on_drift = "report"') === true) return true;
+    if (edited.status?.reason?.message.includes('left unchanged') === true) return true;
     return (
       this.#world.host.intervalMs === 0 &&
       stateName(other.status) === 'failed' &&
@@ -324,6 +326,21 @@ export class LivenessCheck {
     this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded');
     otherAdmin.write(file, text);
     await this.#converge('a change is applied', CHANGE_MS);
+  }
+
+  /** See "Emergency edits" in life-of-a-file.md. */
+  async #editWhileStopped(): Promise<void> {
+    const { destinations, host, otherAdmin, clock, keys } = this.#world;
+    const file = destinations.find(({ treatment, text, isItem }) => isMovable(treatment) && text && !isItem);
+    if (file === undefined) return;
+    const edit = 'edit-in-emergency';
+    await host.restart(10_000);
+    otherAdmin.write(file, edit);
+    await this.#daemon();
+    await sleep(clock, CHANGE_MS);
+    const invariant = 'an emergency edit stays until its keys change';
+    this.#world.check(invariant, file.text === edit, `${file.dest} is ${file.text}`);
+    await this.#change(invariant, { [file.key]: String(keys.revision + 1) });
   }
 
   async #removeFile(): Promise<void> {

@@ -175,8 +175,6 @@ export class ProblemCheck {
         (code === 'ServiceCrashed' || code === 'Unverified') && file.service?.seemsToLoop(askedAtMs) === true,
       'a file stays unverified until its own next reload':
         code === 'Unverified' && causes.has('earlier lack of proof', file, askedAtMs),
-      "a write that wasn't recorded passes for an edit":
-        (code === 'EditOverwritten' || code === 'Modified') && causes.has('unrecorded write', file, 0),
       // A shutdown ends a wait, and leaves an interrupted change to the next process.
       'confetd was stopped meanwhile':
         code === 'Modified' && hasTimedOut === true && host.daemon === undefined,

@@ -1,5 +1,5 @@
-import type { Service } from '../../../../src/render/service/service.js';
-import type { ServiceChange, ServiceResult } from '../../../../src/render/service/types.js';
+import type { Service } from '../../../../src/services/service.js';
+import type { ServiceChange, ServiceResult } from '../../../../src/services/types.js';
 import { NO_FINDINGS } from '../../../support/configuration-inspector.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { Process } from '../process.js';

@@ -2,7 +2,7 @@ import type { Timer } from '../../../../src/lib/io/clock.js';
 import type { RenderWaitResponse } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
 import { HOOK_GRACE_MS, type SessionWaitOptions } from '../../../../src/render/session.js';
-import { isFailure, isWarning, verdictOf } from '../../../../src/success/index.js';
+import { fails, isWarning, verdictOf } from '../../../../src/success/index.js';
 import { SHARED_KEY } from '../content.js';
 import type { Dice } from '../dice.js';
 import { HANG_TIMEOUT_MS } from '../files.js';
@@ -55,7 +55,8 @@ export class WaitCheck {
   isSuccess(response: RenderWaitResponse, strict = false): boolean {
     const { timedOut, problems, notices } = response;
     const { state, findings } = verdictOf(response);
-    const isSuccess = state === 'up_to_date' && !findings.some((finding) => isFailure(finding, { strict }));
+    const isSuccess =
+      state === 'up_to_date' && !findings.some((finding) => fails(finding, 'change', { strict }));
     const warnings = strict ? notices.filter(isWarning).map(({ reason }) => reason?.code ?? '') : [];
     const hasProblem = timedOut || problems.length > 0;
     this.#world.check(
@@ -63,7 +64,7 @@ export class WaitCheck {
       isSuccess
         ? !hasProblem && !warnings.some((code) => NOT_LOADED.includes(code))
         : hasProblem || warnings.length > 0,
-      `${state}, ${findings.join(' ')}: ${[...problems.map(({ dest }) => dest), ...warnings].join(' ')}`,
+      `${state}, ${findings.join(' ')}: ${[...problems.map(({ subject }) => subject), ...warnings].join(' ')}`,
     );
     return isSuccess;
   }
@@ -93,14 +94,16 @@ export class WaitCheck {
 
     const { timedOut, problems, notices } = response;
     const named = [...problems, ...notices];
-    const summary = named.map(({ dest, reason }) => `${dest} ${reason?.code}`).join(', ');
+    const summary = named.map(({ subject, reason }) => `${subject} ${reason?.code}`).join(', ');
     trace.add('wait', `${name}: ${timedOut ? 'timed out' : `${problems.length} problems`} ${summary}`);
     if (kind !== 'all files') this.#checkUnrelated(wait, response, applied);
     const isSuccess = this.isSuccess(response, strict);
     if (isSuccess) world.count(`successful ${strict ? 'strict ' : ''}waits (${kind})`);
     const question = { ...wait.question, isFresh: !timedOut, hasTimedOut: timedOut };
     for (const file of world.destinations) {
-      const codes = named.flatMap(({ dest, reason }) => (dest === file.dest ? (reason?.code ?? '') : []));
+      const codes = named.flatMap(({ subject, reason }) =>
+        subject === file.dest ? (reason?.code ?? '') : [],
+      );
       checks.problems.checkTrue(file, codes, question, name);
       if (file.program === undefined || !this.#isJudged(file, wait)) continue;
       const exemptions = this.#exemptionsOf(file, wait);
@@ -232,7 +235,7 @@ export class WaitCheck {
     const world = this.#world;
     const { keys, templates, diskFaults } = world;
     const { daemon, revision, question } = wait;
-    const failed = problems.flatMap(({ dest }) => (dest === '' ? [] : world.file(dest)));
+    const failed = problems.flatMap(({ subject: dest }) => (dest === '' ? [] : world.file(dest)));
     const failsForOwnItem = failed.some((file) => file.isItem && !this.#isUnrelated(file, wait));
     for (const file of failed) {
       const { dest, key, name, text, isItem, lastRender } = file;
@@ -247,7 +250,7 @@ export class WaitCheck {
       world.check(
         'an unrelated file fails no wait',
         !this.#isUnrelated(file, wait),
-        `revision ${revision}: ${dest}: ${problems.find((one) => one.dest === dest)?.reason?.message}`,
+        `revision ${revision}: ${dest}: ${problems.find((one) => one.subject === dest)?.reason?.message}`,
         {
           ...this.#unknownConcern(wait),
           "the file hadn't been applied before the wait": !applied.includes(dest),

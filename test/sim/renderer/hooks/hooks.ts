@@ -1,6 +1,6 @@
 import { sleep } from '../../../../src/lib/io/clock.js';
 import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
-import type { RenderProblem } from '../../../../src/proto/generated/render.js';
+import type { Problem } from '../../../../src/proto/generated/render.js';
 import { stateName } from '../../../../src/proto/render-status.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import type { RendererSession, SessionDeps } from '../../../../src/render/index.js';
@@ -107,8 +107,8 @@ export class Hooks {
     const options = this.#dice.pick([{ keys: changed }, {}, { includesEarlier: true }]);
     const response = await process.call('wait for hooks', () => session.wait(revision, WAIT_MS, options));
     const { timedOut, problems } = response;
-    const answer = timedOut ? 'timed out' : problems.map(({ dest }) => dest).join(' ') || 'success';
-    const isOfHook = ({ dest }: RenderProblem) => this.checks.some(({ hook }) => dest.startsWith(hook.kind));
+    const answer = timedOut ? 'timed out' : problems.map(({ subject }) => subject).join(' ') || 'success';
+    const isOfHook = ({ subject }: Problem) => this.checks.some(({ hook }) => subject.startsWith(hook.kind));
     trace.add('wait', `hooks for revision ${revision}, ${JSON.stringify(options)}: ${answer}`);
     const isForAll = 'includesEarlier' in options;
     // If only files have failed, the hooks are checked all the same.

@@ -1,20 +1,21 @@
 import { expect, test } from 'vitest';
-import { groupByCause, headingOf, type Occurrence } from '../../../../src/fleet/hosts/causes.js';
+import { groupByCause, headingOf } from '../../../../src/fleet/hosts/causes.js';
+import type { HostProblem } from '../../../../src/fleet/hosts/details.js';
 import { hostMatcher } from '../../../../src/fleet/hosts/host-pattern.js';
 
 const problem = (
   host: string,
   dest: string,
-  state: Occurrence['state'],
-  reason: Partial<Occurrence['reason']>,
-): Occurrence => ({
+  state: HostProblem['state'],
+  reason: Partial<HostProblem['reason']>,
+): HostProblem => ({
   host,
   dest,
   state,
   reason: { code: '', message: '', ...reason },
 });
 
-const headings = (...all: Occurrence[]) =>
+const headings = (...all: HostProblem[]) =>
   groupByCause(all).map((cause) => [cause, ...cause.consequences].map(headingOf));
 
 test('a cause comes before what it holds back, also on hosts with other paths', () => {

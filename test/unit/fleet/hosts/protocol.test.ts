@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { describeHost } from '../../../../src/fleet/daemon/host.js';
 import { HostDetailsSchema } from '../../../../src/fleet/hosts/details.js';
 import { listHosts, startingHost } from '../../../../src/fleet/hosts/list.js';
+import { encodeProblem, ProblemSchema } from '../../../../src/fleet/hosts/problem.js';
 import { describeMismatch, PROTOCOL } from '../../../../src/fleet/hosts/protocol.js';
 import { buildReport } from '../../../../src/fleet/hosts/report.js';
 import { HostResourcesSchema } from '../../../../src/fleet/hosts/resources.js';
@@ -68,3 +69,17 @@ test.each([
   expect(parsed).not.toBeInstanceOf(IgnoredRecord);
   expect(parsed).toEqual(parseRecord(schema, entry('key', JSON.stringify(record), 9)));
 });
+
+test.each([
+  ['BackupFailed', 'failed'],
+  ['BackupOverdue', 'warning'],
+  ['RolloutHalted', 'blocked'],
+])(
+  "%s in the report of an earlier release has the state %s, and keeps that release's fields",
+  (code, state) => {
+    const earlier = { subject: '', reason: { code, message: 'no' }, more: 2 };
+    const parsed = parseRecord(ProblemSchema, entry('key', JSON.stringify(earlier), 9));
+    if (parsed instanceof IgnoredRecord) throw new Error(parsed.message);
+    expect(encodeProblem(parsed)).toEqual({ ...earlier, dest: '', state });
+  },
+);

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { groupByCause, occurrencesOf } from '../../../../src/fleet/hosts/causes.js';
-import { detailsFingerprint, HostDetailsSchema } from '../../../../src/fleet/hosts/details.js';
+import { groupByCause } from '../../../../src/fleet/hosts/causes.js';
+import {
+  detailsFingerprint,
+  HostDetailsSchema,
+  problemsOfDetails,
+} from '../../../../src/fleet/hosts/details.js';
 import { buildReport } from '../../../../src/fleet/hosts/report.js';
 import { mayReadElsewhere, sensitiveSubtrees } from '../../../../src/fleet/hosts/resources.js';
 import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.js';
@@ -116,6 +120,8 @@ test('the records have a limited size, and a host whose resources are truncated 
   expect(details.files[0]?.reason.message).toMatch(/^begin x+\n…\nx+ end$/);
   expect(JSON.stringify(resources).length).toBeLessThan(40_000);
   expect(resources.sensitive).toEqual(['']);
+  const secrets = many(2_000, (index) => `/app/db/${index}`);
+  expect(report({ sensitiveSubtrees: secrets }).resources.sensitive).toEqual(['/app/db']);
   expect(mayReadElsewhere([{ ...fakeRecords({ name: 'b' }), resources }], 'a', '/other')).toBe(true);
 });
 
@@ -172,7 +178,7 @@ test('hosts have the same problem although nginx prints its time and process ID'
         problemFiles: [reportedFile('/a', 'failed', 'CheckFailed', message)],
       }),
   );
-  const causes = groupByCause(hosts.flatMap(({ host, details }) => occurrencesOf(host.name, details)));
+  const causes = groupByCause(hosts.flatMap(({ host, details }) => problemsOfDetails(host.name, details)));
   expect(causes.map(({ occurrences }) => occurrences.map(({ host }) => host))).toEqual([
     ['h0', 'h1'],
     ['h2'],
@@ -210,5 +216,17 @@ test('the details have only those entries of the list that nothing else describe
   });
   expect(details.problems?.map(({ reason }) => reason.code)).toEqual(['MemberDiskFull']);
   // confetctl asks the members itself, and would otherwise print their problems twice.
-  expect([summary.warnings, occurrencesOf('a', details).map(({ dest }) => dest)]).toEqual([0, ['/x']]);
+  expect([summary.warnings, problemsOfDetails('a', details).map(({ dest }) => dest)]).toEqual([0, ['/x']]);
+});
+
+test('the failure of an optional hook is a warning of its host, and displaces no other failure', () => {
+  const status = { ...failed(), reason: { code: 'HookFailed', isOptional: true } };
+  const optional = many(12, (index) => ({ name: `chat#${index}`, status }));
+  const { summary, details } = report({ hooks: optional });
+  expect(summary).toMatchObject({ state: 'up_to_date', warnings: 10 });
+  expect(details.unlistedProblem).toBeUndefined();
+  expect(problemsOfDetails('a', details)[0]).toMatchObject({ dest: 'chat#0', state: 'warning' });
+  expect(parse(details)).toMatchObject({ hooks: details.hooks });
+  const mixed = report({ hooks: [...optional, { name: 'purge#1', status: blocked() }] });
+  expect(mixed).toMatchObject({ summary: { state: 'blocked' } });
 });

@@ -39,6 +39,7 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
   const warnings: string[] = [];
   const infos: string[] = [];
   const renderer = {
+    served: [] as readonly string[],
     status: {
       filesKnown: true,
       changedRevision: 1,
@@ -59,6 +60,8 @@ function start(name: string, { ttlMs = 3_600_000, machine, memberId, status, api
           unlistedPending: renderer.unlistedPending,
         };
       },
+      servedSubtrees: async () =>
+        renderer.isDown ? Promise.reject(new Error('it has exited')) : renderer.served,
       leases: new ProcessLeases({ pid, host: machine ?? 100 + pid, isRunning: () => false }, new Prng(1)),
       clock: store.clock,
       random: new Prng(pid),
@@ -487,6 +490,22 @@ describe('a member that is renamed', () => {
     await advance(1_000);
     expect((await records()).presence).toEqual(['b running', 'lb2 running']);
   });
+});
+
+test('a member that leaves a service running says so without a lease, until it is back', async () => {
+  const before = start('b', { memberId: 0xbn });
+  before.renderer.served = ['/web'];
+  await advance(3_000);
+  await store.clock.until(before.reporter.close());
+  const { summary, entry } = await records();
+  expect(summary?.served).toEqual(['/web']);
+  expect(entry('stopped/b')).toMatchObject({ lease: 0n, value: entry('hosts/b')?.value });
+  const next = start('b', { memberId: 0xbn });
+  await advance(7_000);
+  expect((await records()).keys).not.toContain('stopped/b');
+  next.renderer.isDown = true;
+  await store.clock.until(next.reporter.close());
+  expect((await records()).presence).toEqual(['b stopped']);
 });
 
 describe('a restored store', () => {

@@ -33,8 +33,16 @@ async function fleet() {
     const leases = new ProcessLeases({ pid: 1, host: ++count, isRunning: () => false }, new Prng(1));
     const [alive, records] = [leases.next(), leases.next()];
     for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 3_600 }));
-    const report = (stopped: boolean) => {
-      const summary = { state: 'up_to_date', revision: 1, version: '1', digest: 'd', files: 1, stopped };
+    const report = (stopped: boolean, more = {}) => {
+      const summary = {
+        state: 'up_to_date',
+        revision: 1,
+        version: '1',
+        digest: 'd',
+        files: 1,
+        stopped,
+        ...more,
+      };
       return clock.until(member.put(put(`/_confetd/hosts/${name}`, JSON.stringify(summary), records)));
     };
     await clock.until(member.put(put(`/_confetd/alive/${name}`, 'id', alive)));
@@ -57,15 +65,21 @@ async function fleet() {
         renamed.set(name, to);
       },
       crash,
-      stop: () => crash().then(() => report(true)),
+      stop: (summary = {}) => crash().then(() => report(true, summary)),
       expire: () => clock.until(member.leaseRevoke({ ID: records })),
     };
   }
 
   const waiter = connect();
-  const ask = (request: Partial<FleetRequest<'wait'>> = {}, members: string[] = []) => {
+  const ask = (request: Partial<FleetRequest<'wait'>> = {}, members: string[] = [], key?: string) => {
     const deps = { api: waiter.api, clock, random };
-    const asked = askHosts('wait', { hosts: '', ...request }, { timeoutMs: TIMEOUT_MS, members }, deps);
+    const hasKeyIn = key === undefined ? undefined : (subtrees: readonly string[]) => subtrees.includes(key);
+    const asked = askHosts(
+      'wait',
+      { hosts: '', ...request },
+      { timeoutMs: TIMEOUT_MS, members, hasKeyIn },
+      deps,
+    );
     asked.catch(() => undefined);
     return asked;
   };
@@ -120,6 +134,52 @@ test('a stopped host is not counted, and a vanished one is silent until it expir
   expect(clock.monotonicMs() - startMs).toBeLessThan(TIMEOUT_MS / 2);
   await crashed.expire();
   expect(names(await clock.until(ask()))).toEqual(['a up_to_date', 'stopped stopped']);
+});
+
+test('a stopped host whose service has the keys is waited for, until it is back or the time is up', async () => {
+  const { clock, start, ask } = await fleet();
+  await (await start('lb')).stop({ served: ['/web'] });
+  expect(names(await clock.until(ask({}, [], '/db')))).toEqual(['lb stopped']);
+  for (const key of ['/web', undefined]) {
+    const startMs = clock.monotonicMs();
+    expect(names(await clock.until(ask({}, [], key)))).toEqual(['lb silent, stopped']);
+    expect(clock.monotonicMs() - startMs).toBeGreaterThanOrEqual(TIMEOUT_MS);
+  }
+  const asked = ask();
+  await clock.advance(TIMEOUT_MS / 2);
+  await start('lb');
+  expect(names(await clock.until(asked))).toEqual(['lb up_to_date']);
+});
+
+test('a member that has left a service running counts after its report has expired, until it is forgotten', async () => {
+  const { clock, member, start, ask } = await fleet();
+  await start('a');
+  const summary = {
+    state: 'up_to_date',
+    revision: 1,
+    version: '1',
+    digest: 'd',
+    stopped: true,
+    served: ['/web'],
+  };
+  await clock.until(member.put(put('/_confetd/stopped/lb', JSON.stringify(summary))));
+  expect(names(await clock.until(ask()))).toEqual(['a up_to_date']);
+  await clock.until(member.put(put('/_confetd/members/lb', 'b')));
+  expect(names(await clock.until(ask()))).toEqual(['a up_to_date', 'lb silent, stopped']);
+  expect(names(await clock.until(ask({}, [], '/db')))).toEqual(['a up_to_date', 'lb stopped']);
+});
+
+test('a host that is named without a glob always counts', async () => {
+  const { clock, start, ask } = await fleet();
+  await start('a');
+  await (await start('empty')).stop({ files: 0 });
+  const counted = async (hosts: string) => names(await clock.until(ask({ hosts }, ['a', 'mute'])));
+  expect(await counted('a,e*,m*')).toEqual(['a up_to_date', 'empty empty', 'mute unreported']);
+  expect(await counted('a,empty,mute')).toEqual([
+    'a up_to_date',
+    'empty silent, stopped',
+    'mute silent, offline',
+  ]);
 });
 
 test('hosts that join, stop, return or are removed during the wait', async () => {

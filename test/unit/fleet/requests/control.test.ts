@@ -21,7 +21,10 @@ function answer(
   const handler = controlHandler({
     status: async () => RenderStatusResponse.fromPartial({ resources, filesKnown: true, ...status }),
     wait: async () => RenderWaitResponse.fromPartial({}),
-    pause: act,
+    pause: async (dest) => {
+      await act(dest);
+      return { keptIn: '' };
+    },
     resume: act,
     retry: act,
     accept: async (dest) => ({ dests: await act(dest), effect: '' }),

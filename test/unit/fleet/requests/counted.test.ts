@@ -33,17 +33,20 @@ test.each([
   ]);
   const removed = removedMembers([...hosts, LB3], MEMBERS);
   expect(
-    hosts.map((host) => [whyUncounted(host, 'wait', {}, removed), whyUncounted(host, 'drain', {}, removed)]),
+    hosts.map((host) => [
+      whyUncounted(host, 'wait', {}, { removed }),
+      whyUncounted(host, 'drain', {}, { removed }),
+    ]),
   ).toEqual([[expected, undefined]]);
 });
 
 test('after a move to etcd, a former member counts although its report still has the old ID', () => {
   const former: Host = { name: 'lb2', presence: 'running', summary: undefined, member: 'b' };
   const removed = removedMembers([former], [{ ID: 0xen, name: 'etcd1' }]);
-  expect([whyUncounted(former, 'control', {}, removed), whyUncounted(former, 'wait', {}, removed)]).toEqual([
-    undefined,
-    undefined,
-  ]);
+  expect([
+    whyUncounted(former, 'control', {}, { removed }),
+    whyUncounted(former, 'wait', {}, { removed }),
+  ]).toEqual([undefined, undefined]);
 });
 
 test.each([
@@ -81,7 +84,7 @@ test.each([
       ['hosts', ...records].map((kind) => ({ key: `/_confetd/${kind}/c`, value, lease: 1n, modRevision: 5 })),
     ).hosts;
     for (const kind of ['wait', 'drain', 'files'] as const)
-      expect(host === undefined ? 'unlisted' : whyUncounted(host, kind, { strict: true }, [])).toBe(expected);
-    expect(host && whyUncounted(host, 'control', {}, [])).not.toBe('empty');
+      expect(host === undefined ? 'unlisted' : whyUncounted(host, kind, { strict: true }, {})).toBe(expected);
+    expect(host && whyUncounted(host, 'control', {}, {})).not.toBe('empty');
   },
 );

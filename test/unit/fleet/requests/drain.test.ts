@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type DrainedRenderer, drainHandler } from '../../../../src/fleet/requests/drain.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { RenderWaitResponse } from '../../../../src/proto/generated/render.js';
-import { judgeChange } from '../../../../src/render/status/index.js';
+import { judgeChange } from '../../../support/judged-wait.js';
 import { fleetStore } from '../support.js';
 
 test('a host whose first observation is slow says that it is working', async () => {
@@ -62,7 +62,7 @@ test.each([
 );
 
 test.each([
-  [false, 3, 'drained', 'backend web'],
+  [false, 3, 'outage', 'backend web'],
   [false, 100, 'drained', undefined],
   [true, 100, 'outage', 'backend web'],
 ])(
@@ -83,3 +83,17 @@ test.each([
     expect([result?.state, result?.downBackends]).toEqual([state, expected]);
   },
 );
+
+test.each([
+  ['was down before the change', { strict: true }, ['web']],
+  ['loses a server that stops anyway', { stopsAnyway: true }, []],
+])('a drain only warns of a backend that %s', async (_name, options, downBefore) => {
+  const { clock } = await fleetStore();
+  const renderer: DrainedRenderer = {
+    wait: async () => judgeChange(RenderWaitResponse.fromPartial({})),
+    drainState: async () => ({ state: 'drained', downBackends: ['web'], downBefore }),
+  };
+  const request = { hosts: '', addresses: ['a:1'], ...options };
+  const answer = drainHandler(renderer, clock)(request, 1, new AbortController().signal, async () => {});
+  expect(await clock.until(answer)).toMatchObject({ state: 'drained', downBackends: 'backend web' });
+});

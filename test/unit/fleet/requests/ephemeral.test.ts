@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { withServiceGrace } from '../../../../src/fleet/requests/ephemeral.js';
 import type { FleetAnswer } from '../../../../src/fleet/requests/records.js';
-import { SimulatedHost } from '../../render/service/simulated-host.js';
+import { SimulatedHost } from '../../services/simulated-host.js';
 
 const messages = (state: 'failed' | 'warning', code: string) => [
   { dest: '/x', state, reason: { code, message: '' } },

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
 import { waitHandler } from '../../../../src/fleet/requests/wait.js';
-import { RenderProblem, RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.js';
-import { REASONS } from '../../../../src/render/model/index.js';
-import { judgeChange } from '../../../../src/render/status/index.js';
+import { Problem, RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.js';
+import { type Code, carriedGrades } from '../../../../src/success/index.js';
+import { judgeChange } from '../../../support/judged-wait.js';
 
 const { signal } = new AbortController();
 const CHANGE = { revision: 5, change: { keys: ['/a', '/b'], since: 5 } };
@@ -16,8 +16,8 @@ function handler(response: Partial<RenderWaitResponse>, judge = judgeChange) {
 const answer = (request: Partial<FleetRequest<'wait'>>, ...args: Parameters<typeof handler>) =>
   handler(...args)({ hosts: '', ...request }, 9, signal);
 
-const problem = (dest: string, state: Status_State, code: keyof typeof REASONS, message = 'why') =>
-  RenderProblem.fromPartial({ dest, state, reason: { code, message, caveat: REASONS[code].caveat ?? '' } });
+const problem = (dest: string, state: Status_State, code: Code, message = 'why') =>
+  Problem.fromPartial({ subject: dest, state, reason: { code, message, ...carriedGrades({ code }) } });
 
 test('there is no answer while a file is pending', async () => {
   expect(await answer(CHANGE, { timedOut: true })).toBeUndefined();
@@ -42,7 +42,7 @@ test('a host counts as updated only if none of its files took a reload', async (
 });
 
 test('the size of an answer is bounded, and its state and findings are complete', async () => {
-  const many = (state: Status_State, code: keyof typeof REASONS) =>
+  const many = (state: Status_State, code: Code) =>
     Array.from({ length: 2_000 }, (_, at) => problem(`/${at}`.repeat(500), state, code, 'x'.repeat(9_000)));
   const result = await answer(CHANGE, {
     problems: [
@@ -66,8 +66,8 @@ test('the size of an answer is bounded, and its state and findings are complete'
 
 test('an answer has only the name and the state of a hook that the change does not concern', async () => {
   const failed = (dest: string) =>
-    RenderProblem.fromPartial({
-      dest,
+    Problem.fromPartial({
+      subject: dest,
       state: Status_State.FAILED,
       reason: { code: 'HookFailed', summary: 'hook failed', message: `${dest} failed on /pay/4711: output` },
     });

@@ -1,10 +1,10 @@
+import type { History } from '../../../../src/backends/source.js';
 import type { RolloutAction } from '../../../../src/fleet/rollout/actions.js';
 import { rolloutState } from '../../../../src/fleet/rollout/list.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { deleteOp, putOp } from '../../../../src/proto/operations.js';
-import type { History } from '../../../../src/render/backends/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../src/render/once.js';
 import { ManualSource, Rig, resource } from '../../render/scenarios/support/rig.js';

@@ -83,6 +83,8 @@ describe('a hook', () => {
     ['url = "http://a/hunter2"\non_start = "run"', `on_start = "run" can't be used with url`],
     ['command = "a"\non_start = "run"\nafter_files = true', "can't be used with after_files"],
     ['command = "a"\non_start = "run"\nonce = "cluster"', `can't be used with once = "cluster"`],
+    ['url = "http://a/hunter2/{{key}}"', "w.toml:2:7: url contains {{, but isn't a template"],
+    ['url = "http://a"\nheaders = ["A: b", "B: hunter2{{key}}"]', 'w.toml:3:11: headers[1] contains {{'],
     ['url = "ftp://a/hunter2"', 'url is not valid'],
     ['url = "http://u:hunter2%@a/"', 'url is not valid'],
     ['url = "http://a"\nheaders = ["hunter2"]', `headers[0] ${BAD_HEADER}`],

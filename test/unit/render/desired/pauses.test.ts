@@ -8,6 +8,7 @@ async function load(text: string) {
   const warnings: string[] = [];
   const saved: string[] = [];
   const directory: Partial<StateDirectory> = {
+    path: '/state',
     readText: async () => text,
     saveText: async (_name, content) => void saved.push(content),
     pathOf: (name) => `/state/${name}`,
@@ -25,11 +26,14 @@ test("a pause whose details can't be read lasts until it is resumed, with a warn
   expect(warnings).toEqual([expect.stringContaining("the pause of /a in /state/pauses can't be read")]);
 });
 
-test.each(['', '{"/a":', 'null', '7', '["/a"]'])('a file of pauses with %j is reported', async (text) => {
-  const { pauses, warnings } = await load(text);
-  expect(pauses.has(undefined)).toBe(false);
-  expect(warnings).toEqual([expect.stringContaining("/state/pauses can't be read")]);
-});
+test.each(['', '{"/a":', 'null', '7', '["/a"]'])(
+  'a file of pauses with %j pauses everything',
+  async (text) => {
+    const { pauses, warnings } = await load(text);
+    expect(pauses.reason('/a')).toMatchObject({ all: true, until: undefined });
+    expect(warnings).toEqual([expect.stringContaining("/state/pauses can't be read")]);
+  },
+);
 
 test('the pause of everything is saved with an empty key', async () => {
   const { pauses, saved } = await load('{"":{"author":"eve","at":1,"until":0}}');

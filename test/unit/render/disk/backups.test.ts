@@ -17,6 +17,7 @@ const file = (text: string, mode = 0o644) => ({
   uid: process.getuid?.() ?? 0,
   gid: process.getgid?.() ?? 0,
   changedAtMs: 0,
+  modifiedAtMs: 0,
 });
 let directory: string;
 const tree = (): string[] => readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();

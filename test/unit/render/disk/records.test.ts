@@ -95,6 +95,14 @@ describe("a record that can't be read", () => {
     expect(warnings).toEqual([expect.stringContaining('applied.revision, rejection, populated')]);
   });
 
+  test("isn't assumed for the outage edit of version 3, which becomes a kept edit", async () => {
+    write(JSON.stringify({ version: 3, hasOutageEdit: true }));
+    expect((await loaded(await open(parent), '/a')).value.keptEdit).toEqual({});
+    write(JSON.stringify({ version: 3, hasOutageEdit: false }));
+    expect((await loaded(await open(parent), '/a')).value.keptEdit).toBeUndefined();
+    expect(warnings).toEqual([]);
+  });
+
   test("isn't assumed for a failure that ends with a restart", async () => {
     write(JSON.stringify({ version: 3, loaded: { ...OUTDATED, failure: { code: 'CheckFailed' } } }));
     await loaded(await open(parent), '/a');

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Mirror } from '../../../../src/render/backends/mirror.js';
-import type { KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
+import { Mirror } from '../../../../src/backends/mirror.js';
+import type { KeyUpdate, Pair } from '../../../../src/backends/source.js';
 import { MirrorView } from '../../../../src/render/desired/keys/view.js';
 import { type KeyReader, LeaseGuard } from '../../../../src/render/guards/lease-guard.js';
 

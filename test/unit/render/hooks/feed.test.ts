@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ChangeBatch, Pair, Snapshot } from '../../../../src/render/backends/source.js';
+import type { ChangeBatch, Pair, Snapshot } from '../../../../src/backends/source.js';
 import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
 import { HookFeed } from '../../../../src/render/hooks/feed.js';
 import type { HookBatch } from '../../../../src/render/hooks/input.js';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { LayerStack } from '../../../../src/backends/layered/stack.js';
+import type { ChangeBatch, DeletionCause, KeyUpdate, Pair } from '../../../../src/backends/source.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { LayerStack } from '../../../../src/render/backends/layered/stack.js';
-import type { ChangeBatch, DeletionCause, KeyUpdate, Pair } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
 import { GuardedFeed } from '../../../../src/render/hooks/guarded-feed.js';

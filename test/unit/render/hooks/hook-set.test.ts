@@ -148,6 +148,30 @@ describe('gaps', () => {
     expect(next.attempts).toEqual(['a: (no_history)', 'a: (no_history)']);
   });
 
+  test('in a directory that a new container lacks, a missing file of checkpoints is a gap, once', async () => {
+    const [source, disk] = [new HistorySource(), new Map<string, string>()];
+    const first = await new Host(source, disk, 'host', true).set(A);
+    expect(first.succeeded).toEqual(['a: (replaced)']);
+    first.crash();
+    await source.put('/a/1');
+    expect((await new Host(source, disk, 'host', true).set(A)).succeeded).toEqual(['a: /a/1']);
+  });
+
+  test('such a gap swallows no change that was made since the daemon has started', async () => {
+    const source = new HistorySource();
+    const declaredAt = { origin: source.origin, revision: await source.put('/a/old') };
+    await source.put('/a/1');
+    const host = new Host(source, new Map(), 'host', true);
+    await Promise.all([host.hooks.setHooks([A], Promise.resolve(declaredAt)), source.clock.advance(1_000)]);
+    expect(keysOf(host.succeeded)).toEqual(['(replaced)', '/a/1']);
+  });
+
+  test('the first hook of a daemon that has kept such a directory gets no gap', async () => {
+    const [source, disk] = [new HistorySource(), new Map<string, string>()];
+    (await new Host(source, disk, 'host', true).set()).crash();
+    expect((await new Host(source, disk, 'host', true).set(A)).succeeded).toEqual([]);
+  });
+
   test('a damaged file of checkpoints is a gap', async () => {
     const { disk, host } = await setup(A);
     disk.set('hooks.json', '{"version":1,"hoo');
@@ -183,6 +207,57 @@ describe.each(['while it runs', 'while it is stopped'])('conf.d is edited %s', (
   test('a new hook starts at the present, even if it takes the name of another one', async () => {
     const inserted = hook('a', ['/a', '/b'], { target: 'new' });
     expect(await redefined(inserted, { ...A, name: 'a#2' })).toEqual(['a: /a/1', 'new: /b/2']);
+  });
+});
+
+describe.each(['while it runs', 'while it is stopped'])("a hook's file gets an error %s", (when) => {
+  const X = hook('x#1', ['/a']);
+
+  /** Unloads X, which has yet to deliver /a/1. */
+  async function unloaded() {
+    const { source, clock, disk, host: first } = await setup(X);
+    first.setPaused(true);
+    await source.put('/a/1');
+    const host = when === 'while it runs' ? first : first.crash();
+    const setBeside = (...hooks: readonly Hook[]) =>
+      Promise.all([host.hooks.setHooks(hooks, undefined, ['x#']), clock.advance(1_000)]);
+    await setBeside();
+    host.setPaused(false);
+    return { source, disk, host, setBeside };
+  }
+
+  test('a new hook with the same keys leaves it its backlog, which outlasts an empty conf.d and a crash', async () => {
+    const { source, host, setBeside } = await unloaded();
+    const other = hook('y#1', ['/a']);
+    await setBeside(other);
+    await source.put('/a/2');
+    await source.clock.advance(1_000);
+    await host.hooks.suspend();
+    await setBeside(other);
+    const next = await host.crash().set(other, { ...X, target: 'fixed' });
+    expect([host.succeeded, next.succeeded]).toEqual([['y#1: /a/2'], ['fixed: /a/1 /a/2']]);
+  });
+
+  test('it takes its backlog to another file', async () => {
+    const { host, setBeside } = await unloaded();
+    await setBeside({ ...X, name: 'y#1' });
+    expect(host.succeeded).toEqual(['x#1: /a/1']);
+  });
+
+  test('it is forgotten when the file is removed', async () => {
+    const { host } = await unloaded();
+    await host.set();
+    expect((await host.set(X)).attempts).toEqual([]);
+  });
+
+  test('it gets a gap if the checkpoints are lost meanwhile, unlike a hook that is added later', async () => {
+    const { source, disk, host } = await unloaded();
+    const next = host.crash();
+    disk.set('hooks.json', 'damaged');
+    await Promise.all([next.hooks.setHooks([], undefined, ['x#']), source.clock.advance(1_000)]);
+    const last = await next.crash().set(X);
+    await last.set(X, hook('y#1', ['/b']));
+    expect(last.succeeded).toEqual(['x#1: (replaced)']);
   });
 });
 

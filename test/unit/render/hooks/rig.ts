@@ -1,18 +1,13 @@
+import type { KeyUpdate, Pair, Snapshot, Source, SourceListener } from '../../../../src/backends/source.js';
+import { keyOfChange } from '../../../../src/backends/subtree.js';
 import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.js';
 import type { Clock } from '../../../../src/lib/io/clock.js';
 import type { SendHttp } from '../../../../src/lib/io/http.js';
 import { logTo } from '../../../../src/lib/io/log.js';
 import { storeOrigin } from '../../../../src/lib/store-history.js';
+import type { Exit } from '../../../../src/lib/subprocess/exit.js';
 import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
 import { Member } from '../../../../src/proto/generated/etcd_rpc.js';
-import type {
-  KeyUpdate,
-  Pair,
-  Snapshot,
-  Source,
-  SourceListener,
-} from '../../../../src/render/backends/source.js';
-import { keyOfChange } from '../../../../src/render/backends/subtree.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import { NO_COORDINATOR } from '../../../../src/render/hooks/coordinator.js';
 import type { HookFiles } from '../../../../src/render/hooks/file-gate.js';
@@ -42,6 +37,8 @@ export class HistorySource implements Source {
   origin = 'c';
   /** For hosts that are created later. If set, the history is also replayed one revision at a time. */
   maxQueuedEvents: number | undefined;
+  /** If set, the history is replayed with this delay before each revision. */
+  replayStepMs: number | undefined;
   /** The newest revision of the cluster, if this source lags behind it. */
   newest: number | undefined;
   #revision = 1;
@@ -111,11 +108,9 @@ export class HistorySource implements Source {
       for (let after = start; after <= currentRevision; after += step) {
         const revision = Math.min(after + step, currentRevision);
         const entries = this.#log.filter((entry) => entry.revision > after && entry.revision <= revision);
-        listener.changes({
-          revision,
-          changes: entries.map(({ change }) => change),
-          committedAtMs: undefined,
-        });
+        const batch = { revision, changes: entries.map(({ change }) => change), committedAtMs: undefined };
+        if (this.replayStepMs === undefined) listener.changes(batch);
+        else this.clock.schedule((after - start + 1) * this.replayStepMs, () => listener.changes(batch));
       }
     });
     const close = async (): Promise<void> => {
@@ -161,6 +156,7 @@ export class Host {
   readonly #source: HistorySource;
   readonly #disk: Map<string, string>;
   fails: (run: string) => boolean = () => false;
+  timesOut: (run: string) => boolean = () => false;
   /** Thrown instead of starting a command. */
   startError: Error | undefined;
   send: SendHttp = async () => undefined;
@@ -176,7 +172,7 @@ export class Host {
   #isPaused = false;
   #onPause = (): void => {};
 
-  constructor(source: HistorySource, disk = new Map<string, string>(), name = 'host') {
+  constructor(source: HistorySource, disk = new Map<string, string>(), name = 'host', mayLoseState = false) {
     this.name = name;
     this.connection = source.store?.connect();
     this.#source = source;
@@ -208,12 +204,12 @@ export class Host {
           this.running--;
           timer.cancel();
           signal?.removeEventListener('abort', cancel);
-          resolve(commandResult(ok, text));
+          resolve(commandResult(ok, text, this.timesOut(text)));
         };
         const cancel = (): void => end(false);
         const timer = clock.schedule(this.commandMs, () => {
           this.attempts.push(text);
-          const ok = !this.fails(text);
+          const ok = !this.fails(text) && !this.timesOut(text);
           if (ok) this.succeeded.push(text);
           end(ok);
         });
@@ -222,11 +218,12 @@ export class Host {
       });
     this.hooks = new HookSet({
       source,
+      mayLoseState,
       maxQueuedEvents: source.maxQueuedEvents,
       run,
       sensitiveSubtrees: () => this.sensitiveSubtrees,
       env: this.env,
-      send: (...args) => this.send(...args),
+      send: (...args) => alive(() => this.send(...args)),
       readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
       files: { verdict: (...args) => this.verdict(...args), hasReceived: (event) => this.hasReceived(event) },
       pauses: {
@@ -283,6 +280,7 @@ export class Host {
   }
 }
 
-function commandResult(ok: boolean, output: string) {
-  return { ok, exit: { type: 'exited', code: ok ? 0 : 1 } as const, output, durationMs: 100 };
+function commandResult(ok: boolean, output: string, isTimeout: boolean) {
+  const exit: Exit = isTimeout ? { type: 'timedOut', timeoutMs: 100 } : { type: 'exited', code: ok ? 0 : 1 };
+  return { ok, exit, output, durationMs: 100 };
 }

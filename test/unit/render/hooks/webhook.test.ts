@@ -40,7 +40,7 @@ async function setup(one: Hook = HOOK) {
   };
 }
 
-test.each([408, 429, 500, 503])(
+test.each([408, 409, 429, 500, 503])(
   'status %i is retried with the same id, also after a restart',
   async (status) => {
     const { source, clock, host, receiver, bodies, start } = await setup();
@@ -57,21 +57,28 @@ test.each([408, 429, 500, 503])(
   },
 );
 
-test.each([302, 400, 404])('status %i blocks the hook until it is retried or skipped', async (status) => {
-  const { source, clock, host, bodies } = await setup();
-  const refused = `/a/${status}`;
-  await source.putAll(['/a/x', refused, '/a/y']);
-  const waited = host.hooks.wait(await source.put('/a/z'), { keys: ['/a/z'] }, new AbortController().signal);
-  await clock.advance(3_600_000);
-  expect(await waited).toMatchObject([{ outcome: 'failed', report: { state: { is: 'Refused' } } }]);
-  expect(JSON.stringify(host.runs)).not.toMatch(/-token|password1/);
-  host.hooks.retry('a');
-  await clock.advance(10);
-  await host.hooks.skip('a');
-  await clock.advance(10);
-  expect(bodies().map(({ key }) => key)).toEqual(['/a/x', refused, refused, '/a/y', '/a/z']);
-  expect(host.state).toBe('Idle');
-});
+test.each([302, 400, 404, 413])(
+  'status %i blocks the hook until it is retried or skipped',
+  async (status) => {
+    const { source, clock, host, bodies } = await setup();
+    const refused = `/a/${status}`;
+    await source.putAll(['/a/x', refused, '/a/y']);
+    const waited = host.hooks.wait(
+      await source.put('/a/z'),
+      { keys: ['/a/z'] },
+      new AbortController().signal,
+    );
+    await clock.advance(3_600_000);
+    expect(await waited).toMatchObject([{ outcome: 'failed', report: { state: { is: 'Refused' } } }]);
+    expect(JSON.stringify(host.runs)).not.toMatch(/-token|password1/);
+    host.hooks.retry('a');
+    await clock.advance(10);
+    await host.hooks.skip('a');
+    await clock.advance(10);
+    expect(bodies().map(({ key }) => key)).toEqual(['/a/x', refused, refused, '/a/y', '/a/z']);
+    expect(host.state).toBe('Idle');
+  },
+);
 
 test('stores with the same cluster ID give different changes of one revision different ids', async () => {
   const ids = new Set<string>();

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
+import { LayeredSource } from '../../../../src/backends/layered/source.js';
 import {
   PreviewedFile_Effect as Effect,
   FileCheck_Result as Result,
 } from '../../../../src/proto/generated/render.js';
-import { LayeredSource } from '../../../../src/render/backends/layered/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
 import { DryRun } from '../../../../src/render/preview/dry-run.js';
@@ -152,6 +152,18 @@ test('a file that the caller may not read is only counted', async () => {
   expect(seen.map(({ dest }) => dest)).toEqual(['/out/web']);
 });
 
+test("an item's own lines are quoted to a caller who may not read the other items", async () => {
+  const forEach = { glob: '/web/*', root: '/web', subtrees: ['/web/{{name}}'], prune: true };
+  const { check } = setUp(
+    [{ ...WEB, dest: '/out/{{name}}', forEach }],
+    { mayRead: async (files) => files.map((subtrees) => subtrees.every((one) => one === '/web/a')) },
+    () => ({ output: 'password in /out/a:1', isOnCopies: true }),
+  );
+  expect((await check('bad')).files).toMatchObject([
+    { check: { detail: expect.stringContaining('a:1 (web bad): [redacted') } },
+  ]);
+});
+
 test('the bound on listed files hides no failure, and counts what is unchecked', async () => {
   const copies = (count: number, name: string, checkCmd: string | undefined) =>
     Array.from({ length: count }, (_, index) => ({
@@ -160,7 +172,7 @@ test('the bound on listed files hides no failure, and counts what is unchecked',
       dest: `/out/${name}${index}`,
       checkCmd,
     }));
-  const found = await setUp([...copies(60, 'good', 'true'), ...copies(55, 'plain', undefined), WEB]).check(
+  const found = await setUp([...copies(60, 'good', 'true'), ...copies(505, 'plain', undefined), WEB]).check(
     'bad',
   );
   expect(found).toMatchObject({ more: 66, moreUnchecked: 6 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { History, Snapshot } from '../../../../src/render/backends/source.js';
+import type { History, Snapshot } from '../../../../src/backends/source.js';
 import {
   changedKeys,
   requireHistory,

@@ -35,6 +35,39 @@ test('shows which files a value would change, and how', async () => {
   expect((await proposal(rig, resources, { key: '/web/a', value: '1' })).files).toEqual([]);
 });
 
+test("only counts the files whose keys the caller may not read, whether or not they'd change", async () => {
+  const rig = new Rig({ source: sourceOf(KEYS) }).template('a', '$/web/a').template('b', '$/web/b $/db');
+  const resources = [resource('a', { subtrees: ['/web'] }), resource('b', { subtrees: ['/web', '/db'] })];
+  const { signal } = new AbortController();
+  const preview = (key: string) =>
+    previewProposedKeys(
+      {
+        previewer: new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal }),
+        load: () => rig.source.load(),
+        provenance: async () => new Map(),
+        mayRead: async (files) => files.map((subtrees) => !subtrees.includes('/db')),
+      },
+      resources,
+      [{ key, value: '8' }],
+    );
+  expect(await preview('/web/a')).toMatchObject({ files: [{ dest: '/out/a' }], hidden: 1 });
+  for (const key of ['/web/b', '/web/unread'])
+    expect(await preview(key)).toMatchObject({ files: [], hidden: 1, unreadKeys: [] });
+});
+
+test('runs a template that has timed out in the daemon only for a key that it has read', async () => {
+  const rig = new Rig({ source: sourceOf({ ...KEYS, '/web/a': '60000' }) });
+  const resources = [resource('a'), resource('b')];
+  await rig
+    .template('a', '^/web/a')
+    .template('b', '$/web/b')
+    .start(...resources);
+  const { files } = await proposal(rig, resources, { key: '/web/b', value: '8' });
+  expect([files.map(({ dest }) => dest), rig.engine.slowRuns]).toEqual([['/out/b'], 1]);
+  const corrected = await proposal(rig, resources, { key: '/web/a', value: '1' });
+  expect(corrected.files).toMatchObject([{ dest: '/out/a', problem: undefined }]);
+});
+
 test('shows what an earlier revision has changed', async () => {
   const rig = new Rig().template('a', 'a $/web/a').template('secret', '$/web/a $PATH');
   const { signal } = new AbortController();

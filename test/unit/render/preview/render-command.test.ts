@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { History } from '../../../../src/render/backends/index.js';
+import type { History } from '../../../../src/backends/index.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import { changedDests, renderBetweenRevisions } from '../../../../src/render/preview/render-command.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';

@@ -32,6 +32,34 @@ test('equal errors name their items, in a few lines', async () => {
   ]);
 });
 
+test.each([
+  ['needs it', 'main:8: failed to open pattern file </out/map>', []],
+  ['fails for another reason', 'main:3: unknown keyword', ['/out/main']],
+])('beside a template that fails, a file whose check %s', async (_, output, blamed) => {
+  const { deps, source } = new Rig({ source: sourceOf({ '/a': '1' }) })
+    .template('main', 'ok')
+    .template('map', '$/missing');
+  const sandbox: Sandbox = async () => [
+    { type: 'ran', ok: false, exit: { type: 'exited', code: 1 }, output, durationMs: 1 },
+  ];
+  const { signal } = new AbortController();
+  const { problems } = await checkOutput(
+    new Previewer({ deps, confdir: '/c', strict: false, signal, sandbox }),
+    [
+      resource('main', { dest: '/out/main', subtrees: [''], verifyCmd: 'verify' }),
+      resource('map', { dest: '/out/map', subtrees: [''] }),
+    ],
+    { path: 'keys.yaml', keys: await source.load(), runsCheckCommands: true },
+  );
+  expect(problems.filter(({ isExpected }) => !isExpected).map(({ message }) => message)).toEqual([
+    ...blamed.map((dest) => expect.stringContaining(`${dest}: ${REASONS.VerifyFailed.summary}`)),
+    expect.stringContaining('/missing'),
+  ]);
+  expect(problems.filter(({ isExpected }) => isExpected).map(({ message }) => message)).toEqual(
+    blamed.length === 0 ? ['/out/main is unchecked until /out/map can be rendered'] : [],
+  );
+});
+
 test('a command that examines all items is reported with the one that it names', async () => {
   expect(await validate('ok')).toEqual([
     expect.stringContaining(`item "/sites/250", /out/250: ${REASONS.VerifyFailed.summary}`),

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import type { ManagedFile } from '../../../../src/render/desired/index.js';
 import { sha256 } from '../../../../src/render/disk/index.js';
 import { findUnused, type KnownRoles } from '../../../../src/render/reconcile/file-uses.js';
-import type { ConfigurationInspector } from '../../../../src/render/service/service.js';
+import type { ConfigurationInspector } from '../../../../src/services/service.js';
 
 const PEM = Buffer.from('-----BEGIN CERTIFICATE-----');
 

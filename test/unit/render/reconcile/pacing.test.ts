@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Reload } from '../../../../src/render/model/reload.js';
 import { Pacing } from '../../../../src/render/reconcile/pacing.js';
-import type { ServiceResult } from '../../../../src/render/service/types.js';
+import type { ServiceResult } from '../../../../src/services/types.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { change, SETTINGS } from './rules/fixtures.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { Template } from '../../../../src/render/template/types.js';
 import { keysMeantForUnloadable } from '../../../../src/success/index.js';
+import type { Template } from '../../../../src/templates/types.js';
 import { systemError } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 import { started } from '../scenarios/support/service-pair.js';
@@ -30,7 +30,7 @@ async function sites(template = '~port'): Promise<Rig> {
 async function failures(rig: Rig, ...args: Parameters<Rig['wait']>): Promise<readonly string[]> {
   const { problems, timedOut } = await rig.wait(...args);
   expect(timedOut).toBe(false);
-  return problems.map(({ dest }) => dest);
+  return problems.map(({ subject }) => subject);
 }
 
 describe('a file that could be rendered', () => {
@@ -115,7 +115,7 @@ describe.each([false, true])("a file that couldn't be rendered (restart: %s)", (
     expect(await failingKeys(rig, '/web', '/a', '/d', '/b', '/web')).toEqual(['/a', '/b']);
     expect(await rig.wait(await rig.put({ '/d': '2' }), 1, { keys: ['/d'] })).toMatchObject({
       unreadKeys: ['/d'],
-      notices: [{ dest: '/out/x', mayRead: true }],
+      notices: [{ subject: '/out/x', mayRead: true }],
     });
     expect(await failures(rig, rig.source.revision, 1, { keys: ['/c'] })).toEqual(['/out/x']);
     expect(await failures(rig, rig.source.revision, 1, { includesEarlier: true })).toEqual(['/out/x']);
@@ -318,7 +318,10 @@ test('a wait that accepts old files fails only for one that its service may not 
   const rig = await started();
   const revision = await rig.put({ '/a': null });
   const options = { includesEarlier: true, acceptsOldFiles: true };
-  expect(await rig.wait(revision, 1, options)).toMatchObject({ problems: [], notices: [{ dest: '/out/x' }] });
+  expect(await rig.wait(revision, 1, options)).toMatchObject({
+    problems: [],
+    notices: [{ subject: '/out/x' }],
+  });
   rig.files.put('/out/x', 'by hand');
   expect(await failures(rig, revision, 1, options)).toEqual(['/out/x']);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Mirror } from '../../../../src/render/backends/mirror.js';
+import { Mirror } from '../../../../src/backends/mirror.js';
 import { parseRecord } from '../../../../src/render/disk/record.js';
 import { missedChange } from '../../../../src/render/status/missed-change.js';
 import { resource } from '../scenarios/support/rig.js';

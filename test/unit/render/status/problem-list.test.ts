@@ -32,7 +32,7 @@ test.each<[Warning, string]>([
   [{ code: 'NotRunning', ...nginx }, 'warning'],
   [{ code: 'NotIncluded', service: 'nginx' }, 'warning'],
   [{ code: 'KeysDeleted', keys: ['/web'], isList: true }, 'warning'],
-  [{ code: 'KeysRetained', keys: ['/web'], count: 1 }, 'critical'],
+  [{ code: 'KeysRetained', keys: ['/web'], count: 1 }, 'critical error'],
   [{ code: 'ListInvalid', list: '/web', count: 1 }, 'critical error'],
 ])('the warning %j is listed as %s', (warning, expected) => {
   expect(listed({ resources: [file(undefined, warning)] })).toEqual([`${expected} ${warning.code} /a`]);

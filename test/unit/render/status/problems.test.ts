@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { encodeProblem, encodeProblems, type Notice } from '../../../../src/render/status/problems.js';
+import type { RawProblem } from '../../../../src/render/status/encode.js';
+import { listNotices } from '../../../../src/render/status/sum-up.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
-const failed = (dest: string, detail: string): Notice => ({
-  dest,
+const failed = (subject: string, detail: string): RawProblem => ({
+  subject,
   reason: { code: 'TemplateFailed', detail },
 });
 
@@ -13,9 +14,9 @@ test('an error in a template that was never valid is reported once, and keys are
   await rig.start(resource('a', { subtrees: ['/a'] }), resource('b', { subtrees: ['/b'] }));
   const { problems, notices } = await rig.renderer.wait(await rig.put({ '/a': '1' }), 1_000);
   expect(problems).toMatchObject([
-    { dest: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }, { command: '' }] } },
+    { subject: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }, { command: '' }] } },
   ]);
-  expect(notices).toMatchObject([{ dest: '', reason: { message: expect.stringContaining('b.hbs') } }]);
+  expect(notices).toMatchObject([{ subject: '', reason: { message: expect.stringContaining('b.hbs') } }]);
   expect(rig.renderer.status()).toMatchObject({
     configErrors: [],
     configErrorCount: 2,
@@ -25,10 +26,11 @@ test('an error in a template that was never valid is reported once, and keys are
 
 test("the failures of many other files don't displace the warning that a change is unverified", () => {
   const others = Array.from({ length: 150 }, (_, at) => failed(`/${at}`, 'no such key'));
-  const unverified: Notice = { dest: '/web', warning: { code: 'Unverified', service: 'web', detail: '' } };
-  const { notices, moreNotices } = encodeProblems([], [...others, unverified], (one) =>
-    encodeProblem(one, { dest: one.dest }),
-  );
+  const unverified: RawProblem = {
+    subject: '/web',
+    reason: { code: 'Unverified', service: 'web', detail: '' },
+  };
+  const { listed: notices, more: moreNotices } = listNotices([...others, unverified], []);
   expect([notices.length, moreNotices]).toEqual([100, 51]);
-  expect(notices[0]).toMatchObject({ dest: '/web', reason: { code: 'Unverified' } });
+  expect(notices[0]).toMatchObject({ subject: '/web', reason: { code: 'Unverified' } });
 });

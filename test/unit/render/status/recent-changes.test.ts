@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { inSubtree } from '../../../../src/render/backends/subtree.js';
+import { inSubtree } from '../../../../src/backends/subtree.js';
 import { RecentChanges } from '../../../../src/render/status/recent-changes.js';
 
 const changeOf = (keys: readonly string[]) => new RecentChanges().changeOf({ from: 1, to: 1 }, keys);

@@ -4,15 +4,15 @@ import { expect, test } from 'vitest';
 import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
-import { judgeChange, judgeRevision } from '../../../../src/render/status/verdict.js';
-import { GoTemplateEngine } from '../../../../src/render/template/engines/gotemplate/engine.js';
 import { findingOfProposal } from '../../../../src/success/proposal.js';
+import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.js';
 import { scratch } from '../../../support/daemon.js';
+import { judgeChange, judgeRevision } from '../../../support/judged-wait.js';
 import { MemoryFiles } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
-/** Go takes `off` for true, so that value is a mistake which doesn't change the file. */
-const TEMPLATE = '{{getv "/name"}}{{if getv "/debug"}} debug{{end}}';
+/** The comparison is one of texts, so a number is a mistake which doesn't change the file. `off` only gives a note. */
+const TEMPLATE = '{{getv "/name"}}{{if lt (getv "/debug") "9"}} low{{end}}{{if getv "/debug"}} debug{{end}}';
 
 async function started(debug: string) {
   const templates = scratch();
@@ -28,10 +28,11 @@ async function started(debug: string) {
 }
 
 test.each([
-  ['causes the mistake', 'on', '/debug', 'off', ['warned']],
-  ['changes a file with a mistake', 'off', '/name', 'b', ['warned']],
-  ['ends the mistake', 'off', '/debug', 'on', []],
-  ["doesn't concern the file", 'off', '/other', '1', []],
+  ['causes the mistake', 'on', '/debug', '95', ['warned']],
+  ['changes a file with a mistake', '95', '/name', 'b', ['warned']],
+  ['ends the mistake', '95', '/debug', 'on', []],
+  ["doesn't concern the file", '95', '/other', '1', []],
+  ['causes a note', 'on', '/debug', 'off', [undefined]],
 ])('the check and the wait agree about a put that %s', async (_, debug, key, value, findings) => {
   const { rig, file } = await started(debug);
   const { signal } = new AbortController();
@@ -50,12 +51,12 @@ test.each([
   const response = await rig.renderer.wait(await rig.put({ [key]: value }), 1_000);
   expect([files.map(findingOfProposal), judgeChange(response).verdict?.findings]).toEqual([
     findings,
-    findings,
+    findings.filter(Boolean),
   ]);
 });
 
 test('a wait for all files reports an earlier mistake', async () => {
-  const { rig } = await started('off');
+  const { rig } = await started('95');
   const revision = await rig.put({ '/other': '1' });
   const response = await rig.renderer.wait(revision, 1_000, { includesEarlier: true });
   expect(judgeRevision(response)).toMatchObject({

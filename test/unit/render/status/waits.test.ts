@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { FileSet } from '../../../../src/render/desired/file/file-set.js';
 import { type WaitedFiles, Waits } from '../../../../src/render/status/waits.js';
+import { createMirror } from '../../templates/support.js';
 import { Rig } from '../scenarios/support/rig.js';
 
 const NO_FILES: WaitedFiles = {
@@ -17,6 +18,7 @@ test.each([
   const { clock } = new Rig();
   const keys = { known: 1, isConnected: isAnswered };
   const waits = new Waits(clock, NO_FILES, {
+    mirror: () => createMirror({}),
     knownRevision: () => keys.known,
     hasArrived: () => keys.isConnected,
   });
@@ -29,7 +31,11 @@ test.each([
 });
 
 test('a wait that begins after the shutdown is answered at once', async () => {
-  const waits = new Waits(new Rig().clock, NO_FILES, { knownRevision: () => 1, hasArrived: () => false });
+  const waits = new Waits(new Rig().clock, NO_FILES, {
+    mirror: () => createMirror({}),
+    knownRevision: () => 1,
+    hasArrived: () => false,
+  });
   void waits.close();
   const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
   expect(await Promise.race([report, Promise.resolve().then(() => 'open')])).toMatchObject({

@@ -61,6 +61,14 @@ describe('the JSON gateway', () => {
     expect(harness.member.revision).toBe(1);
   });
 
+  test('rejects transactions that are nested too deeply, with a message', async () => {
+    const body = `${'{"success":[{"request_txn":'.repeat(100)}{}${'}]}'.repeat(100)}`;
+    expect(await post('/kv/txn', body)).toEqual([
+      400,
+      expect.objectContaining({ code: 3, message: expect.stringContaining('more than 49 levels') }),
+    ]);
+  });
+
   test('does not reveal internal errors', async () => {
     harness.member.failures.set('put', new Error('secret'));
     expect(await post('/kv/put', '{"key":"YQ=="}')).toEqual([

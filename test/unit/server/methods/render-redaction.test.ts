@@ -3,14 +3,15 @@ import {
   RenderPreviewResponse,
   RenderStatusResponse,
   RenderWaitResponse,
+  ServiceStatus_Result,
   Status,
   Status_State,
 } from '../../../../src/proto/generated/render.js';
 import type { Warning } from '../../../../src/render/model/index.js';
 import { encodeReason } from '../../../../src/render/status/encode.js';
 import { listProblems } from '../../../../src/render/status/problem-list.js';
-import { judgeRevision } from '../../../../src/render/status/verdict.js';
 import { Redactor, redactPreview, redactStatus } from '../../../../src/server/methods/render-redaction.js';
+import { judgeRevision } from '../../../support/judged-wait.js';
 
 test('a public status keeps its state and codes, but no text of a reason or a warning', () => {
   const cause = { code: 'CheckFailed', message: 'secret', output: 'secret', exit: { program: 'secret' } };
@@ -48,7 +49,9 @@ describe('for a user who may read only /web', () => {
 
   const noticesFor = (dest: string, warning: Warning) =>
     redactor.wait(
-      RenderWaitResponse.fromPartial({ notices: [{ dest, reason: encodeReason(warning, { dest }) }] }),
+      RenderWaitResponse.fromPartial({
+        notices: [{ subject: dest, reason: encodeReason(warning, { dest }) }],
+      }),
       [],
     ).notices;
 
@@ -59,6 +62,15 @@ describe('for a user who may read only /web', () => {
     expect(noticesFor('/etc/db', { code: 'OtherWriter' })).toEqual([]);
     const hidden = noticesFor('/etc/db', { code: 'EditOverwritten', path: '/state/copy' });
     expect(JSON.stringify(hidden)).not.toContain('/state/copy');
+  });
+
+  test("a service's success has no reason that would have to be redacted", () => {
+    const reasonAfter = (result: ServiceStatus_Result) => {
+      const resources = [{ dest: '/etc/web', subtrees: ['/web'], service: { result, reason: 'secret' } }];
+      return redactor.status(RenderStatusResponse.fromPartial({ resources })).resources[0]?.service?.reason;
+    };
+    expect(reasonAfter(ServiceStatus_Result.ACTIVE)).toBe('');
+    expect(reasonAfter(ServiceStatus_Result.REJECTED)).toContain('[redacted');
   });
 
   test('the list of problems has no hidden file, and no text that the status withholds', () => {
@@ -96,7 +108,7 @@ describe('for a user who may read only /web', () => {
       ['failed'],
     ],
     ['unanswered lookup', { warnings: [{ code: 'LookupUnanswered', message: 'secret' }] }, ['failed']],
-    ['warning', { warnings: [{ code: 'OtherWriter', message: 'secret' }] }, ['warning']],
+    ['warning', { warnings: [{ code: 'KeysRetained', message: 'secret' }] }, ['warning']],
     ['new text', {}, []],
   ])(
     'the %s of a hidden file counts in a wait for all files as it does for root',
@@ -105,8 +117,8 @@ describe('for a user who may read only /web', () => {
       const dest = '/etc/db';
       const judged = judgeRevision(
         RenderWaitResponse.fromPartial({
-          problems: status.reason ? [{ dest, state: status.state, reason: status.reason }] : [],
-          notices: status.warnings.map((reason) => ({ dest, reason })),
+          problems: status.reason ? [{ subject: dest, state: status.state, reason: status.reason }] : [],
+          notices: status.warnings.map((reason) => ({ subject: dest, reason })),
           files: [{ dest, revision: 9 }],
         }),
       );
@@ -118,7 +130,10 @@ describe('for a user who may read only /web', () => {
   );
 
   test('a wait names only those stale lists that the user may read', () => {
-    const staleLists = ['/web/', '/db/'].map((item) => ({ prefix: item, reason: { item, message: item } }));
+    const staleLists = ['/web/', '/db/'].map((item) => ({
+      prefix: item,
+      reason: { code: 'ListSyncGone', item, message: item },
+    }));
     const status = RenderStatusResponse.fromPartial({ staleLists });
     const redacted = redactor.wait(judgeRevision(RenderWaitResponse.fromPartial({}), status), [], true);
     expect(redacted).toMatchObject({

@@ -44,10 +44,10 @@ const render: RenderControl = {
   async wait() {
     const failed = { code: 'CheckFailed', message: 'exit 1', output: 'secret' };
     const problems = [
-      { dest: '/etc/web', reason: failed },
-      { dest: '/etc/db', reason: failed },
+      { subject: '/etc/web', reason: failed },
+      { subject: '/etc/db', reason: failed },
       // A line of conf.d that looks like a problem of a file isn't one.
-      { dest: '', reason: { code: 'ConfigInvalid', message: '/etc/web: wrong' } },
+      { subject: '', reason: { code: 'ConfigInvalid', message: '/etc/web: wrong' } },
     ];
     const files = ['/etc/db', '/etc/web'].map((dest) => ({ dest, latencyMs: 1 }));
     return RenderWaitResponse.fromPartial({ files, problems, notices: problems });
@@ -64,6 +64,7 @@ const render: RenderControl = {
   }),
   async pause(dest) {
     paused.push(dest);
+    return { keptIn: '' };
   },
   async resume() {},
   refresh: async () => ({ revision: 0, beganAt: 0 }),
@@ -170,9 +171,9 @@ describe('in a cluster with users', () => {
     ).toMatchObject({
       files: [{ dest: '/etc/db' }, { dest: '/etc/web' }],
       problems: [
-        { dest: '/etc/web', reason: { output: 'secret' } },
+        { subject: '/etc/web', reason: { output: 'secret' } },
         {
-          dest: '/etc/db',
+          subject: '/etc/db',
           reason: {
             code: '',
             output: '',
@@ -180,14 +181,14 @@ describe('in a cluster with users', () => {
           },
         },
         {
-          dest: '',
+          subject: '',
           reason: {
             code: '',
             message: `conf.d or a template has an error, ${HIDDEN_FROM_USER}`,
           },
         },
       ],
-      notices: [{ dest: '/etc/web' }],
+      notices: [{ subject: '/etc/web' }],
     });
     await expect(
       methods.why({ dest: '/etc/db', resource: '', limit: 1, reveal: false, texts: false }, as('web')),
@@ -213,7 +214,7 @@ describe('in a cluster with users', () => {
       reload: { outcome: 'secret' },
       service: { ...service, restored: service },
     });
-    const problems = [{ dest: file.dest, reason }];
+    const problems = [{ subject: file.dest, reason }];
     const control = (isPrivate: boolean, members: readonly (readonly string[])[]): RenderControl => ({
       ...render,
       status: async () => RenderStatusResponse.fromPartial({ resources: [file] }),

@@ -63,9 +63,9 @@ test.each([
 });
 
 test.each<[Facts, string]>([
-  [{ fullDisk: 'full' }, 'MemberDiskFull critical member'],
+  [{ fullDisk: 'full' }, 'MemberDiskFull critical member error'],
   [{ fullDisk: 'full', stallCause: 'full' }, 'MemberStalled critical member error'],
-  [{ usedBytes: 801 }, 'StoreNearlyFull critical cluster'],
+  [{ usedBytes: 801 }, 'StoreNearlyFull critical cluster error'],
   [{ usedBytes: 999, alarm: AlarmType.Nospace }, 'StoreFull critical cluster error'],
   [{ alarm: AlarmType.Corrupt }, 'StoreCorrupt critical cluster error'],
   [{ claimedBy: '10.0.0.1' }, 'SecondCluster warning cluster error'],

@@ -202,7 +202,7 @@ describe('lessor', () => {
       },
     );
     const revision = store.revision + 1;
-    expect(revoke(1n).map(({ key }) => key)).toEqual(['a', 'c']);
+    revoke(1n);
     expect(events).toEqual([`a@${revision}`, `c@${revision}`]);
     expect(lessor.has(1n)).toBe(false);
     expect(store.leaseKeys(1n)).toEqual([]);

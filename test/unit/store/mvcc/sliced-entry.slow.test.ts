@@ -280,7 +280,8 @@ describe('an entry in slices', () => {
               function* (txn: WriteTxn): Sliced<void> {
                 for (const op of ops) {
                   if ('put' in op) into.push(txn.put(op.put, Buffer.from('v'), op.lease));
-                  else if ('from' in op) into.push(yield* txn.deleteRange(op.from, op.end));
+                  else if ('from' in op)
+                    into.push(yield* txn.deleteRange(op.from, op.end, (kv) => into.push(kv)));
                   else if ('revoke' in op) into.push(yield* txn.deleteLeaseKeys(op.revoke));
                   else into.push(yield* txn.range(query(op.read, '\0')));
                 }

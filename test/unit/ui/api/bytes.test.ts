@@ -4,7 +4,6 @@ import {
   displayMultiline,
   displayOutput,
   encodeUtf8,
-  isEditable,
   percentDecode,
   percentEncode,
 } from '../../../../src/ui/api/bytes.js';
@@ -23,11 +22,6 @@ test("bytes that aren't UTF-8 are escaped", () => {
 
 test('a long key is truncated at a character boundary', () => {
   expect(displayLine(encodeUtf8('ü'.repeat(10_000)), 5)).toBe('üü…');
-});
-
-test('only values that a textarea preserves can be edited', () => {
-  expect(isEditable(encodeUtf8('zürich\n\tb'))).toBe(true);
-  expect(['a\r\nb', '\xff', 'a\0'].map(isEditable)).toEqual([false, false, false]);
 });
 
 test('every key survives percent-encoding', () => {

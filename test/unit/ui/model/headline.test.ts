@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { headline } from '../../../../src/ui/model/headline.js';
-import { findingsOf } from '../../../../src/ui/model/problems.js';
-import { failed, halted, host, waitingHost } from './support.js';
+import { failed, findingsIn, halted, host, viewOf, waitingHost } from './support.js';
 
 const failedHook = {
   name: 'notify#1',
@@ -10,9 +9,11 @@ const failedHook = {
 } as const;
 const stopped = { dest: '/x', reason: { code: 'NotRunning', message: 'stopped', caveat: 'unconfirmed' } };
 const invalid = { dest: '/x', reason: { code: 'ListInvalid', message: 'no key is valid', isError: true } };
-const withEntry = (severity: string) => {
-  const reason = { code: 'MemberDiskFull', summary: 'the disk is full', message: 'no space', severity };
-  return host('a', ['/x'], [], { details: { problems: [{ subject: '', reason, more: 0 }] } });
+const withEntry = (code: string, summary: string, severity: string) => {
+  const reason = { code, summary, message: summary, severity };
+  return host('a', ['/x'], [], {
+    details: { problems: [{ dest: '', state: 'warning', subject: '', reason }] },
+  });
 };
 const broken = { details: { errors: ['x.hbs:1:1: an open block'] } };
 const counts = { failed: 300, blocked: 0, paused: 0, pending: 0 };
@@ -27,24 +28,27 @@ test.each([
   ['1 hook failed on a', [host('a', ['/x'], [], { details: { hooks: [failedHook] } })]],
   ['The configuration or the backend has an error on a', [host('a', ['/x'], [], broken)]],
   ['1 file has a problem on a', [host('a', ['/x'], [], { details: { warnings: [invalid] } })]],
-  ['The disk is full on a', [withEntry('critical')]],
-  ['The file is up to date on a, with warnings', [withEntry('warning')]],
+  ['The disk is full on a', [withEntry('MemberDiskFull', 'the disk is full', 'critical')]],
+  [
+    'The file is up to date on a, with warnings',
+    [withEntry('BackupOverdue', 'a backup is overdue', 'warning')],
+  ],
   ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { presence: 'offline' })]],
   [
     '2 problems on 3 hosts',
     [host('a', ['/x'], [failed('/x')], broken), host('b', ['/x'], [], broken), host('c', ['/x'], [], broken)],
   ],
   ['Problems on a', [host('a', ['/x'], [failed('/x')], { details: { counts, unlistedProblem: 'failed' } })]],
-  ['Problems on b', [{ ...host('b', ['/x'], [failed('/x')]), details: undefined }]],
+  ['Problems on b', [viewOf({ ...host('b', ['/x'], [failed('/x')]), details: undefined })]],
   [
     'The file is up to date on a, but a service is stopped or unverified',
     [host('a', ['/x'], [], { details: { warnings: [stopped] } })],
   ],
   ['The file is up to date on a, with warnings', [host('a', ['/x'], [], { details: { skipped: ['/a'] } })]],
 ])('%s', (expected, views) => {
-  expect(headline(views, findingsOf(views))).toBe(expected);
+  expect(headline(views, findingsIn(views))).toBe(expected);
 });
 
 test("files aren't up to date while a host holds a rollout slot, although no report says so yet", () => {
-  expect(headline([host('a', ['/x'])], findingsOf([]), true)).toBe('A change is being applied on a');
+  expect(headline([host('a', ['/x'])], findingsIn([]), true)).toBe('A change is being applied on a');
 });

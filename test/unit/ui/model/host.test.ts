@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { Problem, RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.js';
 import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
 import { headline } from '../../../../src/ui/model/headline.js';
-import { fileBadge, hostBadge, presentHosts, toHostView } from '../../../../src/ui/model/host.js';
+import { fileBadge, hasRecovered, hostBadge, isChanging } from '../../../../src/ui/model/host.js';
 import { copiesOf } from '../../../../src/ui/model/places.js';
 import { findingsOf } from '../../../../src/ui/model/problems.js';
-import { failed, host, waitingHost } from './support.js';
+import { failed, findingsIn, host, viewOf, viewsOf, waitingHost } from './support.js';
 
 test('a file is pending if its host says so', () => {
   const view = waitingHost('a');
@@ -20,9 +20,9 @@ test("a file isn't up to date just because the details leave it out", () => {
 });
 
 test("a host whose details weren't read still has a problem, and hasn't applied the change", () => {
-  const unread = toHostView({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
+  const unread = viewOf({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
   const views = [host('a', ['/x'], [failed('/x')]), host('b', ['/x'], [failed('/x')]), unread];
-  expect(headline(views, findingsOf(views))).toBe('Problems on 3 hosts');
+  expect(headline(views, findingsIn(views))).toBe('Problems on 3 hosts');
   expect(countBadges(views)).toMatchObject({ failed: 2, unknown: 1, up_to_date: 0 });
   expect(gridRows(views, gridColumns(views), true)[2]).toMatchObject({
     badge: 'failed',
@@ -32,8 +32,8 @@ test("a host whose details weren't read still has a problem, and hasn't applied 
 
 test("a stopped host has no problems, and its files don't count", () => {
   const views = [host('a', ['/x']), host('b', ['/x'], [failed('/x')], { presence: 'stopped' })];
-  expect(headline(views, findingsOf(views))).toBe('The file is up to date on a');
-  expect(headline(views.slice(1), findingsOf([]))).toBe('All hosts are stopped');
+  expect(headline(views, findingsIn(views))).toBe('The file is up to date on a');
+  expect(headline(views.slice(1), findingsIn([]))).toBe('All hosts are stopped');
   expect(countBadges(views)).toMatchObject({ up_to_date: 1, failed: 0, unknown: 0 });
 });
 
@@ -77,20 +77,53 @@ const status = RenderStatusResponse.fromPartial({
 });
 
 test('the status of the serving host replaces its report, and each entry of its list is shown once', () => {
-  const views = presentHosts([host('a', ['/x']), host('b', ['/x'])], status, 'a', true);
+  const views = viewsOf({ reports: [host('a', ['/x']), host('b', ['/x'])], status, ownName: 'a' });
   expect(views.map((view) => [hostBadge(view), fileBadge(view, '/x')])).toEqual([
     ['critical', 'blocked'],
     [undefined, 'up_to_date'],
   ]);
-  const codes = findingsOf(views).problems.map(({ occurrences }) =>
-    occurrences.map(({ reason }) => reason.code),
-  );
+  const codes = findingsOf(
+    views.flatMap(({ problems }) => problems),
+    views,
+  ).problems.map(({ occurrences }) => occurrences.map(({ reason }) => reason.code));
   expect(codes).toEqual([['MemberDiskFull'], ['ConfigInvalid'], ['Modified']]);
 });
 
 test('without a majority, no report counts, even for a user who sees only some files in the status', () => {
   const reported = [host('a', ['/x']), host('b', ['/x']), host('c', ['/x'], [failed('/x')])];
-  const views = presentHosts(reported, { ...status, hidden: 1 }, 'a', false);
+  const views = viewsOf({
+    reports: reported,
+    status: { ...status, hidden: 1 },
+    ownName: 'a',
+    areOutdated: true,
+  });
   expect(views.map((view) => fileBadge(view, '/x'))).toEqual(['blocked', 'unknown', 'unknown']);
-  expect(views.flatMap(({ occurrences }) => occurrences).every((one) => one.host === 'a')).toBe(true);
+  expect(views.flatMap(({ problems }) => problems).every((one) => one.host === 'a')).toBe(true);
+});
+
+test("a file is unknown if its host doesn't say that it has it", () => {
+  const view = host('a', ['/x', '/sites/{{name}}']);
+  expect(['/x', '/sites/{{name}}', '/sites/a', '/y'].map((dest) => fileBadge(view, dest))).toEqual([
+    'up_to_date',
+    'up_to_date',
+    'unknown',
+    'unknown',
+  ]);
+});
+
+test("a file hasn't recovered while it has failed, or may still be tried", () => {
+  const broken = host('a', ['/a', '/x'], [failed('/x')]);
+  expect(['/a', '/x', undefined].map((dest) => hasRecovered(broken, dest))).toEqual([true, false, false]);
+  expect(hasRecovered(waitingHost('a'), '/web.conf')).toBe(false);
+  expect(hasRecovered(waitingHost('a', 2), '/a')).toBe(false);
+});
+
+test.each([
+  [{ state: Status_State.PENDING }, true],
+  [{ state: Status_State.FAILED, triesNewerChange: true }, true],
+  [{ state: Status_State.FAILED }, false],
+  [{ state: Status_State.UP_TO_DATE }, false],
+])('a file or a hook with the status %o is about to change: %s', (status, expected) => {
+  expect(isChanging(RenderStatusResponse.fromPartial({ resources: [{ status }] }))).toBe(expected);
+  expect(isChanging(RenderStatusResponse.fromPartial({ hooks: [{ status }] }))).toBe(expected);
 });

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import type { Cause } from '../../../../src/fleet/index.js';
 import { headline } from '../../../../src/ui/model/headline.js';
 import { type HostView, hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.js';
-import { findingsOf, hostsOf, namingTitle, titleText } from '../../../../src/ui/model/problems.js';
-import { failed, halted, host, waitingHost } from './support.js';
+import { hostsOf, namingTitle, titleText } from '../../../../src/ui/model/problems.js';
+import { failed, findingsIn, halted, host, waitingHost } from './support.js';
 
-const findProblems = (views: readonly HostView[]) => findingsOf(views).problems;
-const findNotices = (views: readonly HostView[]) => findingsOf(views).notices;
+const findProblems = (views: readonly HostView[]) => findingsIn(views).problems;
+const findNotices = (views: readonly HostView[]) => findingsIn(views).notices;
 
 function titleOf(cause: Cause): string {
   return `${titleText(namingTitle(cause))} on ${hostsOf(cause).join()}`;
@@ -27,7 +27,7 @@ test('a stale list is one problem of its prefix, whatever age each host reports'
       details: { staleLists: [{ code: 'ListSyncGone', summary: 'a list is stale', item, message }] },
     });
   const [a, b] = [reporting('a', '/web/', '1 hour old'), reporting('b', '/web/', '30 seconds old')];
-  expect(headline([a, b], findingsOf([a, b]))).toBe('A list is stale');
+  expect(headline([a, b], findingsIn([a, b]))).toBe('A list is stale');
   expect(findProblems([a, reporting('c', '/api/', '1 hour old')])).toHaveLength(2);
   expect(hostBadge(a)).toBeUndefined();
 });
@@ -98,8 +98,10 @@ test('a rollout that is halted although no file waits is one problem, and no fai
     message: 'halted',
     isError: true,
   };
-  const problems = [{ subject: 'nginx', reason: { ...reason, rollout: 'nginx', host: 'c' }, more: 0 }];
+  const problems = [
+    { dest: '', state: 'blocked', subject: 'nginx', reason: { ...reason, rollout: 'nginx', host: 'c' } },
+  ] as const;
   const views = ['a', 'b'].map((name) => host(name, ['/x'], [], { details: { problems } }));
-  expect(headline(views, findingsOf(views))).toBe('The rollout was halted');
+  expect(headline(views, findingsIn(views))).toBe('The rollout was halted');
   expect(views.map(hostBadge)).toEqual([undefined, undefined]);
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { changePropagation, describePropagation } from '../../../../src/ui/model/propagation.js';
+import { reportedFile } from '../../../support/file-status.js';
 import { failed, host, waitingHost } from './support.js';
 
 const failedAt = (revision: number) => ({
@@ -14,10 +15,20 @@ test('a change shows which hosts have applied it, and which have failed', () => 
     host('a', ['/x']),
     host('b', ['/x'], [failedAt(4)]),
     host('c', ['/x'], [{ ...failedAt(4), state: 'blocked' }]),
-    host('silent', ['/x'], [], { presence: 'offline' }),
+    host('silent', ['/x'], [], { presence: 'offline', revision: 3 }),
   ];
-  expect(changePropagation(change(4), ['/x'], views)).toEqual({ hosts: 3, done: 1, failed: ['b'] });
-  expect(changePropagation(change(3), ['/x'], views)).toEqual({ hosts: 3, done: 3, failed: [] });
+  expect(changePropagation(change(4), ['/x'], views)).toEqual({
+    hosts: 4,
+    done: 1,
+    failed: ['b'],
+    objections: [],
+  });
+  expect(changePropagation(change(3), ['/x'], views)).toEqual({
+    hosts: 4,
+    done: 4,
+    failed: [],
+    objections: [],
+  });
 });
 
 test("a change hasn't failed if the file began to fail with another one", () => {
@@ -48,15 +59,57 @@ test('a file has applied a change although another file of its host waits for a 
 });
 
 test.each([
+  ['LastServerRemoved', {}, true],
+  ['ServedNameLost', {}, true],
+  ['BackendDown', { isError: true }, true],
+  ['NotIncluded', { caveat: 'unconfirmed' }, true],
+  ['BackendDown', {}, false],
+  ['KeysSkipped', {}, false],
+  ['NotRunning', { caveat: 'unconfirmed', isExpected: true }, false],
+])('the table of success decides whether the warning %s %j qualifies a change', (code, fields, isNamed) => {
+  const warnings = [{ dest: '/x', reason: { code, message: '', ...fields } }];
+  const views = [host('a', ['/x', '/y'], [], { details: { warnings } })];
+  const counts = ['/x', '/y'].map((file) => changePropagation(change(7), [file], views).objections.length);
+  expect(counts).toEqual([Number(isNamed), 0]);
+});
+
+test('a change is no success while its service has crashed, or its hook has failed', () => {
+  const crashed = reportedFile('/x', 'failed', 'ServiceCrashed', '', { revision: 7 });
+  const hook = { name: 'purge#1', state: 'failed', reason: { code: 'HookFailed', message: '' } } as const;
+  const view = host('a', ['/x'], [crashed], { details: { hooks: [hook], hookCount: 1 } });
+  const objections = (subtree: string) => {
+    const resources = view.resources && {
+      ...view.resources,
+      hooks: [{ name: hook.name, subtrees: [subtree] }],
+    };
+    return changePropagation(change(7), ['/x'], [{ ...view, resources }]).objections.map(({ dest }) => dest);
+  };
+  expect([objections('/web'), objections('/db')]).toEqual([['/x', 'purge#1'], ['/x']]);
+});
+
+test.each([
   ['x.conf on 3 hosts', 3, 3],
   ['x.conf on 2 of 3 hosts', 3, 2],
   ['x.conf', 1, 1],
   ['not yet in x.conf', 1, 0],
   ['', 0, 0],
 ])('claims only what is known: %s', (text, hosts, done) => {
-  expect(describePropagation({ hosts, done, failed: [] }, ['/etc/x.conf'])).toBe(text);
+  expect(describePropagation({ hosts, done }, ['/etc/x.conf'])).toBe(text);
 });
 
 test("nothing is said about a change whose files aren't known", () => {
   expect(describePropagation(changePropagation(change(3), [], [host('a', ['/x'])]), [])).toBe('');
+});
+
+test("a stopped host hasn't applied a change that its running service lacks", () => {
+  const stopped = (name: string, served: readonly string[]) => {
+    const view = host(name, ['/x'], [], { presence: 'stopped' });
+    const summary = view.host.summary && { ...view.host.summary, served };
+    return { ...view, host: { ...view.host, summary } };
+  };
+  const views = [stopped('a', ['/web']), stopped('b', ['/db']), stopped('c', [])];
+  expect([7, 8].map((revision) => changePropagation(change(revision), ['/x'], views))).toEqual([
+    { hosts: 1, done: 1, failed: [], objections: [] },
+    { hosts: 1, done: 0, failed: [], objections: [] },
+  ]);
 });

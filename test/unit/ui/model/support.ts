@@ -1,7 +1,18 @@
 import type { ReportedFile } from '../../../../src/fleet/hosts/details.js';
-import { toHostView } from '../../../../src/ui/model/host.js';
+import { type HostRecords, joinHosts, type ProblemSources } from '../../../../src/fleet/hosts/join.js';
+import { type HostView, toHostView } from '../../../../src/ui/model/host.js';
+import { type Findings, findingsOf } from '../../../../src/ui/model/problems.js';
 import { reportedFile } from '../../../support/file-status.js';
 import { type FakeHost, fakeRecords } from '../../../support/fleet-records.js';
+
+export const viewsOf = (sources: ProblemSources): readonly HostView[] =>
+  joinHosts(sources).hosts.map((one) => toHostView(one, { hasMajority: !sources.areOutdated }));
+
+export const viewOf = (records: HostRecords) => viewsOf({ reports: [records] })[0] as HostView;
+
+/** The findings of hosts that have only their reports. */
+export const findingsIn = (views: readonly HostView[]): Findings =>
+  findingsOf(joinHosts({ reports: views }).problems, views);
 
 /** Creates the view of a running host that has reported revision 7, and whose files may read every key. */
 export const host = (
@@ -9,7 +20,7 @@ export const host = (
   files: readonly string[],
   problemFiles: readonly ReportedFile[] = [],
   overrides: Partial<FakeHost> = {},
-) => toHostView(fakeRecords({ name, files, problemFiles, revision: 7, subtrees: [''], ...overrides }));
+) => viewOf(fakeRecords({ name, files, problemFiles, revision: 7, subtrees: [''], ...overrides }));
 
 /** Creates the report of a file that has failed and is at revision 3. */
 export const failed = (dest: string, message = 'broken') =>

@@ -2,7 +2,7 @@ import type { Method } from '../../../../client/index.js';
 import { isHostOf } from '../../../../fleet/index.js';
 import { flag } from '../../../../lib/flags/index.js';
 import { isLoopback } from '../../../../lib/index.js';
-import { printableLine, shellQuote } from '../../../../lib/text/index.js';
+import { printableLines, shellQuote } from '../../../../lib/text/index.js';
 import {
   ClusterService,
   type MemberAddResponse,
@@ -121,7 +121,7 @@ export const memberRemove = command({
       'If no new member takes its name, run this once it gets no more requests:',
       `  ${forgetCommand(storeConnection(invocation), [name])}`,
     ];
-    await invocation.deps.stderr(lines.map((line) => `${printableLine(line)}\n`).join(''));
+    await invocation.deps.stderr(printableLines(lines));
   },
 });
 

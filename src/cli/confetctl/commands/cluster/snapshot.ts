@@ -8,6 +8,7 @@ import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { jsonLine } from '../../../output/json-line.js';
 import { table } from '../../../output/table.js';
 import { memberEntries } from '../../../peer-urls.js';
+import { formatElapsed, progressBar } from '../../../progress.js';
 import { badArguments, command, type Invocation } from '../../invocation/command.js';
 import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../../invocation/deps.js';
 
@@ -43,20 +44,33 @@ export const snapshotSave = command({
       );
     }
     let version = '';
+    const bytes = { received: 0, total: 0 };
+    const progress = invocation.progress();
+    progress.show((elapsedMs) =>
+      bytes.total === 0
+        ? `Waiting for the member to create the snapshot, ${formatElapsed(elapsedMs)}`
+        : `Saving the snapshot ${progressBar(bytes.received / bytes.total)} ${humanBytes(bytes.received)} of ${humanBytes(bytes.total)}`,
+    );
     const responses = client.snapshot(endpoint, deps.interruptSignal());
     const blobs = async function* (): AsyncGenerator<Buffer, void> {
       for await (const response of responses) {
         version ||= response.version;
+        bytes.received += response.blob.length;
+        bytes.total = bytes.received + Number(response.remainingBytes);
         yield response.blob;
       }
     };
     const writeToStdout = async (): Promise<void> => {
-      deps.requireWholeOutput?.();
+      deps.onClosedOutput?.('fail');
       for await (const chunk of files.verified(blobs())) await deps.stdout(chunk);
     };
-    await (isStdout ? writeToStdout() : files.save(path, blobs())).catch((error: unknown) => {
+    try {
+      await (isStdout ? writeToStdout() : files.save(path, blobs()));
+    } catch (error) {
       throw new ExitError(EXIT.interrupted, messageOf(error));
-    });
+    } finally {
+      progress.done();
+    }
     // A final snapshot has one more revision. Behind a proxy, it may come from a member that isn't frozen yet.
     if (lastRevision !== undefined && (await files.status(path)).revision !== lastRevision + 1)
       throw new ExitError(EXIT.error, `${path} is not the final snapshot: run this command again`);
@@ -144,7 +158,9 @@ export const snapshotRestore = command({
     const hasSettings = flags.settings !== '';
     // confetd-setup passes its own command line, because that is what its user has to repeat.
     const commandLine = invocation.deps.env.CONFETD_SETUP_COMMAND ?? restoreCommand(path, flags);
-    const { directory, revision, oldMemberPath, isFromDatabase } = await files.restore(path, {
+    const progress = invocation.progress();
+    progress.show((elapsedMs) => `Checking ${path}, ${formatElapsed(elapsedMs)}`);
+    const restoring = files.restore(path, {
       ...identity,
       dataDir: flags['data-dir'] || `${identity.name}.etcd`,
       skipHashCheck: flags['skip-hash-check'],
@@ -155,7 +171,12 @@ export const snapshotRestore = command({
         hasSettings && flags['initial-cluster'] === ''
           ? (saved) => rejectOtherMembers(identity, memberEntries(saved), commandLine)
           : undefined,
+      onImport: (fraction) =>
+        progress.show((elapsedMs) => `Restoring ${progressBar(fraction())} ${formatElapsed(elapsedMs)}`),
     });
+    const { directory, revision, oldMemberPath, isFromDatabase } = await restoring.finally(() =>
+      progress.done(),
+    );
     if (isFromDatabase) {
       await invocation.deps.stderr(
         'warning: the last writes may be missing, and files that were copied from a running member can hold wrong values: check the keys\n',

@@ -1,5 +1,5 @@
 import type { Client } from '../../../../client/index.js';
-import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
+import type { PutRequest, PutResponse } from '../../../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../../../proto/index.js';
 import { failure } from '../../../exit-error.js';
 import type { Proposal } from '../../change/review.js';
@@ -14,14 +14,14 @@ export async function proposePut(
   client: Client,
   { key, value }: PutRequest,
   choosesLease: boolean,
-): Promise<Proposal & Pick<Client, 'put'>> {
+): Promise<Proposal & { put(writer: Client, request: PutRequest): Promise<PutResponse> }> {
   const [before] = (await client.range({ key })).kvs;
   const changes = [{ key, before, value }];
   if (!choosesLease) rejectLeased(changes, 'keep its lease with --ignore-lease, or delete it first');
   return {
     changes,
-    async put(request) {
-      const { header, responses } = await client.txn({
+    async put(writer, request) {
+      const { header, responses } = await writer.txn({
         compare: [modifiedAt(key, before?.modRevision ?? 0)],
         success: [putOp(request)],
       });

@@ -1,13 +1,24 @@
+import type { Client } from '../../../../client/index.js';
 import { type FlagValues, flag } from '../../../../lib/flags/index.js';
 import { sleep } from '../../../../lib/io/index.js';
-import type { DeleteRangeRequest } from '../../../../proto/generated/etcd_rpc.js';
+import type {
+  Compare,
+  DeleteRangeRequest,
+  DeleteRangeResponse,
+} from '../../../../proto/generated/etcd_rpc.js';
+import { deleteOp } from '../../../../proto/index.js';
+import { failure } from '../../../exit-error.js';
 import { deleteRangeJson } from '../../../output/json.js';
 import { goQuote } from '../../../output/text.js';
+import { MESSAGE_FLAG } from '../../change/message.js';
+import { REVEAL_FLAG } from '../../change/reveal.js';
 import { previousIn, submitChange } from '../../change/submit.js';
-import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
+import { PREVIOUS, validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
 import { keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.js';
 import { badArguments, command } from '../../invocation/command.js';
+import { hasNoNeighbours, keysBelowHint, refuseNeighbours } from '../../keys/neighbours.js';
 import { warnOfOtherSpelling } from '../../keys/other-spelling.js';
+import { CHANGED_MEANWHILE, maxPayloadBytes } from '../../keys/write.js';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
 const RANGE_DELETE_DELAY_MS = 2_000;
@@ -30,7 +41,8 @@ export function delRequest(args: readonly Buffer[], flags: FlagValues<typeof DEL
 export const del = command({
   synopsis: '[flags] <key> [range_end]',
   description:
-    'Prints the number of deleted keys. If a key holds the address of a server, add --drain to wait until you can stop that server.',
+    'Prints the number of deleted keys. If a key holds the address of a server, add --drain to wait until you can stop that server.\n\n' +
+    'With --wait, --drain or --check, a prefix that ends in a letter or digit is refused if it matches a longer name, as /sites/shop matches /sites/shop-eu. End it with a slash.',
   examples: [
     ['confetctl del /web/a --drain', 'remove a server, and wait for its last request'],
     ['confetctl del /web/ --prefix --wait', 'delete all keys below /web/, and wait for the files'],
@@ -38,6 +50,11 @@ export const del = command({
   flags: {
     ...DEL_FLAGS,
     range: flag.boolean('delete the range [<key>, <range_end>) without a delay'),
+    check: flag.boolean(
+      'first show how files would change, and delete the keys only if their checks run and pass; with --check=false, --wait and --drain delete even a longer name or the last server of a backend',
+    ),
+    ...REVEAL_FLAG,
+    ...MESSAGE_FLAG,
     ...WAIT_FLAGS,
   },
   async run(invocation, flags, origins) {
@@ -55,11 +72,35 @@ export const del = command({
       await sleep(deps.clock, RANGE_DELETE_DELAY_MS);
     }
     const printer = await invocation.printer();
+    const readPrevious = previousIn(invocation, [request]);
+    // --check finds the removal of a last server itself.
+    const isValidated = origins.check === 'default' && (flags.wait || flags.drain !== '');
+    const sparesNeighbours = flags.prefix && (isValidated || flags.check);
+    if (sparesNeighbours) await refuseNeighbours(await invocation.client(), request.key);
+    // A drain of previous values ends before the deletion if there is no key.
+    if (flags.drain === PREVIOUS) {
+      const hint = await keysBelowHint(await invocation.client(), request);
+      if (hint !== '' && (await readPrevious(0)).length === 0)
+        throw failure(`nothing was stored: there is no key to delete at ${goQuote(request.key)}${hint}`);
+    }
+    // Without the permission to read the keys, the change can't be judged.
+    const deletions = async () =>
+      (await readPrevious(0).catch(() => [])).map(({ key }) => ({ key, value: undefined }));
     await submitChange(invocation, flags, origins, {
       puts: [],
-      readPrevious: previousIn(invocation, [request]),
-      async store(client) {
-        const response = await client.deleteRange(request);
+      readPrevious,
+      validated: isValidated ? deletions : undefined,
+      async propose() {
+        if (!flags.check) return undefined;
+        const { proposeDel } = await import('./checked-del.js');
+        const maxBytes = maxPayloadBytes(invocation.globals['max-request-bytes']);
+        return await proposeDel(await invocation.client(), request, maxBytes);
+      },
+      async store(client, reviewed) {
+        const response = await deleteIf(client, request, [
+          ...(sparesNeighbours ? hasNoNeighbours(request.key) : []),
+          ...(reviewed?.conditions ?? []),
+        ]);
         if (response.deleted === 0 && request.rangeEnd.length === 0)
           await warnOfOtherSpelling(client, request.key, deps);
         const revision = response.header?.revision ?? 0;
@@ -67,6 +108,7 @@ export const del = command({
           revision,
           since: response.deleted > 0 ? revision : undefined,
           written: [],
+          ranges: [request],
           unmatched: response.deleted === 0 ? [request] : [],
           deleted: request.rangeEnd.length === 0 ? [request.key] : undefined,
         };
@@ -75,3 +117,16 @@ export const del = command({
     });
   },
 });
+
+/** Deletes the keys, unless somebody has changed what was examined before. */
+async function deleteIf(
+  client: Client,
+  request: DeleteRangeRequest,
+  compare: Compare[],
+): Promise<DeleteRangeResponse> {
+  if (compare.length === 0) return await client.deleteRange(request);
+  const { header, responses } = await client.txn({ compare, success: [deleteOp(request)] });
+  const response = responses[0]?.response;
+  if (response?.$case !== 'responseDeleteRange') throw failure(CHANGED_MEANWHILE);
+  return { ...response.value, header };
+}

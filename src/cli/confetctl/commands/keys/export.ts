@@ -1,7 +1,7 @@
 import { byteText, plural } from '../../../../lib/text/index.js';
 import { textOrJson } from '../../../output/printer.js';
 import { badArguments, command } from '../../invocation/command.js';
-import { explainPrefixDenial, rangesUnder, readRanges } from '../../keys/bulk.js';
+import { explainPrefixDenial, rangesUnder, readPages } from '../../keys/bulk.js';
 import { printKeysFile } from '../../keys/keys-file.js';
 
 export const exportKeys = command({
@@ -15,18 +15,19 @@ export const exportKeys = command({
     const format = textOrJson(globals['write-out'], 'yaml', 'json' as const);
     const [prefix = ''] = args;
     const client = await invocation.client();
-    const { pairs } = await readRanges(client, rangesUnder(prefix)).catch((error: unknown) => {
+    const keys = new Map<string, string>();
+    let leased = 0;
+    await readPages(client, rangesUnder(prefix), {}, ({ pairs }) => {
+      for (const { key, value, lease } of pairs) {
+        if (lease === 0n) keys.set(byteText(key), byteText(value));
+        else leased++;
+      }
+    }).catch((error: unknown) => {
       throw explainPrefixDenial(prefix, error);
     });
-    const permanent = pairs.filter(({ lease }) => lease === 0n);
-    if (pairs.length === 0)
+    if (keys.size + leased === 0)
       await deps.stderr('no keys found; to export the v2 keys of an etcd, set ETCDCTL_API=2\n');
-    if (permanent.length < pairs.length)
-      await deps.stderr(`skipped ${plural(pairs.length - permanent.length, 'leased key')}\n`);
-    await printKeysFile(
-      deps,
-      new Map(permanent.map(({ key, value }) => [byteText(key), byteText(value)])),
-      format,
-    );
+    if (leased > 0) await deps.stderr(`skipped ${plural(leased, 'leased key')}\n`);
+    await printKeysFile(deps, keys, format);
   },
 });

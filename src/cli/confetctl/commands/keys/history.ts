@@ -1,61 +1,82 @@
 import type { Client } from '../../../../client/index.js';
 import { flag } from '../../../../lib/flags/index.js';
 import { lacksPermission, messageOf } from '../../../../lib/index.js';
-import { authorText, type NamedAuthor } from '../../../../lib/text/index.js';
-import {
-  type ChangeOrigin,
-  ChangesRequest,
-  type KeyChange,
-  KeyChange_Kind,
-} from '../../../../proto/generated/history.js';
+import { authorText, printableLine, truncatedList } from '../../../../lib/text/index.js';
+import { ChangesRequest, type KeyChange, KeyChange_Kind } from '../../../../proto/generated/history.js';
 import { MAX_SEARCHED_REVISIONS } from '../../../../proto/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
+import { messageLines } from '../../../output/change-message.js';
 import { hexId } from '../../../output/columns.js';
 import { jsonLine } from '../../../output/json-line.js';
 import { table } from '../../../output/table.js';
 import { asLines, goQuote, hexBytes } from '../../../output/text.js';
+import { localTime } from '../../../output/time.js';
 import { excerpts, quotedIfNeeded } from '../../../output/value-change.js';
 import { maxDisplayWidth, padToWidth } from '../../../width.js';
 import { keyRange, onlyArgument, utf8 } from '../../invocation/arguments.js';
-import { command } from '../../invocation/command.js';
+import { badArguments, command } from '../../invocation/command.js';
+import { parseMoment } from '../../invocation/moment.js';
+import { beginningText } from '../../keys/find-time.js';
 import { type IsMasked, MASK, maskedSubtrees, masking, readHostResources } from '../../keys/masking.js';
 import { readHistory } from '../../keys/read-history.js';
+import { type HistoryFilter, historyFilter, namedAuthor, UNKNOWN_AUTHOR } from './history-filter.js';
 
 /** The default limit without a key, with which the newest change stays on the screen. */
 const LATEST_CHANGES = 20;
+const MAX_NAMED_AUTHORS = 10;
 
 export const history = command({
   synopsis: '[flags] [key]',
   description:
     `Lists the changes, newest first, each with its revision and its old and new value. Without a key, it lists the latest ${LATEST_CHANGES} changes of all keys except confetd's own. The history reaches back to the last compaction. To undo a change, see \`confetctl rollback\`.\n\n` +
-    'The author is the user who made the change. If authentication was off, it is the name in the client\'s certificate, or else the Unix account of a client on the member\'s host, or else "anonymous". If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing.',
-  examples: [['confetctl history /web/ --prefix', 'show the recent changes of all keys below /web/']],
+    '--since and --rev take a revision, an age such as 90m, 2h or 3d, or a time such as 14:30, yesterday, 2026-12-23 or "2026-12-23 14:30:07". A day alone means its start. A time is local, unless it ends in Z or an offset such as +01:00.\n\n' +
+    'The author is the user who made the change. If authentication was off, it is the name in the client\'s certificate, or else the Unix account of a client on the member\'s host, or else "anonymous". If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing, and asking for them is an error.',
+  examples: [
+    ['confetctl history /web/ --prefix', 'show the recent changes of all keys below /web/'],
+    [
+      'confetctl history --since yesterday --author alice',
+      'show what alice has changed since yesterday began',
+    ],
+  ],
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
-    rev: flag.integer('newest revision to show; 0 means the current one', { min: 0 }),
+    since: flag.string('oldest revision or time to show; there is then no --limit by default'),
+    rev: flag.string('newest revision or time to show; 0 means the current one', { default: '0' }),
+    author: flag.string('only the changes of this user, certificate or Unix account'),
     limit: flag.integer('show at most this many changes; 0 means no limit', { default: 100, min: 0 }),
     consistency: flag.string('l: linearizable; s: serializable (may be stale, but needs no quorum)', {
       default: 'l',
     }),
     reveal: flag.boolean('also show the values that a sensitive file or hook may read'),
   },
-  async run(invocation, { rev, consistency, reveal, ...flags }, origins) {
+  async run(invocation, { rev, author, consistency, reveal, ...flags }, origins) {
     const isAll = invocation.args.length === 0;
     const key = isAll ? '' : onlyArgument(invocation, 'history takes at most one key');
     const prefix = isAll || flags.prefix;
-    const limit = isAll && origins.limit === 'default' ? LATEST_CHANGES : flags.limit;
+    const { clock } = invocation.deps;
+    const hasSince = origins.since !== 'default';
+    const since = hasSince ? parseMoment('since', flags.since, clock.wallMs()) : 0;
+    const until = parseMoment('rev', rev, clock.wallMs());
+    // A variable of the shell that is unset must not turn the filter off.
+    if (author === '' && origins.author !== 'default') throw badArguments('--author names nobody');
+    const defaultLimit = hasSince ? 0 : isAll ? LATEST_CHANGES : flags.limit;
+    const limit = origins.limit === 'default' ? defaultLimit : flags.limit;
     if (consistency !== 'l' && consistency !== 's') {
       throw new ExitError(EXIT.badFeature, `unknown consistency flag ${JSON.stringify(consistency)}`);
     }
     const { 'write-out': format, hex } = invocation.globals;
     if (format !== 'simple' && format !== 'table' && format !== 'json')
       throw new ExitError(EXIT.badFeature, `${format} not supported as output format`);
-    const request = ChangesRequest.fromPartial({
-      ...keyRange(utf8(key), undefined, { prefix }),
-      revision: rev,
-      serializable: consistency === 's',
-    });
+    const keys = { ...keyRange(utf8(key), undefined, { prefix }), serializable: consistency === 's' };
+    const explainDenial = (error: unknown): never => {
+      if (!isAll || !lacksPermission(error)) throw error;
+      throw failure(
+        `${messageOf(error)}: this user may not read all keys, so add a prefix, such as --prefix /web/`,
+      );
+    };
     const client = await invocation.client();
+    const filter = await historyFilter(client, clock, keys, { since, until, author }).catch(explainDenial);
+    const request = ChangesRequest.fromPartial({ ...keys, ...filter.revisions });
     const isMasked: IsMasked = reveal ? () => false : masking(await findMasked(client));
     const options = { hex, withKeys: prefix, isMasked };
     let hasMasked = false;
@@ -63,27 +84,47 @@ export const history = command({
     let count = 0;
     let end: HistoryEnd = { more: false, compactRevision: 0, unsearchedRevision: 0 };
     try {
-      for await (const page of readHistory(client, invocation.deps.clock, request, limit)) {
+      for await (const page of readHistory(client, clock, request, limit, filter.selects)) {
+        const { more, compactRevision, unsearchedRevision = 0, header } = page;
+        if (typeof since === 'number' && header !== undefined && since > header.revision + 1)
+          throw failure(`--since ${since} is a future revision: the newest is ${header.revision}`);
         count += page.changes.length;
         hasMasked ||= page.changes.some((change) => isMasked(change.key, change.value, change.previousValue));
-        const { more, compactRevision, unsearchedRevision = 0 } = page;
         end = { more, compactRevision, unsearchedRevision };
         if (format === 'simple') await invocation.print(changeLines(page.changes, options));
         else for (const change of page.changes) changes.push(change);
       }
     } catch (error) {
-      if (!isAll || !lacksPermission(error)) throw error;
-      throw failure(
-        `${messageOf(error)}: this user may not read all keys, so add a prefix, such as --prefix /web/`,
-      );
+      explainDenial(error);
     }
-    if (format === 'json') return await invocation.print(changesJson(changes, end, isMasked));
+    if (format === 'json') return await invocation.print(changesJson(changes, end, isMasked, filter));
     if (format === 'table' && count > 0) await invocation.print(changesTable(changes, options));
-    await invocation.print(historyLimit(end) || (count === 0 ? 'no changes\n' : ''));
+    const ending = endText(end, filter);
+    if (count === 0 && filter.selects !== undefined) await invocation.print(noChanges(author, filter));
+    await invocation.print(ending || (count === 0 && filter.selects === undefined ? 'no changes\n' : ''));
+    if (count > 0 && filter.otherAuthors.has(UNKNOWN_AUTHOR))
+      await invocation.print('changes with an unknown author are left out\n');
     if (count === 0 && !prefix) await invocation.print('To include the keys below this one, add --prefix\n');
     if (hasMasked) await invocation.print('values that may be sensitive are masked: --reveal shows them\n');
   },
 });
+
+/** Lists the other authors, because the name may be misspelled. */
+function noChanges(author: string, { otherAuthors }: HistoryFilter): string {
+  if (otherAuthors.size === 0) return 'no changes\n';
+  const others = truncatedList([...otherAuthors], MAX_NAMED_AUTHORS);
+  return `${printableLine(`no changes by ${goQuote(author)}, only by ${others}`)}\n`;
+}
+
+/** Like {@link historyLimit}, but a compaction counts only if the query reaches back to it. */
+function endText(end: HistoryEnd, { revisions: { since }, beginning }: HistoryFilter): string {
+  const { more, compactRevision, unsearchedRevision } = end;
+  const isCut = compactRevision > since;
+  if (more || unsearchedRevision > 0 || (since === 0 && beginning === undefined)) return historyLimit(end);
+  if (!isCut && beginning === undefined) return '';
+  const { oldestRevision = compactRevision, oldestTimeMs = 0 } = beginning ?? {};
+  return `${beginningText(oldestRevision, oldestTimeMs)}${isCut ? ': the changes up to it were compacted' : ''}\n`;
+}
 
 /** The history is needed most when the quorum or the renderer is lost, so an error here only masks every key. */
 export function findMasked(client: Client): Promise<readonly string[]> {
@@ -111,19 +152,30 @@ interface HistoryEnd {
 const TITLES = ['revision', 'time', 'author', 'key', 'change'];
 const KEY_COLUMN = TITLES.indexOf('key');
 
-/** Formats one line for each change, with aligned columns. */
+/** Formats one line for each change, with aligned columns. The message of a revision follows its last change. */
 export function changeLines(changes: readonly KeyChange[], options: ChangeOptions): string {
   const rows = changes.map((change) => changeRow(change, options));
   const widths = TITLES.map((_, column) => maxDisplayWidth(rows.map((row) => row[column] ?? '')));
   const padded = (cell: string, column: number) => padToWidth(cell, widths[column] ?? 0);
-  return asLines(rows.map((row) => row.map(padded).join('  ').trimEnd()));
+  const lines = rows.map((row) => row.map(padded).join('  ').trimEnd());
+  return asLines(
+    changes.flatMap(({ revision, origin }, index) => {
+      const message = changes[index + 1]?.revision === revision ? [] : messageLines(origin?.message);
+      return [lines[index] ?? '', ...message.map((line) => `    > ${line}`.trimEnd())];
+    }),
+  );
 }
 
 function changesTable(changes: readonly KeyChange[], options: ChangeOptions): string {
   const titles = TITLES.filter((_, column) => options.withKeys || column !== KEY_COLUMN);
+  const messages = changes.map(({ origin }) => messageLines(origin?.message).filter(Boolean).join('; '));
+  const hasMessages = messages.some(Boolean);
   return table(
-    titles,
-    changes.map((change) => changeRow(change, options)),
+    hasMessages ? [...titles, 'message'] : titles,
+    changes.map((change, index) => [
+      ...changeRow(change, options),
+      ...(hasMessages ? [messages[index] ?? ''] : []),
+    ]),
     'left',
   );
 }
@@ -145,6 +197,7 @@ export function changeObjects(changes: readonly KeyChange[], isMasked: IsMasked)
           member: hexId(origin.member),
           member_name: origin.memberName,
           by_member: origin.byMember,
+          message: origin.message,
         }),
   }));
 }
@@ -153,12 +206,17 @@ function changesJson(
   changes: readonly KeyChange[],
   { more, compactRevision, unsearchedRevision }: HistoryEnd,
   isMasked: IsMasked,
+  { beginning }: HistoryFilter,
 ): string {
   const json = {
     changes: changeObjects(changes, isMasked),
     more,
     compact_revision: compactRevision,
     unsearched_revision: unsearchedRevision || undefined,
+    begins: beginning && {
+      revision: beginning.oldestRevision,
+      time: beginning.oldestTimeMs === 0 ? null : new Date(beginning.oldestTimeMs).toISOString(),
+    },
   };
   return jsonLine(json);
 }
@@ -186,24 +244,10 @@ function changeRow(change: KeyChange, { hex, withKeys, isMasked }: ChangeOptions
   return [
     String(revision),
     origin === undefined ? 'unknown time' : localTime(origin.timeMs),
-    origin === undefined ? 'unknown author' : authorText(namedAuthor(origin)),
+    origin === undefined ? UNKNOWN_AUTHOR : authorText(namedAuthor(origin)),
     ...(withKeys ? [hex ? hexBytes(key) : quotedIfNeeded(key)] : []),
     describeChange(change, format, isMasked(key, change.value, change.previousValue)),
   ];
-}
-
-function namedAuthor(origin: ChangeOrigin): NamedAuthor {
-  return {
-    ...origin,
-    isInternal: origin.byMember,
-    member: origin.memberName || `member ${hexId(origin.member)}`,
-  };
-}
-
-/** Formats a time in the local time zone, such as `2026-12-23 03:12:07`. */
-function localTime(unixMs: number): string {
-  // Sweden writes dates as in ISO 8601.
-  return new Date(unixMs).toLocaleString('sv-SE');
 }
 
 function describeChange(

@@ -14,7 +14,8 @@ import { planRollback, readPrefixes } from './rollback-plan.js';
 const MAX_SHOWN_KEYS = 20;
 /** Each revision that is examined takes a read of all keys of the prefixes. */
 const MAX_EXAMINED_REVISIONS = 100;
-const NO_EFFECT = 'only wrote the same values again, or created or deleted keys with a lease';
+const NO_EFFECT =
+  'only wrote the same values again, created keys with a lease, or changed keys whose lease has ended';
 
 /** The changes of one revision. Of a large transaction, only a few more than are shown. */
 interface RevisionChanges {
@@ -74,7 +75,7 @@ async function findUndoable(
     const lastPut = state.pairs.reduce((newest, { modRevision }) => Math.max(newest, modRevision), 1);
     const found = await findNewest(invocation, prefixes, lastPut, state.revision);
     state = await readPrefixes(client, prefixes, found.revision - 1);
-    if (planRollback(state.pairs, latest.pairs).changes.length > 0)
+    if ((await planRollback(invocation, state.pairs, latest.pairs)).changes.length > 0)
       return { ...found, hasSkipped: skipped > 0 };
   }
   throw failure(

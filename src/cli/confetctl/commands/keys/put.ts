@@ -1,12 +1,13 @@
-import { buffer } from 'node:stream/consumers';
 import { type FlagValues, flag } from '../../../../lib/flags/index.js';
 import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
 import { putJson } from '../../../output/json.js';
+import { MESSAGE_FLAG } from '../../change/message.js';
 import { REVEAL_FLAG } from '../../change/reveal.js';
 import { previousIn, submitChange } from '../../change/submit.js';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
 import { parseLeaseId, utf8 } from '../../invocation/arguments.js';
 import { badArguments, command } from '../../invocation/command.js';
+import { readWholeValue } from '../../invocation/lines.js';
 
 /** Flags that are also valid for a put inside a transaction. */
 export const PUT_FLAGS = {
@@ -63,13 +64,16 @@ export const put = command({
       'first show how files would change, and store the key only if their checks run and pass; with --check=false, --wait stores even an invalid value',
     ),
     ...REVEAL_FLAG,
+    ...MESSAGE_FLAG,
     ...WAIT_FLAGS,
   },
   async run(invocation, flags, origins) {
     validateWaitFlags(flags, origins);
     if (flags.check && flags['ignore-value'])
       throw badArguments('--check needs a value: remove --ignore-value');
-    const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.deps.stdin));
+    const request = await putRequest(invocation.args.map(utf8), flags, () =>
+      readWholeValue(invocation.deps.stdin),
+    );
     if (flags.ttl < 0) throw badArguments('--ttl must not be negative');
     if (flags.ttl > 0 && (request.lease !== 0n || request.ignoreLease))
       throw badArguments("--ttl creates a lease, so it can't be used with --lease or --ignore-lease");
@@ -89,7 +93,8 @@ export const put = command({
       async store(client, reviewed) {
         const lease =
           flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
-        const response = await (reviewed ?? client).put({ ...request, lease });
+        const response = await (reviewed?.put(client, { ...request, lease }) ??
+          client.put({ ...request, lease }));
         const revision = response.header?.revision ?? 0;
         return {
           change: { revision, since: revision, written: [request.key], deleted: [] },

@@ -1,6 +1,11 @@
 import type { Client } from '../../../../client/index.js';
+import { mapConcurrently } from '../../../../lib/index.js';
 import type { KeyValue } from '../../../../proto/generated/etcd_kv.js';
+import { LeaseService, type PutRequest } from '../../../../proto/generated/etcd_rpc.js';
+import type { Invocation } from '../../invocation/command.js';
 import { explainPrefixDenial, type RangeContents, rangesUnder, readRanges } from '../../keys/bulk.js';
+
+const CONCURRENT_REQUESTS = 16;
 
 /** Reads the keys of all prefixes at one revision, in order. A key that is under several of them is listed once. */
 export async function readPrefixes(
@@ -25,47 +30,88 @@ export interface Restoration {
    * changed meanwhile.
    */
   readonly modRevision: number;
-  /** The value to restore; undefined if the key must be deleted. */
-  readonly put: { readonly value: Buffer; readonly keepsLease: boolean } | undefined;
+  /** The value and the lease to restore; undefined if the key must be deleted. */
+  readonly put: Pick<PutRequest, 'value' | 'lease' | 'ignoreLease'> | undefined;
 }
 
-/**
- * Computes the changes that restore the earlier key-value pairs; both lists are in key order. An existing key keeps its
- * lease. A missing key that was attached to a lease expired with it or was deleted later; without the lease it would
- * exist forever, so it isn't restored but listed in `leased`. A newer key with a lease is listed in `kept`: the program
- * that keeps it alive, such as a registered service, might not notice that it was deleted.
- */
-export function planRollback(
+export interface RollbackPlan {
+  readonly changes: readonly Restoration[];
+  /** Keys that aren't restored because their lease has ended. Without the lease, they would exist forever. */
+  readonly ended: readonly Buffer[];
+  /**
+   * Newer keys that aren't deleted because they have a lease. The program that keeps one alive, such as a registered
+   * service, might not notice the deletion.
+   */
+  readonly kept: readonly Buffer[];
+}
+
+/** Computes the changes that restore the earlier key-value pairs, each with its lease. All lists are in key order. */
+export async function planRollback(
+  invocation: Pick<Invocation, 'call'>,
   earlier: readonly KeyValue[],
   latest: readonly KeyValue[],
-): {
-  readonly changes: readonly Restoration[];
-  readonly leased: readonly Buffer[];
-  readonly kept: readonly Buffer[];
-} {
+): Promise<RollbackPlan> {
+  const differences = [...pairByKey(earlier, latest)].filter(
+    ({ old, current }) => old?.lease !== current?.lease || !hasSameValue(old, current),
+  );
+  const endedLeases = await findEndedLeases(
+    invocation,
+    differences.flatMap(({ old, current }) => (old?.lease && old.lease !== current?.lease ? old.lease : [])),
+  );
   const changes: Restoration[] = [];
-  const leased: Buffer[] = [];
+  const ended: Buffer[] = [];
   const kept: Buffer[] = [];
-  let index = 0;
-  const planDeletion = (pair: KeyValue): void => {
-    if (pair.lease !== 0n) kept.push(pair.key);
-    else changes.push({ key: pair.key, modRevision: pair.modRevision, put: undefined });
-  };
-  for (const pair of earlier) {
-    let current = latest[index];
-    for (; current !== undefined && current.key.compare(pair.key) < 0; current = latest[++index])
-      planDeletion(current);
-    if (current?.key.equals(pair.key) === true) {
-      index++;
-      if (current.value.equals(pair.value)) continue;
-      const put = { value: pair.value, keepsLease: current.lease !== 0n };
-      changes.push({ key: pair.key, modRevision: current.modRevision, put });
-    } else if (pair.lease !== 0n) {
-      leased.push(pair.key);
+  for (const { key, old, current } of differences) {
+    const { modRevision = 0, lease = 0n } = current ?? {};
+    if (old === undefined) {
+      if (lease !== 0n) kept.push(key);
+      else changes.push({ key, modRevision, put: undefined });
+    } else if (!endedLeases.has(old.lease)) {
+      // Keeping a lease needs no permission for its other keys, but naming it does.
+      const ignoreLease = lease !== 0n && lease === old.lease;
+      changes.push({
+        key,
+        modRevision,
+        put: { value: old.value, lease: ignoreLease ? 0n : old.lease, ignoreLease },
+      });
     } else {
-      changes.push({ key: pair.key, modRevision: 0, put: { value: pair.value, keepsLease: false } });
+      const hasRegisteredAgain = lease !== 0n && hasSameValue(old, current);
+      if (!hasRegisteredAgain) ended.push(key);
     }
   }
-  for (const pair of latest.slice(index)) planDeletion(pair);
-  return { changes, leased, kept };
+  return { changes, ended, kept };
+}
+
+/** Joins two lists that are in key order. */
+function* pairByKey(
+  earlier: readonly KeyValue[],
+  latest: readonly KeyValue[],
+): Generator<{ readonly key: Buffer; readonly old?: KeyValue; readonly current?: KeyValue }> {
+  let index = 0;
+  for (const old of earlier) {
+    let current = latest[index];
+    for (; current !== undefined && current.key.compare(old.key) < 0; current = latest[++index])
+      yield { key: current.key, current };
+    if (current?.key.equals(old.key) === true) {
+      index++;
+      yield { key: old.key, old, current };
+    } else {
+      yield { key: old.key, old };
+    }
+  }
+  for (const current of latest.slice(index)) yield { key: current.key, current };
+}
+
+function hasSameValue(old: KeyValue | undefined, current: KeyValue | undefined): boolean {
+  return old !== undefined && current !== undefined && old.value.equals(current.value);
+}
+
+async function findEndedLeases(
+  invocation: Pick<Invocation, 'call'>,
+  leases: readonly bigint[],
+): Promise<ReadonlySet<bigint>> {
+  const ended = await mapConcurrently([...new Set(leases)], CONCURRENT_REQUESTS, async (ID) =>
+    (await invocation.call(LeaseService.leaseTimeToLive, { ID, keys: false }, 'read')).TTL < 0 ? [ID] : [],
+  );
+  return new Set(ended.flat());
 }

@@ -3,40 +3,51 @@ import { flag } from '../../../../lib/flags/index.js';
 import type { KeyValue } from '../../../../proto/generated/etcd_kv.js';
 import { deleteOp, modifiedAt, putOp } from '../../../../proto/index.js';
 import { failure } from '../../../exit-error.js';
+import { localTime } from '../../../output/time.js';
+import { MESSAGE_FLAG } from '../../change/message.js';
 import { REVEAL_FLAG } from '../../change/reveal.js';
 import { type Proposal, tooLargeToCheck } from '../../change/review.js';
 import { type Summary, submitChange } from '../../change/submit.js';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
-import { badArguments, command } from '../../invocation/command.js';
+import { badArguments, command, type Invocation } from '../../invocation/command.js';
+import { parseMoment, type Time } from '../../invocation/moment.js';
 import {
   isUnder,
   MAX_TXN_OPS_FLAG,
+  rangesUnder,
   revisionsText,
   splitIntoTransactions,
   type TransactionLimits,
 } from '../../keys/bulk.js';
+import { revisionAt } from '../../keys/find-time.js';
 import { nestedTransaction } from '../../keys/nested-transaction.js';
 import { STEP_OVERHEAD_BYTES, transactionLimits } from '../../keys/write.js';
 import { explainRevision, showLastChange } from './last-change.js';
 import { planRollback, type Restoration, readPrefixes } from './rollback-plan.js';
 
 export const rollback = command({
-  synopsis: 'PREFIX… [--revision N]',
+  synopsis: 'PREFIX… [--revision N|TIME|AGE]',
   description:
     'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. Without --revision, nothing is written: the command shows the last change of those keys, and prints the command that undoes it.\n\n' +
-    'The old values are stored as a new revision. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. It neither creates nor deletes keys that have a lease.',
+    'The old values are stored as a new revision. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. Each key gets back its lease, or its lack of one. A key whose lease has ended is skipped, and the command fails if that leaves nothing to restore. A newer key that has a lease is not deleted.',
   examples: [
-    ['confetctl rollback /web --revision 41 --dry-run', 'show what would change'],
+    ['confetctl rollback /web --revision 2h --dry-run', 'show what going back two hours would change'],
     ['confetctl rollback /web --revision 41 --wait', 'restore the keys, and wait for the files'],
   ],
   flags: {
-    revision: flag.integer('the revision to restore'),
+    revision: flag.string(
+      'the revision to restore, or a local time or an age, such as "yesterday 14:30" or 2h',
+    ),
     ...MAX_TXN_OPS_FLAG,
     'dry-run': flag.boolean('show and check the changes without writing them'),
+    check: flag.boolean('with --check=false, --wait and --drain remove even the last server of a backend', {
+      default: true,
+    }),
     ...REVEAL_FLAG,
+    ...MESSAGE_FLAG,
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags, origins) {
+  async run(invocation, { check, ...flags }, origins) {
     const prefixes = invocation.args;
     if (prefixes.length === 0)
       throw badArguments('rollback needs a key or a prefix: confetctl history lists the latest changes');
@@ -47,26 +58,31 @@ export const rollback = command({
         throw badArguments('--wait, --drain and --dry-run need --revision');
       return;
     }
-    if (flags.revision <= 0) throw badArguments('--revision must be at least 1');
+    const moment = parseMoment('revision', flags.revision, invocation.deps.clock.wallMs());
+    if (moment === 0) throw badArguments('--revision must be at least 1');
     validateWaitFlags({ ...flags, ...(flags['dry-run'] && { check: true }) }, origins);
     const client = await invocation.client();
     const latest = await readPrefixes(client, prefixes);
-    const earlier = await readPrefixes(client, prefixes, flags.revision);
+    const revision = typeof moment === 'number' ? moment : await chooseRevision(invocation, prefixes, moment);
+    const earlier = await readPrefixes(client, prefixes, revision);
     // A misspelt prefix must not pass for a rollback that was needless.
     const names = [...latest.pairs, ...earlier.pairs].map(({ key }) => key.toString('utf8'));
     for (const prefix of prefixes.filter((one) => !names.some((name) => isUnder(one, name))))
       await invocation.deps.stderr(
-        `warning: there is no key at or below ${prefix}, now or at revision ${flags.revision}\n`,
+        `warning: there is no key at or below ${prefix}, now or at revision ${revision}\n`,
       );
-    const { changes, leased, kept } = planRollback(earlier.pairs, latest.pairs);
-    for (const key of leased)
+    const { changes, ended, kept } = await planRollback(invocation, earlier.pairs, latest.pairs);
+    for (const key of ended)
       await invocation.deps.stderr(
         `${key.toString('utf8')} was attached to a lease that is gone: it is not restored\n`,
       );
     for (const key of kept)
       await invocation.deps.stderr(`${key.toString('utf8')} is attached to a lease: it is not deleted\n`);
-    if (changes.length + leased.length + kept.length === 0)
-      await explainRevision(invocation, prefixes, flags.revision);
+    if (changes.length === 0 && ended.length > 0)
+      throw failure(
+        'nothing was restored, because the leases have ended: register those keys again, or put them',
+      );
+    if (changes.length + kept.length === 0) await explainRevision(invocation, prefixes, revision);
     const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
     const limits = transactionLimits(flags['max-txn-ops'], invocation.globals['max-request-bytes']);
     const isPreview = flags['dry-run'] && changes.length > 0;
@@ -78,10 +94,13 @@ export const rollback = command({
       puts: changes.flatMap(({ key, put }) => (put === undefined ? [] : { ...put, key })),
       readPrevious: async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1'))),
       isMeantToLast: true,
+      ...(typeof moment !== 'number' && { defaultJson: { chosen_revision: revision } }),
+      validated: check ? async () => changes.map(({ key, put }) => ({ key, value: put?.value })) : undefined,
+      allowsInvalid: true,
       propose: async () => (isPreview ? proposalOf(changes, latest.pairs, limits) : undefined),
       dryRun: flags['dry-run'] ? dryRun : undefined,
-      async store() {
-        const revisions = await applyChanges(client, changes, latest.revision, limits);
+      async store(writer) {
+        const revisions = await applyChanges(writer, changes, latest.revision, limits);
         // Keys that are already restored may not have been applied.
         const unchanged = changes.length === 0 ? latest.pairs.map(({ key }) => key) : [];
         const change = {
@@ -96,6 +115,27 @@ export const rollback = command({
   },
 });
 
+/** Returns the revision that stands for a time, and prints it. */
+async function chooseRevision(
+  invocation: Invocation,
+  prefixes: readonly string[],
+  time: Time,
+): Promise<number> {
+  const [first, ...others] = prefixes.flatMap(rangesUnder);
+  if (first === undefined) throw badArguments("rollback doesn't restore confetd's own keys");
+  const revision = await revisionAt(
+    await invocation.client(),
+    invocation.deps.clock,
+    [first, ...others],
+    time,
+  );
+  if (invocation.globals['write-out'] !== 'json')
+    await invocation.print(
+      `chose revision ${revision}, which has the keys as they were at ${localTime(time.firstMs)}\n`,
+    );
+  return revision;
+}
+
 function proposalOf(
   restorations: readonly Restoration[],
   latest: readonly KeyValue[],
@@ -106,6 +146,7 @@ function proposalOf(
     key,
     before: current.get(key.toString('latin1')),
     value: put?.value,
+    lease: put?.ignoreLease ? undefined : put?.lease,
   }));
   return {
     changes,
@@ -150,9 +191,7 @@ function restorationBytes({ key, put }: Restoration): number {
 }
 
 function restorationOp({ key, put }: Restoration) {
-  return put === undefined
-    ? deleteOp({ key })
-    : putOp({ key, value: put.value, ignoreLease: put.keepsLease });
+  return put === undefined ? deleteOp({ key }) : putOp({ key, ...put });
 }
 
 function summaryOf(changes: readonly Restoration[], revisions: readonly number[]): Summary {

@@ -10,6 +10,7 @@ import {
 import type { ProposedKey } from '../../../../proto/generated/render.js';
 import { EXIT, ExitError } from '../../../exit-error.js';
 import { txnJson } from '../../../output/json.js';
+import { MESSAGE_FLAG } from '../../change/message.js';
 import { REVEAL_FLAG } from '../../change/reveal.js';
 import { previousIn, submitChange } from '../../change/submit.js';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
@@ -17,6 +18,7 @@ import type { RangeSelector } from '../../invocation/arguments.js';
 import { badArguments, command, type Invocation } from '../../invocation/command.js';
 import { readLines } from '../../invocation/lines.js';
 import { goUnquote, parseTokens, tokenize } from '../../invocation/tokenize.js';
+import { refuseNeighbours } from '../../keys/neighbours.js';
 import type { RequestedChange } from '../../wait/change.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
@@ -29,11 +31,14 @@ export const txn = command({
     'and requests to run otherwise. For example:\n' +
     '  val("/web/active") = "blue"\n\n  put /web/active green\n\n  get /web/active\n\n' +
     'Comparisons: ver, create, mod, val, lease; with =, !=, <, >. Requests: get, put, del, with their flags.\n\n' +
-    "With --wait, nothing is stored if validGets or validGetv rejects a value, or a file's reader would take a part of one for syntax.",
+    "With --wait, nothing is stored if validGets or validGetv rejects a value, or a file's reader would take a part of one for syntax. A prefix that matches a longer name is refused, as by `del --wait`.",
   flags: {
     interactive: flag.boolean('prompt for each part', { short: 'i' }),
-    check: flag.boolean('with --check=false, --wait stores even an invalid value', { default: true }),
+    check: flag.boolean('with --check=false, --wait refuses neither an invalid value nor a prefix', {
+      default: true,
+    }),
     ...REVEAL_FLAG,
+    ...MESSAGE_FLAG,
     ...WAIT_FLAGS,
   },
   async run(invocation, { check, ...flags }, origins) {
@@ -46,9 +51,12 @@ export const txn = command({
     await prompt('compares:');
     const compare = (await readSection(lines)).map(parseCompare);
     await prompt('success requests (get, put, del):');
-    const success = await parseRequests(await readSection(lines));
+    const deletedPrefixes: Buffer[] = [];
+    const success = await parseRequests(await readSection(lines), deletedPrefixes);
     await prompt('failure requests (get, put, del):');
-    const failure = await parseRequests(await readSection(lines));
+    const failure = await parseRequests(await readSection(lines), deletedPrefixes);
+    if (check && (flags.wait || flags.drain !== ''))
+      for (const prefix of deletedPrefixes) await refuseNeighbours(await invocation.client(), prefix);
     const ops = [...success, ...failure];
     await submitChange(invocation, flags, origins, {
       puts: ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? request.value : [])),
@@ -107,6 +115,7 @@ function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse)
     revision,
     since: written.length > 0 || hasDeleted ? revision : undefined,
     written,
+    ranges: deletions,
     unmatched: deletions.filter((_, index) => counts[index] === 0),
     deleted: deletions.some(({ rangeEnd }) => rangeEnd.length > 0)
       ? undefined
@@ -126,11 +135,12 @@ async function readSection(lines: AsyncGenerator<string, void>): Promise<string[
   }
 }
 
-function parseRequests(lines: readonly string[]): Promise<RequestOp[]> {
-  return Promise.all(lines.map(parseRequest));
+/** Adds the key of each `del --prefix` to `deletedPrefixes`, because its request looks like that for any other range. */
+function parseRequests(lines: readonly string[], deletedPrefixes: Buffer[]): Promise<RequestOp[]> {
+  return Promise.all(lines.map((line) => parseRequest(line, deletedPrefixes)));
 }
 
-async function parseRequest(line: string): Promise<RequestOp> {
+async function parseRequest(line: string, deletedPrefixes: Buffer[]): Promise<RequestOp> {
   const [verb = Buffer.alloc(0), ...words] = tokenize(line);
   if (words.length === 0) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
   switch (verb.toString('utf8')) {
@@ -144,6 +154,7 @@ async function parseRequest(line: string): Promise<RequestOp> {
     }
     case 'del': {
       const { args, flags } = parseTokens(DEL_FLAGS, words);
+      if (flags.prefix) deletedPrefixes.push(...args);
       return { request: { $case: 'requestDeleteRange', value: delRequest(args, flags) } };
     }
     default:

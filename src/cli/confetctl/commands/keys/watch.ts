@@ -105,6 +105,7 @@ function parseWatchSpec(
 function printWatch(client: Client, spec: WatchSpec, printer: Printer, invocation: Invocation): ActiveWatch {
   const { deps } = invocation;
   const { exec } = spec;
+  deps.onClosedOutput?.('end');
   return startWatch(client, spec, {
     response: (response) => deps.stdout(printer.watch(response)),
     progress: ({ header }) => deps.stdout(`progress notify: ${header?.revision ?? 0}\n`),

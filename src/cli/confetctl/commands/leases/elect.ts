@@ -42,6 +42,7 @@ async function observe(invocation: Invocation, prefix: Buffer): Promise<void> {
   const printer = await invocation.printer();
   const client = await invocation.client();
   const interrupted = invocation.deps.interruptSignal();
+  invocation.deps.onClosedOutput?.('end');
   const printLeader = (header: ResponseHeader | undefined, kv: KeyValue): Promise<void> =>
     invocation.print(printer.get({ header, kvs: [kv], more: false, count: 0 }));
   while (!interrupted.aborted) {

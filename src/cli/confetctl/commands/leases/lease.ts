@@ -3,6 +3,7 @@ import { etcdMessage, Mutex, messageOf } from '../../../../lib/index.js';
 import { type LeaseKeepAliveResponse, LeaseService } from '../../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { hexLease } from '../../../output/columns.js';
+import { changeMessage, MESSAGE_FLAG } from '../../change/message.js';
 import { onlyArgument, parseLeaseId } from '../../invocation/arguments.js';
 import { badArguments, command } from '../../invocation/command.js';
 import { printMessage } from '../../invocation/request.js';
@@ -25,10 +26,12 @@ export const leaseGrant = command({
 
 export const leaseRevoke = command({
   synopsis: '<leaseID>',
-  async run(invocation) {
+  flags: MESSAGE_FLAG,
+  async run(invocation, flags) {
     const text = onlyArgument(invocation, 'lease revoke command needs 1 argument');
     const id = parseLeaseId(text);
-    const client = await invocation.client();
+    const message = changeMessage(invocation, flags.message);
+    const client = (await invocation.client()).withMessage(message);
     const response = await client.leaseRevoke(id).catch((error: unknown) => {
       throw failure(`failed to revoke lease (${messageOf(error)})`);
     });
@@ -70,6 +73,7 @@ export const leaseKeepAlive = command({
     const { deps } = invocation;
     const client = await invocation.client();
     const printer = await invocation.printer();
+    if (!flags.once) deps.onClosedOutput?.('end');
     const stop = new AbortController();
     const output = new Mutex();
     const print = async (response: LeaseKeepAliveResponse): Promise<void> => {

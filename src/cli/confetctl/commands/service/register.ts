@@ -16,8 +16,9 @@ import {
   shellExitCode,
 } from '../../../../lib/subprocess/index.js';
 import { addressesInValue } from '../../../../lib/text/index.js';
-import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../../render/service/index.js';
+import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../../services/index.js';
 import { ExitError } from '../../../exit-error.js';
+import { changeMessage, MESSAGE_FLAG } from '../../change/message.js';
 import { parseAddressList } from '../../drain/addresses.js';
 import { drainRemoved, earlyDrainWarning } from '../../drain/registration.js';
 import { HOST_FLAGS, validateHostFlags } from '../../hosts/flags.js';
@@ -38,6 +39,7 @@ const FLAGS = {
   ),
   'drain-timeout': flag.seconds('maximum time to wait until no load balancer uses the server', 60),
   'drain-address': flag.string("HOST:PORT,… of the server, if the key's value doesn't contain its address"),
+  ...MESSAGE_FLAG,
   ...HOST_FLAGS,
 };
 
@@ -66,6 +68,7 @@ export const register = command({
     const { deps, globals } = invocation;
     const { key, value, exec } = parseArguments(invocation);
     const { ttl, probe } = parseSettings(flags);
+    const message = changeMessage(invocation, flags.message);
     const named = flags['drain-address'];
     const addresses = named === '' ? addressesInValue(value) : parseAddressList('--drain-address', named);
     const server = { key, addresses, hosts: flags.hosts, local: flags.local };
@@ -82,7 +85,7 @@ export const register = command({
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
-        api: clientApi(client),
+        api: clientApi(client.withMessage(message)),
         leases: new ProcessLeases(services.process, deps.random),
         clock: deps.clock,
         random: deps.random,

@@ -27,7 +27,7 @@ import {
   runForFiles,
   type ServiceSpec,
   StartInspector,
-} from '../../../../render/service/index.js';
+} from '../../../../services/index.js';
 import { failure } from '../../../exit-error.js';
 import { jsonLine } from '../../../output/json-line.js';
 import { showsUnicode } from '../../../output/layout.js';

@@ -1,6 +1,8 @@
+import { problemsOfFiles } from '../../../../fleet/index.js';
 import { flag } from '../../../../lib/flags/index.js';
 import type { RenderStatusResponse } from '../../../../proto/generated/render.js';
 import { mainSteps } from '../../../../proto/index.js';
+import { fails } from '../../../../success/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { paintIndicators, paintStateCells } from '../../../output/colors.js';
 import { chooseIndicators } from '../../../output/layout.js';
@@ -12,14 +14,7 @@ import { formatFields, formatTable, responseJson } from './files/status.js';
 import { statusText } from './files/status-text.js';
 import { driftText, hostsFields, hostsJson, hostsTable, hostsText } from './hosts/output.js';
 import { hidesSomething, type Overview, showOverview } from './hosts/overview.js';
-import {
-  findProblems,
-  hasFailure,
-  joinParagraphs,
-  problemsJson,
-  problemsText,
-  shownBy,
-} from './hosts/problems.js';
+import { findProblems, joinParagraphs, problemsJson, problemsText, shownBy } from './hosts/problems.js';
 import { isOnDaemon, select } from './hosts/selection.js';
 
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
@@ -28,12 +23,12 @@ export const status = command({
   synopsis: '[flags] [FILE | HOOK | HOST]…',
   description:
     'The output has the problems of the cluster, the files and hooks of the host that is asked, and then the other hosts: their states, their problems, and whether their templates or versions differ.\n\n' +
-    "The exit code is 1 if a file or hook has failed or is blocked on a running host, if a template's list has keys but no valid one, if the list of a list sync is stale, if a rollout is halted, if the cluster has an error such as a member that is down, a second cluster, a backup that fails or a full store, or if the other hosts can't be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n" +
+    "The exit code is 1 if a file or hook has failed or is blocked on a running host, if a problem is critical, such as a stale list or a service whose next start would fail, if a rollout is halted, if the cluster has an error such as a member that is down, a second cluster, a backup that fails or a full store, or if the other hosts can't be asked. With --local, the command needs no quorum, and shows each daemon in --endpoints.\n\n" +
     `${FILE_HELP}`,
   examples: [['confetctl status --local', 'check only this host, as in a health check']],
   flags: {
     local: LOCAL_FLAG,
-    all: flag.boolean('a line for each host, even if there are more than 20'),
+    all: flag.boolean('a line for each file and host, even if there are many'),
   },
   async run(invocation, { local, all }) {
     const { args, deps, globals } = invocation;
@@ -46,15 +41,22 @@ export const status = command({
       const selection = select(overview, args);
       const own = selectOwn(overview, args);
       const problems = findProblems(overview, selection);
-      const check = (): void => {
-        if (
-          (own !== undefined && hasError(own)) ||
-          hasFailure(selection, problems) ||
-          troubles.some(({ level }) => level === 'error')
-        )
-          throw failure();
-      };
       const { hosts } = selection;
+      const incomplete = new Set([...problems.unread, ...problems.truncated]);
+      const judged = [
+        ...troubles.filter(({ state }) => state !== 'warning'),
+        // The daemon's list may leave out a file that the arguments name. Its member's entries are among the troubles.
+        ...(own ? [...own.problems.filter(({ scope }) => !scope), ...problemsOfFiles(own)] : []),
+        ...hosts
+          .filter(({ host }) => host.presence === 'running')
+          .flatMap(({ host, problems, omitted }) => [
+            ...problems.filter(selection.includes),
+            ...(omitted && incomplete.has(host.name) ? [omitted] : []),
+          ]),
+      ];
+      const check = (): void => {
+        if (judged.some((one) => fails(one, 'status'))) throw failure();
+      };
       const nowMs = deps.clock.wallMs();
       if (format === 'json')
         return {
@@ -78,7 +80,7 @@ export const status = command({
         paragraphs.push(
           isTable
             ? formatTable(own, others, nowMs, daemon.connection)
-            : statusText(own, others, nowMs, indicators, daemon.connection),
+            : statusText(own, others, nowMs, indicators, daemon.connection, all),
         );
       if (hasMore) {
         // The lines of the hosts already say what is pending, offline or left out.
@@ -96,17 +98,6 @@ export const status = command({
     });
   },
 });
-
-/**
- * A member's entries, which have a scope, are judged among the cluster's troubles. The list may leave out a file that the
- * arguments name, so the reasons of the files and hooks count too.
- */
-function hasError({ problems, resources, hooks }: RenderStatusResponse): boolean {
-  return [
-    ...problems.filter(({ scope }) => !scope).map(({ reason }) => reason),
-    ...[...resources, ...hooks].flatMap(({ status }) => [status?.reason, ...(status?.warnings ?? [])]),
-  ].some((reason) => reason?.isError);
-}
 
 /** The part of the daemon's status that the arguments name; undefined if they name nothing on its host. */
 function selectOwn(overview: Overview, args: readonly string[]): RenderStatusResponse | undefined {

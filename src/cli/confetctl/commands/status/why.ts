@@ -1,5 +1,5 @@
 import { flag } from '../../../../lib/flags/index.js';
-import { colored } from '../../../../lib/text/index.js';
+import { colored, printableLines } from '../../../../lib/text/index.js';
 import { paintIndicators } from '../../../output/colors.js';
 import { chooseIndicators } from '../../../output/layout.js';
 import { textOrJson } from '../../../output/printer.js';
@@ -19,7 +19,6 @@ import {
   problemsJson,
   problemsText,
   shownBy,
-  textOf,
 } from './hosts/problems.js';
 import { isOnDaemon, select } from './hosts/selection.js';
 
@@ -35,7 +34,7 @@ export const why = command({
     local: LOCAL_FLAG,
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
     reveal: flag.boolean(
-      'show the last diff, and what is redacted because it is sensitive; for root on the host of the file',
+      'show the applied, rejected or waiting diff, and what is redacted because it is sensitive; for root on the host of the file',
     ),
   },
   async run(invocation, { local, limit, reveal }) {
@@ -92,5 +91,5 @@ export const why = command({
 function describeStopped(hosts: readonly HostStatus[]): string | undefined {
   if (hosts.length === 0 || hosts.some(({ state }) => state !== 'stopped')) return undefined;
   const names = abbreviateList(hosts.map(({ host }) => host.name));
-  return textOf([`confetd is stopped on ${names}, so no file is updated there`]);
+  return printableLines([`confetd is stopped on ${names}, so no file is updated there`]);
 }

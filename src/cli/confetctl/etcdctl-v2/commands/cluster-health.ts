@@ -21,6 +21,7 @@ export const clusterHealth = command({
       await print('cluster may be unhealthy: failed to list members\n');
       throw error;
     });
+    if (forever) deps.onClosedOutput?.('end');
     const interrupted = forever ? deps.interruptSignal() : undefined;
     for (;;) {
       let healthy = 0;

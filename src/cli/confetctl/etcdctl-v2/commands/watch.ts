@@ -22,6 +22,7 @@ export const watch = command({
     const key = keyArgument(invocation);
     const client = await invocation.client();
     const { deps } = invocation;
+    deps.onClosedOutput?.('end');
     for await (const change of watchKey(client, { key, recursive, afterIndex }, deps.interruptSignal())) {
       if (change.node.dir === true) continue;
       if (recursive) await deps.stdout(Buffer.from(`[${change.action}] ${change.node.key ?? ''}\n`));

@@ -1,5 +1,5 @@
-import { buffer } from 'node:stream/consumers';
 import { flag } from '../../../../lib/flags/index.js';
+import { readWholeValue } from '../../invocation/lines.js';
 import type { RequestParameters } from '../client.js';
 import { command, keyArgument, type V2Command, type V2Invocation } from '../command.js';
 import { badArguments } from '../errors.js';
@@ -50,7 +50,7 @@ export const update = command({
 async function store(invocation: V2Invocation, ttl: number, request: Partial<KeysRequest>): Promise<void> {
   const key = keyArgument(invocation);
   const [, argument] = invocation.args;
-  const value = argument ?? (await buffer(invocation.deps.stdin));
+  const value = argument ?? (await readWholeValue(invocation.deps.stdin));
   if (argument === undefined && value.length === 0) throw badArguments('value required');
   const form = { value, ttl: ttlField(ttl) };
   const client = await invocation.client();

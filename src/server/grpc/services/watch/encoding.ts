@@ -16,6 +16,8 @@ const FRAGMENT = encodeFields({ fragment: true });
 
 const MAX_CACHED_EVENTS = 256;
 const MAX_CACHED_BYTES = 1024 * 1024;
+/** More events than this take too long to encode in one iteration of the event loop. */
+const MAX_SHORT_EVENTS = 5_000;
 
 function encodeFields(fields: Partial<WatchResponse>): Buffer {
   return WatchResponse.encode({ ...NO_FIELDS, ...fields }).finish();
@@ -26,7 +28,8 @@ export function encodeWatchId(watchId: bigint): Buffer {
   return watchId === 0n ? EMPTY : ownedBytes(encodeFields({ watchId }));
 }
 
-function encodeEvent(event: StoreEvent, withPrevious: boolean): Buffer {
+/** The encoded event field of a response. */
+export function encodeEvent(event: StoreEvent, withPrevious: boolean): Buffer {
   const type = event.type === 'put' ? EventType.PUT : EventType.DELETE;
   const previous = withPrevious ? event.previous() : undefined;
   const prevKv = previous && toRpcKeyValue(previous);
@@ -65,6 +68,24 @@ export class EventCache {
   readonly #withPrevious = new Map<StoreEvent, Buffer>();
   #bytes = 0;
   #last: SharedResponse | undefined;
+  readonly #hasLargePrevious = new WeakMap<WatchBatch, boolean>();
+
+  /** Whether a batch must be encoded in time slices. Its previous values may be on the disk, and of any total size. */
+  isLong(batch: WatchBatch, withPrevious: boolean): boolean {
+    const { events } = batch;
+    if (events.length > MAX_SHORT_EVENTS) return true;
+    if (!withPrevious || events.length === 1) return false;
+    let isLarge = this.#hasLargePrevious.get(batch);
+    if (isLarge === undefined) {
+      let bytes = 0;
+      isLarge = events.some((event) => {
+        bytes += this.encode(event, true).length;
+        return bytes > MAX_CACHED_BYTES;
+      });
+      this.#hasLargePrevious.set(batch, isLarge);
+    }
+    return isLarge;
+  }
 
   /**
    * The response with all events of a batch. Watchers of the same range get the same batch, and the only watcher of a

@@ -89,6 +89,10 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   readonly #stalled = new Set<WatchSubscription>();
   /** Subscriptions with buffered events, which the next microtask flushes. */
   #dirty: WatchSubscription[] = [];
+  /** Resolves when the long revisions so far have been sent. */
+  #longRevisions = Promise.resolve();
+  /** Continues a long revision that waits for the client. */
+  #onReady = (): void => {};
   #nextId = 0n;
   #ended = false;
   readonly #authorization: Authorization | undefined;
@@ -131,12 +135,14 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   onHalfClose(): void {}
 
   onReady(): void {
+    this.#onReady();
     if (this.output.hasDrained()) this.#resumeStalled();
   }
 
   onCancel(): undefined {
     if (this.#ended) return;
     this.#ended = true;
+    this.#onReady();
     this.#authorization?.close();
     this.#progress.stop();
     this.#stalled.clear();
@@ -181,6 +187,28 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
 
   onStalled(subscription: WatchSubscription): void {
     this.#stalled.add(subscription);
+  }
+
+  sendInSlices(subscription: WatchSubscription, slices: Sliced<void>): void {
+    this.#longRevisions = this.#longRevisions
+      .then(() => this.#runSlices(subscription, slices))
+      .catch((error: unknown) => this.#fail(error));
+  }
+
+  async #runSlices(subscription: WatchSubscription, slices: Sliced<void>): Promise<void> {
+    const isCancelled = (): boolean => this.#subscriptions.get(subscription.spec.id) !== subscription;
+    do {
+      await this.#context.clock.yield();
+      while (!this.#ended && this.output.isCongested) {
+        await new Promise<void>((resolve) => {
+          this.#onReady = resolve;
+        });
+      }
+      // A revision whose first fragment is out is completed even for a cancelled watcher.
+      if (this.#ended || (isCancelled() && !this.output.isBetweenFragments)) return;
+    } while (slices.next().done !== true);
+    if (!isCancelled()) this.#stalled.add(subscription);
+    this.#resumeStalled();
   }
 
   onCompacted(subscription: WatchSubscription, compactRevision: number): void {

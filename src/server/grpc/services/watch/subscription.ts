@@ -1,10 +1,13 @@
+import { runToCompletion, SliceBudget, type Sliced } from '../../../../lib/index.js';
 import type { WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../../store/mvcc/index.js';
 import type { StreamCall } from '../../call.js';
-import { type EventCache, encodeWatchId, joinResponse } from './encoding.js';
+import { type EventCache, encodeEvent, encodeWatchId, joinResponse } from './encoding.js';
 import type { Round, Throttle, ThrottledWatcher } from './throttle.js';
 
 /** Merged events are sent when they reach this size. */
 const MERGE_BYTES = 64 * 1024;
+/** Events of a long revision that are encoded in one iteration of the event loop; fewer if they are large. */
+const SLICE_EVENTS = 500;
 
 /** The options from a WatchCreateRequest. */
 export interface SubscriptionSpec {
@@ -27,6 +30,11 @@ export interface SubscriptionOwner {
   scheduleFlush(subscription: WatchSubscription): void;
   /** The subscription has paused because the output is full. */
   onStalled(subscription: WatchSubscription): void;
+  /**
+   * The subscription has paused to send a long revision. Runs the slices, those of one subscription at a time and no faster
+   * than the client reads, and then resumes it.
+   */
+  sendInSlices(subscription: WatchSubscription, slices: Sliced<void>): void;
   onCompacted(subscription: WatchSubscription, compactRevision: number): void;
 }
 
@@ -49,6 +57,7 @@ export class WatchSubscription implements WatchSink, ThrottledWatcher {
   /** The round of the last response with live revisions. */
   #round: Round | undefined;
   #isDeferred = false;
+  #isSendingLong = false;
 
   constructor(spec: SubscriptionSpec, owner: SubscriptionOwner) {
     this.spec = spec;
@@ -58,13 +67,19 @@ export class WatchSubscription implements WatchSink, ThrottledWatcher {
 
   /** Whether everything up to the store's revision has been sent. */
   get synced(): boolean {
-    return this.#buffered.length === 0 && this.watcher?.synced === true;
+    return this.#buffered.length === 0 && !this.#isSendingLong && this.watcher?.synced === true;
   }
 
   deliver(batch: WatchBatch): boolean {
     this.isIdle = false;
     const { events, output } = this.#owner;
     const { prevKv, fragmentBytes } = this.spec;
+    if (events.isLong(batch, prevKv)) {
+      this.flush();
+      this.#isSendingLong = true;
+      this.#owner.sendInSlices(this, this.#sendLong(batch));
+      return false;
+    }
     const isImmediate = this.#pace(batch);
     if (isImmediate && fragmentBytes === 0) {
       output.send(events.response(batch, this.#owner.header(batch.revision), this.#id, prevKv));
@@ -73,7 +88,7 @@ export class WatchSubscription implements WatchSink, ThrottledWatcher {
       const bytes = encoded.reduce((sum, { length }) => sum + length, 0);
       if (fragmentBytes > 0 && (isImmediate || bytes >= fragmentBytes)) {
         this.flush();
-        this.#sendFragments(batch.revision, encoded);
+        runToCompletion(this.#sendRevision(batch, (message) => output.send(message), encoded));
       } else {
         this.#buffer(batch.revision, encoded, bytes);
       }
@@ -130,20 +145,40 @@ export class WatchSubscription implements WatchSink, ThrottledWatcher {
     if (this.#bufferedBytes >= limit) this.flush();
   }
 
-  #sendFragments(revision: number, events: readonly Buffer[]): void {
+  *#sendLong(batch: WatchBatch): Sliced<void> {
+    yield* this.#sendRevision(batch, (message, isFragment) =>
+      this.#owner.output.sendLong(message, isFragment),
+    );
+    this.#isSendingLong = false;
+  }
+
+  /** Sends a revision, in fragments if the client allows them. `encoded` has the events that are encoded already. */
+  *#sendRevision(
+    { revision, events }: WatchBatch,
+    send: (message: Buffer, isFragment: boolean) => void,
+    encoded: readonly Buffer[] = [],
+  ): Sliced<void> {
+    const { prevKv, fragmentBytes } = this.spec;
     const header = this.#owner.header(revision);
-    let fragment: Buffer[] = [];
+    const budget = new SliceBudget(SLICE_EVENTS);
+    let parts: Buffer[] = [];
+    let joinedParts = 0;
     let bytes = 0;
-    for (const event of events) {
-      if (fragment.length > 0 && bytes + event.length >= this.spec.fragmentBytes) {
-        this.#owner.output.send(joinResponse(header, this.#id, fragment, true));
-        fragment = [];
-        bytes = 0;
+    for (const [at, event] of events.entries()) {
+      // A long revision would only overflow the cache, whose entries then stay in memory until a full collection.
+      const part = encoded[at] ?? encodeEvent(event, prevKv);
+      if (fragmentBytes > 0 && bytes > 0 && bytes + part.length >= fragmentBytes) {
+        send(joinResponse(header, this.#id, parts, true), true);
+        [parts, joinedParts, bytes] = [[], 0, 0];
       }
-      fragment.push(event);
-      bytes += event.length;
+      parts.push(part);
+      bytes += part.length;
+      if (!budget.consume(1, part.length)) continue;
+      // The Buffer of a small event takes more memory than its bytes.
+      joinedParts = parts.push(Buffer.concat(parts.splice(joinedParts)));
+      yield;
     }
-    this.#owner.output.send(joinResponse(header, this.#id, fragment, false));
+    send(joinResponse(header, this.#id, parts, false), false);
   }
 }
 
@@ -155,6 +190,8 @@ export class WatchOutput {
   readonly #highWaterBytes: number;
   #bufferedBytes = 0;
   #wasFull = false;
+  /** Defined from the first fragment of a long revision to its last: the other responses, which have to wait. */
+  #held: Buffer[] | undefined;
 
   constructor(call: StreamCall<Buffer>, highWaterBytes: number) {
     this.#call = call;
@@ -167,9 +204,20 @@ export class WatchOutput {
    */
   get full(): boolean {
     const full =
-      this.#call.unsentBytes + this.#bufferedBytes >= this.#highWaterBytes || this.#call.isBackpressured();
+      this.isBetweenFragments ||
+      this.#call.unsentBytes + this.#bufferedBytes >= this.#highWaterBytes ||
+      this.#call.isBackpressured();
     if (full) this.#wasFull = true;
     return full;
+  }
+
+  get isBetweenFragments(): boolean {
+    return this.#held !== undefined;
+  }
+
+  /** Whether a long revision should wait until the client has read more. */
+  get isCongested(): boolean {
+    return this.#call.unsentBytes >= this.#highWaterBytes || this.#call.isBackpressured();
   }
 
   /** Returns true once when the output has been full and is now half empty. */
@@ -186,6 +234,15 @@ export class WatchOutput {
   }
 
   send(message: Buffer): void {
+    if (this.#held === undefined) this.#call.send(message);
+    else this.#held.push(message);
+  }
+
+  /** Sends a response of a long revision. etcd's clients lose a response that comes between another watcher's fragments. */
+  sendLong(message: Buffer, isFragment: boolean): void {
     this.#call.send(message);
+    const held = this.#held ?? [];
+    this.#held = isFragment ? held : undefined;
+    if (!isFragment) for (const response of held) this.#call.send(response);
   }
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../../../lib/io/index.js';
 /*
  * A response costs the server and the client many times more than one more event in it. So when a revision has gone to
  * many watchers, those watchers get their next response only after a pause, with all revisions since. Other watchers, and
- * events that follow a quiet period, aren't delayed. See docs/decisions/0023.
+ * events that follow a quiet period, aren't delayed. See docs/decisions/0035.
  */
 
 /** The pause for each response of a round: about the time that sending and receiving it takes. */

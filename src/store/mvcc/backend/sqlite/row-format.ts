@@ -10,7 +10,7 @@
  */
 import { crc32 } from 'node:zlib';
 import portable from 'crc-32';
-import type { ByteString } from '../../../../lib/index.js';
+import { asBuffer, type ByteString } from '../../../../lib/index.js';
 import { EMPTY_VALUE } from '../../record.js';
 import { TABLES, type TableName, type Write } from '../backend.js';
 
@@ -125,9 +125,4 @@ export function* decodeSlice(bytes: Uint8Array): Generator<EncodedWrite, void, v
       value: isRemoval ? undefined : take(valueLength),
     };
   }
-}
-
-/** The same memory, with the methods of a Buffer. */
-export function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -1,9 +1,9 @@
-import { type ByteString, toBytes } from '../../../../lib/index.js';
+import { asBuffer, type ByteString, toBytes } from '../../../../lib/index.js';
 import { EMPTY_VALUE } from '../../record.js';
 import type { Row, RowRange, TableName } from '../backend.js';
 import type { Connection, Statement } from './driver.js';
 import { CorruptionError } from './errors.js';
-import { asBuffer, HEADER_BYTES, type Header, keyChecksum, readHeader, rowChecksum } from './row-format.js';
+import { HEADER_BYTES, type Header, keyChecksum, readHeader, rowChecksum } from './row-format.js';
 
 /** Bounds for a whole table. No stored key is empty, or as long as the second bound. */
 const BEFORE_ALL = '\0';
@@ -74,7 +74,7 @@ export class TableReader {
 
   /** With `maxBytes`, the result ends early, after the row with which its values have reached that size. */
   range(range: RowRange, maxBytes = Number.POSITIVE_INFINITY): Row[] {
-    const { limit, reverse = false, keysOnly = false } = range;
+    const { limit, reverse = false, keysOnly = false, omitsLargeValues = false } = range;
     const start = range.start || BEFORE_ALL;
     const end = range.end ?? AFTER_ALL;
     const rows: Row[] = [];
@@ -96,7 +96,8 @@ export class TableReader {
         const key = joined.key();
         const isInOrder = last === undefined || (reverse ? key < last : key > last);
         if (!isInOrder || key < low || key >= high) throw this.#orderError();
-        const value = keysOnly ? EMPTY_VALUE : this.#valueOf(key, joined, longestValue);
+        const isOmitted = keysOnly || (omitsLargeValues && joined.valueLength > longestValue);
+        const value = isOmitted ? EMPTY_VALUE : this.#valueOf(key, joined, longestValue);
         rows.push({ key, value });
         bytes += value.length;
         last = key;

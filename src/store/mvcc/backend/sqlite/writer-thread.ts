@@ -10,6 +10,8 @@ interface Call {
   readonly id: number;
   readonly method: Method;
   readonly argument: unknown;
+  /** The memory in the argument that was moved to the writing thread. */
+  readonly moved: readonly ArrayBuffer[];
 }
 
 interface Reply {
@@ -28,7 +30,11 @@ export function serveWriter(port: MessagePort, writer: SqliteWriter): void {
       return { id, error: { message: messageOf(error), errcode: resultCode(error) } };
     }
   };
-  port.on('message', (call: Call) => void answer(call).then((reply) => port.postMessage(reply)));
+  port.on('message', (call: Call) => {
+    // The memory moves back, since this thread allocates so little that V8 would collect it only at 64 MB.
+    const { moved } = call;
+    void answer(call).then((reply) => port.postMessage({ ...reply, moved }, moved));
+  });
 }
 
 /** The writing thread, as the member's thread sees it. The thread begins the calls in the order in which they are made. */
@@ -67,7 +73,7 @@ export class WriterThread {
   ): Promise<void> {
     if (this.#death !== undefined) return Promise.reject(this.#death);
     const id = ++this.#lastId;
-    this.#worker.postMessage({ id, method, argument } satisfies Call, moved);
+    this.#worker.postMessage({ id, method, argument, moved } satisfies Call, moved);
     return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject }));
   }
 

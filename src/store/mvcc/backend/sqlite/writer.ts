@@ -2,6 +2,7 @@ import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { isOutOfSpace } from '../../../../lib/index.js';
 import type { TableName } from '../backend.js';
+import { checkBatchNumbers, numberBatch } from './batch-numbers.js';
 import {
   checkSchema,
   connect,
@@ -49,6 +50,7 @@ export class SqliteWriter {
   }
 
   #open(mayCreate: boolean): void {
+    checkBatchNumbers(`${this.#directory}/${DATABASE_FILE}`);
     const connection = connect(this.#directory, 'rwc');
     this.#openConnection = connection;
     // An automatic checkpoint would hide its errors, such as a failed sync.
@@ -63,7 +65,8 @@ export class SqliteWriter {
     checkSchema(connection);
     // SQLite silently opens a file for reading if it may not write it. This statement then fails, and changes nothing.
     connection.exec('DELETE FROM state.history WHERE false');
-    // With the statistics of an `ANALYZE`, SQLite would keep scanning a table that was small then, however it has grown.
+    // With the statistics of an `ANALYZE`, SQLite would keep scanning a table that was small then, however it has grown,
+    // even for a range of rowids (@photostructure/sqlite 1.2.1).
     connection.exec('DROP TABLE IF EXISTS state.sqlite_stat1; DROP TABLE IF EXISTS state.sqlite_stat4');
     // If the last process died before a sync, or the sync failed, some batches are only in the page cache. The
     // checkpoint writes them again and syncs them, before the member relies on them.
@@ -76,7 +79,10 @@ export class SqliteWriter {
     // The last batch's checkpoint may have been put off. Further batches must not take the space that it still needs.
     if (!connection.isTransaction) this.#checkpoint(CHECKPOINT_BYTES);
     try {
-      if (!connection.isTransaction) connection.exec('BEGIN');
+      if (!connection.isTransaction) {
+        connection.exec('BEGIN');
+        numberBatch(connection, this.#logBytes() === 0);
+      }
       let growth = 0;
       for (const write of decodeSlice(bytes)) growth += this.#table(write.table).write(write);
       if (growth !== 0) connection.exec(`UPDATE state.history SET bytes = bytes + ${growth}`);
@@ -95,13 +101,17 @@ export class SqliteWriter {
   #checkpoint(minBytes = 0): void {
     // A copy reads an older state, which a checkpoint must not overwrite.
     if (this.#copiesInProgress > 0) return;
-    if (statSync(`${this.#directory}/${DATABASE_FILE}-wal`).size <= minBytes) return;
+    if (this.#logBytes() <= minBytes) return;
     try {
       this.#connection.exec('PRAGMA state.wal_checkpoint(TRUNCATE)');
     } catch (error) {
       // Without space, the batches stay in the write-ahead log, where they are durable too.
       if (resultCode(this.#explain(error)) !== ResultCode.FULL) throw error;
     }
+  }
+
+  #logBytes(): number {
+    return statSync(`${this.#directory}/${DATABASE_FILE}-wal`).size;
   }
 
   /** See {@link verifyDatabase}. */

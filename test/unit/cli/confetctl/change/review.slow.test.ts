@@ -19,8 +19,8 @@ import {
   FileCheck_Result as Result,
   Status_State,
 } from '../../../../../src/proto/generated/render.js';
-import { judgeChange } from '../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../support/confetctl.js';
+import { judgeChange } from '../../../../support/judged-wait.js';
 import { closeLater, serve } from '../../../client/servers.js';
 
 type Checked = DeepPartial<RenderPreviewResponse>;
@@ -51,7 +51,9 @@ async function apply({ check, sensitiveSubtrees = [], hidesReports }: Daemon, ..
     if (request.compare.length > 0) writes++;
     callback(null, TxnResponse.fromPartial({ header: { revision: 7 + writes }, succeeded: true }));
   };
-  const problems = [{ dest: '/etc/a', state: Status_State.FAILED, reason: { message: 'the port is taken' } }];
+  const problems = [
+    { subject: '/etc/a', state: Status_State.FAILED, reason: { message: 'the port is taken' } },
+  ];
   const server = await serve([
     [
       KVService,
@@ -207,4 +209,27 @@ test.each<[string, Checked | status]>([
   expect(await apply({ check })).toMatchObject({ exitCode: 0, writes: 1 });
   for (const flag of ['--check', '--strict'])
     expect(await apply({ check }, flag)).toMatchObject({ exitCode: 1, writes: 0 });
+});
+
+test('diffs with the same changed lines share an entry, unless anything else differs', async () => {
+  const files = Array.from({ length: 200 }, (_, index) => ({
+    ...changed(`/t/${index}`, index === 70 ? Result.FAILED : Result.PASSED),
+    diff: `--- a/t/${index}\n+++ b/t/${index}\n@@ -${index},2 +${index},2 @@\n name ${index}\n-a\n+${index === 90 ? 'c' : 'b'}\n`,
+  }));
+  const { stdout } = await apply({ check: { files } });
+  expect(stdout).toContain(`
+198 files would change
+    /t/0, /t/1, /t/2 and 195 more (-w json has each file)
+    the same lines change in each, as in /t/0:
+    @@ -0,2 +0,2 @@
+     name 0
+    -a
+    +b
+    check passed
+`);
+  expect(stdout.match(/^\S.* would change$/gm)).toEqual(
+    ['198 files', '/t/70', '/t/90'].map((name) => `${name} would change`),
+  );
+  const json = await apply({ check: { files } }, '-w', 'json');
+  expect(JSON.parse(json.stdout).check.files).toHaveLength(200);
 });

@@ -19,7 +19,7 @@ async function render(args: readonly string[], { hidden = 0, notPaused = '' } = 
     if (request.dest === notPaused) done({ code: grpcStatus.NOT_FOUND, details: 'not paused' });
     else {
       dests.push(request.dest);
-      done(null, { dests: [request.dest], effect: '' });
+      done(null, { dests: [request.dest], effect: '', keptIn: '' });
     }
   };
   const status = (_call: unknown, done: sendUnaryData<RenderStatusResponse>): void =>

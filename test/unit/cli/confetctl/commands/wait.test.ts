@@ -1,6 +1,7 @@
 import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import {
+  type DeepPartial,
   type RenderRefreshResponse,
   RenderService,
   RenderStatusResponse,
@@ -8,9 +9,9 @@ import {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../../../../src/proto/generated/render.js';
-import { judgeRevision } from '../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { failed, paused, pending, START_WOULD_FAIL, upToDate } from '../../../../support/file-status.js';
+import { judgeRevision } from '../../../../support/judged-wait.js';
 import { NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../../../support/messages.js';
 import { serve } from '../../../client/servers.js';
 
@@ -19,7 +20,7 @@ const good = ResourceStatus.fromPartial({ dest: '/etc/a', status: upToDate({ app
 const unchanged = { after: [good] };
 
 interface Daemon {
-  readonly response?: Partial<RenderWaitResponse>;
+  readonly response?: DeepPartial<RenderWaitResponse>;
   /** The files of its status. */
   readonly after?: readonly ResourceStatus[];
   /** The newest revision of the renderer, and of the store; undefined: the store can't be read. */
@@ -77,7 +78,9 @@ describe('wait', () => {
     expect(
       await wait({
         response: {
-          problems: [{ dest: '', ...failed({ code: 'ConfigInvalid', message: 'conf.d/b.toml:1:1: bad' }) }],
+          problems: [
+            { subject: '', ...failed({ code: 'ConfigInvalid', message: 'conf.d/b.toml:1:1: bad' }) },
+          ],
         },
       }),
     ).toMatchObject({
@@ -90,7 +93,7 @@ describe('wait', () => {
 
   test('the error of a template is shown once, as the reason of its file', async () => {
     const status = failed({ code: 'TemplateFailed', message: 'in other words' });
-    const { stderr } = await wait({ response: { problems: [{ dest: '/etc/a', ...status }] } });
+    const { stderr } = await wait({ response: { problems: [{ subject: '/etc/a', ...status }] } });
     expect(stderr).toMatch(/^\/etc\/a: in other words\nError: /);
   });
 
@@ -153,9 +156,9 @@ describe('wait', () => {
 
   test('files that failed, now or before, that are paused, or whose reload failed cause exit code 1', async () => {
     const problems = [
-      { dest: '/etc/a', ...failed('check failed: exit 1') },
-      { dest: '/etc/b', ...paused('paused') },
-      { dest: '/etc/c', ...failed('reload failed: exit 2') },
+      { subject: '/etc/a', ...failed('check failed: exit 1') },
+      { subject: '/etc/b', ...paused('paused') },
+      { subject: '/etc/c', ...failed('reload failed: exit 2') },
     ];
     const run = await wait({ response: { problems } });
     expect(run).toMatchObject({ exitCode: 1, stdout: '' });
@@ -165,7 +168,7 @@ describe('wait', () => {
   });
 
   test('a warning of several lines that many files share is printed once', async () => {
-    const notices = ['/a', '/b', '/c'].map((dest) => ({ dest, reason: START_WOULD_FAIL }));
+    const notices = ['/a', '/b', '/c'].map((dest) => ({ subject: dest, reason: START_WOULD_FAIL }));
     const { stderr } = await wait({ response: RenderWaitResponse.fromPartial({ notices }) });
     expect(stderr).toBe('warning: /a, /b, /c: unknown directive\nthe test has failed\n    Repair it.\n');
   });

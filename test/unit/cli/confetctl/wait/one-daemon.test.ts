@@ -9,6 +9,7 @@ import {
 } from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
   Exit_Type,
+  type RenderedFile,
   RenderHostResponse,
   RenderService,
   type RenderStatusRequest,
@@ -17,10 +18,10 @@ import {
   RenderWaitResponse,
   Status_State,
 } from '../../../../../src/proto/generated/render.js';
-import { judgeChange } from '../../../../../src/render/status/verdict.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { failed, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
 import { freezeDate } from '../../../../support/frozen-date.js';
+import { judgeChange } from '../../../../support/judged-wait.js';
 import { type FakeServer, serve } from '../../../client/servers.js';
 
 const NOW = freezeDate();
@@ -101,7 +102,7 @@ describe('a daemon that renders', () => {
     response = RenderWaitResponse.fromPartial({ files: [{ dest: 'a', revision: 8, latencyMs: 1 }] });
     expect(await run('del', '--wait', '/a')).toMatchObject({ exitCode: 0, stdout: '1\na  rev 8  1.0 ms\n' });
     expect([lastRequest?.revision, String(lastRequest?.keys)]).toEqual([8, '/a']);
-    await run('del', '--wait', '--prefix', '/a');
+    await run('del', '--wait', '--prefix', '/a/');
     expect(lastRequest?.keys).toEqual([]);
     const txn = ['txn', '--wait', '--endpoints', server.endpoint];
     expect(await confetctl(txn, '\nput a 1\n\n\n')).toMatchObject({
@@ -109,6 +110,19 @@ describe('a daemon that renders', () => {
       stdout: expect.stringContaining('a  rev 8'),
     });
     expect(lastRequest?.revision).toBe(9);
+  });
+
+  test('a removed file is printed as such', async () => {
+    const file = { revision: 8, latencyMs: 1, activation: 'reloaded' };
+    const files = [
+      { ...file, dest: 'a', removed: true },
+      { ...file, dest: 'b' },
+    ];
+    response = RenderWaitResponse.fromPartial({ files });
+    const { stdout } = await run('del', '--wait', '/a');
+    expect(stdout).toBe('1\na  rev 8  1.0 ms  removed\nb  rev 8  1.0 ms  reloaded\n');
+    const { wait } = JSON.parse((await run('del', '--wait', '/a', '-w', 'json')).stdout);
+    expect(wait.hosts[0].files.map(({ removed }: RenderedFile) => removed)).toEqual([true, undefined]);
   });
 
   test('put --wait prints OK and a line for each file that changed', async () => {
@@ -163,7 +177,7 @@ describe('a daemon that renders', () => {
     response = RenderWaitResponse.fromPartial({
       notices: [
         {
-          dest: '/b',
+          subject: '/b',
           state: Status_State.FAILED,
           reason: { summary: 'check failed', message: 'exit 1: a notice\nthe cause' },
         },
@@ -176,7 +190,7 @@ describe('a daemon that renders', () => {
 
   test('a file whose service gives no proof is a success, with a warning', async () => {
     response = RenderWaitResponse.fromPartial({
-      notices: [{ dest: '/a', reason: UNVERIFIED }],
+      notices: [{ subject: '/a', reason: UNVERIFIED }],
       moreNotices: 2,
     });
     expect(await run('put', '--wait', '/k', 'v')).toMatchObject({
@@ -191,8 +205,8 @@ describe('a daemon that renders', () => {
     const problem = { state: Status_State.FAILED, reason: { message: 'exit 1' } };
     response = RenderWaitResponse.fromPartial({
       problems: [
-        { ...problem, dest: '/a', previousFile: 'serving' },
-        { ...problem, dest: '/b', previousFile: 'missing' },
+        { ...problem, subject: '/a', previousFile: 'serving' },
+        { ...problem, subject: '/b', previousFile: 'missing' },
       ],
     });
     expect((await run('put', '--wait', 'k', 'v')).stderr).toContain(
@@ -202,7 +216,9 @@ describe('a daemon that renders', () => {
 
   test('a failed resource or a timeout exits with 1', async () => {
     response = RenderWaitResponse.fromPartial({
-      problems: [{ dest: 'nginx', state: Status_State.FAILED, reason: { message: 'check failed: exit 1' } }],
+      problems: [
+        { subject: 'nginx', state: Status_State.FAILED, reason: { message: 'check failed: exit 1' } },
+      ],
     });
     expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
       exitCode: 1,

@@ -8,7 +8,7 @@ import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/r
 import { RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
 import { ManualClock } from '../../../../support/clocks.js';
 import { RENDERER_DOWN } from '../../../../support/messages.js';
-import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
+import { FeedStore } from '../../../backends/embedded/feed-store.js';
 
 /** A worker thread that starts, unless `startError` says why it can't. */
 class FakeThread extends EventEmitter implements WorkerHandle {
@@ -56,6 +56,7 @@ class Threads {
     return new RendererClient({
       flags: config.flags,
       dataDirectory: undefined,
+      state: { kind: 'none', path: undefined },
       feed,
       servesClients,
       clock: this.clock,

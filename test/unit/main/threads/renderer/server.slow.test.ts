@@ -16,10 +16,10 @@ import { hostAccounts } from '../../../../../src/render/disk/accounts.js';
 import { NodeRenderFiles } from '../../../../../src/render/disk/node-files.js';
 import { HookSet } from '../../../../../src/render/hooks/hook-set.js';
 import type { RenderEvent } from '../../../../../src/render/model/events.js';
-import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
-import { nodeResolver } from '../../../../../src/render/template/resolver.js';
 import { keysMeantForUnloadable } from '../../../../../src/success/index.js';
-import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
+import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.js';
+import { nodeResolver } from '../../../../../src/templates/resolver.js';
+import { FeedStore } from '../../../backends/embedded/feed-store.js';
 import { summarizeWait } from '../../../render/scenarios/support/summaries.js';
 
 const clock = new NodeClock();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { KeyPair } from '../../../../../src/render/service/index.js';
+import type { KeyPair } from '../../../../../src/services/index.js';
 import { encryptedKey, issue, rsaKey } from '../../../../support/certificates.js';
 import { ManualClock } from '../../../../support/clocks.js';
 import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';

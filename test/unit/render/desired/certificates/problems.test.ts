@@ -87,6 +87,13 @@ test('a name is lost unless the new certificate has it, or a wildcard for it', a
   expect(lostNames(pem(leaf.crt), pem(other.crt))).toEqual(['site']);
 });
 
+test("a CA's common name is no host name, unlike the alternative names of a self-signed certificate", async () => {
+  for (const name of ['Example CA', 'root', 'ca.example.test'])
+    expect(lostNames(pem((await issue(name, { ca: true })).crt), pem(middle.crt))).toEqual([]);
+  const selfSigned = await issue('a', { ca: true, hosts: ['a.test'] });
+  expect(lostNames(pem(selfSigned.crt), pem(other.crt))).toEqual(['a.test']);
+});
+
 describe('revocation lists', async () => {
   const valid = await revocationList(root, { validToMs: Date.UTC(2060, 0, 1) });
   const old = await revocationList(root, PAST);

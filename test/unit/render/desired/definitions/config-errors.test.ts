@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
+import { inSubtrees } from '../../../../../src/backends/subtree.js';
 import type { Configuration, Resource } from '../../../../../src/render/confdir/types.js';
 import { errorsOf } from '../../../../../src/render/desired/definitions/config-errors.js';
 

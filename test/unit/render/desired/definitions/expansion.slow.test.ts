@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { Mirror } from '../../../../../src/backends/mirror.js';
+import type { KeyUpdate } from '../../../../../src/backends/source.js';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
-import { Mirror } from '../../../../../src/render/backends/mirror.js';
-import type { KeyUpdate } from '../../../../../src/render/backends/source.js';
 import { instantiate } from '../../../../../src/render/confdir/for-each.js';
 import type { Item, Resource } from '../../../../../src/render/confdir/types.js';
 import {

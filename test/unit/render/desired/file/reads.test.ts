@@ -6,9 +6,9 @@ import { KeyIndex } from '../../../../../src/render/desired/keys/key-index.js';
 import { readSetOf } from '../../../../../src/render/desired/keys/read-set.js';
 import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 import type { FileVersion, Reason } from '../../../../../src/render/model/index.js';
-import type { Dependencies } from '../../../../../src/render/template/index.js';
+import type { Dependencies } from '../../../../../src/templates/index.js';
+import { createMirror } from '../../../templates/support.js';
 import { resource } from '../../scenarios/support/rig.js';
-import { createMirror } from '../../template/support.js';
 
 const KEYS = ['/web/pool', '/web/blue', '/web/green', '/web/owner', '/www/pool'];
 const WEB = KEYS.filter((key) => key.startsWith('/web/'));

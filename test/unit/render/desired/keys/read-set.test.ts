@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Mirror } from '../../../../../src/render/backends/index.js';
+import { Mirror } from '../../../../../src/backends/index.js';
 import { isInReadSet, readSetOf } from '../../../../../src/render/desired/keys/read-set.js';
 import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Mirror } from '../../../../../src/render/backends/mirror.js';
-import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
+import { Mirror } from '../../../../../src/backends/mirror.js';
+import { inSubtrees } from '../../../../../src/backends/subtree.js';
 import type { Selector } from '../../../../../src/render/desired/keys/key-index.js';
 import { selectorOf } from '../../../../../src/render/desired/keys/selector.js';
 import { MirrorView } from '../../../../../src/render/desired/keys/view.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Snapshot, SourceListener } from '../../../../../src/render/backends/index.js';
+import type { Snapshot, SourceListener } from '../../../../../src/backends/index.js';
 import { observedSource, SourceGuard } from '../../../../../src/render/desired/index.js';
 import { StateDirectory } from '../../../../../src/render/disk/index.js';
 import { Rig } from '../../scenarios/support/rig.js';

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { inSubtrees } from '../../../../../src/backends/subtree.js';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
-import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
 import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
-import { createMirror } from '../../template/support.js';
+import { createMirror } from '../../../templates/support.js';
 
 const keys = {
   '/prod': 'root',

@@ -57,7 +57,7 @@ test.each<[Reason, boolean]>([
 test.each([
   [{ isDaemon: true, resyncIntervalMs: 600_000 }, 'within 10 minutes, or'],
   [{ isDaemon: true, resyncIntervalMs: 5_000 }, 'within 5 s, or'],
-  [{ isDaemon: true, resyncIntervalMs: 0 }, "when the file's keys change or confetd restarts"],
+  [{ isDaemon: true, resyncIntervalMs: 0 }, "when the file's keys change"],
   [{ isDaemon: false }, 'in its next run'],
 ])('an edit by hand is said to be overwritten at the right time: %j', (situation, time) => {
   const text = explain({ code: 'Modified', detail: '', awaitsRepair: true }, { dest: '/a', ...situation });
@@ -69,4 +69,11 @@ test('the log leaves a fault of the host to why', () => {
   expect(explain({ ...rejection, rolledBack: true }, { dest: '/a', isDaemon: true })).not.toContain(
     'at fault',
   );
+});
+
+test('a crash gets a retry and a rollback only if confetd can start the service', () => {
+  const crashed: Reason = { code: 'ServiceCrashed', service: 'haproxy', detail: 'it is gone' };
+  const situation = { dest: '/a', isDaemon: true, storeFlags: [], undos: [{ keys: ['/b'], revision: 3 }] };
+  expect(explain(crashed, situation)).toMatch(/confetctl retry \/a\n.*confetctl rollback \/b/);
+  expect(explain({ ...crashed, needsOperator: true }, situation)).toMatch(/\. Start haproxy by hand$/);
 });

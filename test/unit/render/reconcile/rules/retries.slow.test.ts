@@ -157,6 +157,15 @@ test('the first pair of a host is applied at once, although the verification fai
   ]);
 });
 
+test('the first pair of a host is applied at once with the main file whose check has lacked it', () => {
+  const search = new Search(
+    (files) => files.size === 3,
+    (dests) => (dests.join() === 'main' ? { reason: CHECK_FAILED, cause: 'command' } : UNKNOWN),
+  );
+  expect(search.change('main').change('crt', 'key').tried).toEqual(['main', 'crt+key', 'main+crt+key']);
+  expect(search.retries).toBe(NO_RETRIES);
+});
+
 test.each([2, 5, 1_000])('%i files that fail during an outage back off as one does', (files) => {
   const search = new Search(isValid);
   search.isDown = true;

@@ -6,9 +6,9 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { byteText } from '../../../../../src/lib/text/byte-text.js';
 import type { OutputFormat } from '../../../../../src/render/confdir/types.js';
-import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
-import { nodeResolver } from '../../../../../src/render/template/resolver.js';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
+import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.js';
+import { nodeResolver } from '../../../../../src/templates/resolver.js';
 import { MemoryFiles } from '../support/memory-files.js';
 import { ManualSource, Rig, resource } from '../support/rig.js';
 

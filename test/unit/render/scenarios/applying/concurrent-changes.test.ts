@@ -79,7 +79,7 @@ test('a file is pending while a resync repairs it', async () => {
   rig.files.put('/out/a', 'by hand');
   const resync = rig.renderer.resync();
   await runTasks(rig);
-  await rig.renderer.checkDrift();
+  await rig.renderer.look('cheap');
   expect(rig.status('a').state).toBe('pending');
   open();
   await resync;
@@ -152,7 +152,7 @@ test('a wait ignores the failed removal of an item that has never read its key',
     step === 'remove' && path === '/out/a.conf' ? systemError('EIO', path) : undefined;
   const deleted = await rig.put({ '/sites/a': null });
   expect(await rig.wait(await rig.put({ '/main': '2' }), 1)).toMatchObject({ problems: [], timedOut: false });
-  expect((await rig.wait(deleted, 1)).problems).toMatchObject([{ dest: '/out/a.conf' }]);
+  expect((await rig.wait(deleted, 1)).problems).toMatchObject([{ subject: '/out/a.conf' }]);
 });
 
 test("a group that finishes its journal doesn't reload for an item that has moved to another group", async () => {
@@ -191,7 +191,7 @@ test('a wait reports the failure of a file that has only just begun to read its 
   await rig.start(resource('a', { checkCmd: 'check' }));
   rig.source.put({ '/first': '1' });
   const { problems } = await rig.wait(await rig.put({ '/second': '2' }), 1_000);
-  expect(problems).toMatchObject([{ dest: '/out/a' }]);
+  expect(problems).toMatchObject([{ subject: '/out/a' }]);
 });
 
 describe('what is said about a file', () => {
@@ -203,7 +203,7 @@ describe('what is said about a file', () => {
     await rig.put({ '/a': '1' });
     await rig.put({ '/b': '2' });
     const { problems } = await rig.renderer.wait(rig.renderer.status().sourceRevision, 0);
-    expect(problems.map(({ dest }) => dest)).toEqual(['/out/x']);
+    expect(problems.map(({ subject }) => subject)).toEqual(['/out/x']);
   });
 
   test('is not that it is up to date, while the reconcile that has found an edit is still running', async () => {
@@ -232,7 +232,7 @@ test('an edited file is not up to date while it is being paused', async () => {
   rig.files.put('/out/a', 'by hand');
   await rig.renderer.controls.pause('/out/a', 0);
   await runTasks(rig);
-  const checked = rig.renderer.checkDrift();
+  const checked = rig.renderer.look('cheap');
   open();
   await checked;
   expect(rig.status('a').state).not.toBe('up_to_date');
@@ -250,7 +250,7 @@ describe('a mount that has just begun to hang', () => {
   }
 
   async function checkDriftUntilTimeout(rig: Rig): Promise<void> {
-    const checked = rig.renderer.checkDrift();
+    const checked = rig.renderer.look('cheap');
     await runTasks(rig);
     rig.clock.advance(1_000);
     await checked;
@@ -309,7 +309,7 @@ test('a wait fails for a change that a stopped service has skipped, and has fail
   rig.service.running = undefined;
   await rig.put({ '/key': 'still bad' });
   expect((await rig.renderer.wait(revision, 1)).problems).toMatchObject([
-    { dest: '/out/a', reason: { code: 'ServiceFailed' } },
+    { subject: '/out/a', reason: { code: 'ServiceFailed' } },
     { reason: { code: 'ServiceCrashed' } },
   ]);
 });
@@ -415,7 +415,7 @@ test('a wait ignores an item that was deleted before its revision, even if its g
   const waited = next.wait(next.source.put({ '/sites/b': null }), 1_000);
   await runTasks(next);
   open();
-  expect((await waited).problems).toMatchObject([{ dest: '/out/b.conf' }]);
+  expect((await waited).problems).toMatchObject([{ subject: '/out/b.conf' }]);
 });
 
 test('a wait ignores the failure of another item that is deleted later, while its group is busy', async () => {
@@ -432,7 +432,7 @@ test('a wait ignores the failure of another item that is deleted later, while it
   rig.source.put({ '/sites/b/host': null });
   await runTasks(rig);
   expect(await rig.wait(applied, 1)).toMatchObject({ problems: [], timedOut: false });
-  expect((await rig.wait(failed, 1)).problems).toMatchObject([{ dest: '/out/b.conf' }]);
+  expect((await rig.wait(failed, 1)).problems).toMatchObject([{ subject: '/out/b.conf' }]);
   open();
 });
 

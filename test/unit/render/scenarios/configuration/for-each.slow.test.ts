@@ -242,6 +242,13 @@ describe('for_each', () => {
     expect(rig.statuses()).toHaveLength(1);
   });
 
+  test('a wait says which of its files were removed', async () => {
+    const rig = await rigOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' }, sites());
+    const { files: changed } = await rig.wait(await rig.put({ '/sites/a': null, '/sites/c': '1' }), 1_000);
+    const removed = Object.fromEntries(changed.map(({ dest, removed = false }) => [dest, removed]));
+    expect(removed).toEqual({ '/out/a.conf': true, '/out/c.conf': false });
+  });
+
   test('removes the last file without min_entries, but only if it sees the deletion', async () => {
     const keys = { '/sites/a': '1', '/port': '80' };
     const declared = sites({ minEntries: 1 }, { mayBeEmptied: true });

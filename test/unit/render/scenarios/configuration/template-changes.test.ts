@@ -105,6 +105,8 @@ describe('a template that has run into its timeout', () => {
     const rig = await started();
     await rig.template('x', '$/a @endless').configure(resource('x'), resource('y'));
     await rig.renderer.idle();
+    // A slow run is followed by a delay.
+    await rig.advance(60_000);
     return rig;
   }
 

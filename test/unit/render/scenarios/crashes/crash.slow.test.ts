@@ -84,6 +84,26 @@ describe.each(SURVIVORS)('when %s', (_name, survivors) => {
     });
   });
 
+  test("at any step of a change without commands: the daemon's own write doesn't pass for an edit", async () => {
+    for (let step = 0; ; step++) {
+      const { files, source, reloads } = await prepared({}, true);
+      source.put({ '/a': 'new' });
+      files.crashAt = step;
+      const finished = await Promise.race([
+        files.crashed.then(() => false),
+        rigOf(files, source, reloads)
+          .start(resource('x'))
+          .then(() => true),
+      ]);
+      const survived = files.reboot(survivors);
+      const rig = rigOf(survived, Object.assign(new ManualSource(), { revision: 3 }), reloads);
+      rig.source.keys.set('/a', 'newer');
+      await rig.start(resource('x'));
+      expect([rig.out('x'), rig.status('x').warning], `after step ${step}`).toEqual(['newer', '']);
+      if (finished) break;
+    }
+  });
+
   test('at any step of a swap that verify rejects: the previous file was restored in the end, and was never reloaded away', async () => {
     const more = { verifyCmd: 'verify', reloadCmd: 'reload' };
     for (let step = 0; ; step++) {

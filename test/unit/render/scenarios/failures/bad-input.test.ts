@@ -7,9 +7,9 @@ import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
 import { Templates } from '../../../../../src/render/desired/definitions/templates.js';
-import { nodeResolver } from '../../../../../src/render/template/resolver.js';
+import { nodeResolver } from '../../../../../src/templates/resolver.js';
 import { NOT_REGULAR, OUTPUT_TOO_LONG, UNKNOWN_TEMPLATE } from '../../../../support/messages.js';
-import { renderContext } from '../../template/support.js';
+import { renderContext } from '../../../templates/support.js';
 
 const SECRET = 'a secret';
 

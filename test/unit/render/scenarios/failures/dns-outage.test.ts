@@ -2,12 +2,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import { judgeChange, judgeRevision } from '../../../../../src/render/status/verdict.js';
-import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
-import { isFailure } from '../../../../../src/success/findings.js';
+import { fails } from '../../../../../src/success/index.js';
 import { verdictOf } from '../../../../../src/success/verdict.js';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
+import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.js';
 import { scratch } from '../../../../support/daemon.js';
+import { judgeChange, judgeRevision } from '../../../../support/judged-wait.js';
 import { DNS_UNANSWERED, FILE_KEPT } from '../../../../support/messages.js';
 import { eachReadFailing, MemoryFiles } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -54,7 +54,7 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect(state).toBe('up_to_date');
     expect(warning).toContain('the addresses of app: SERVFAIL; the last answer is used');
     const { findings } = verdictOf(judgeChange(await rig.renderer.wait(revision, 1_000)));
-    expect([false, true].map((strict) => findings.some((one) => isFailure(one, { strict })))).toEqual([
+    expect([false, true].map((strict) => findings.some((one) => fails(one, 'change', { strict })))).toEqual([
       false,
       true,
     ]);

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ServiceChecks } from '../../../../../src/render/daemon/service-checks.js';
+import { Controller } from '../../../../../src/render/reconcile/controller.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -189,7 +189,7 @@ test('a wait brings forward the retry of a main file that has failed its check b
 
 test('a shutdown ends a wait that is still looking for ended causes', async () => {
   const rig = await sites();
-  const look = vi.spyOn(ServiceChecks.prototype, 'refreshInclusion').mockReturnValue(new Promise(() => {}));
+  const look = vi.spyOn(Controller.prototype, 'retryFailures').mockReturnValue(new Promise(() => {}));
   onTestFinished(() => look.mockRestore());
   const ended = vi.fn();
   void rig.renderer.wait(rig.source.revision, 60_000, { includesEarlier: true }).then(ended);

@@ -82,6 +82,24 @@ describe('content that has failed its probe', () => {
     expect(rig.log.join()).toContain('run confetd once without --state-dir');
   });
 
+  test.each([
+    ['runs', true],
+    ['is stopped', false],
+  ] as const)(
+    'in a one-shot run with the default state directory, is tried if the service %s: %s',
+    async (status, isTried) => {
+      const rig = await failed();
+      await rig.renderer.shutdown();
+      rig.service.status = status;
+      rig.service.passesProbe = () => true;
+      const { signal } = new AbortController();
+      const options = { stateKind: 'default' } as const;
+      const settings = { templates: '/c/templates', stateDirectory: '/state', options, signal };
+      const { ok } = await renderOnce(pair(), rig.source, rig.deps, settings);
+      expect([ok, rig.out('x') === '503']).toEqual([isTried, isTried]);
+    },
+  );
+
   test.each(['/out/x', undefined])('is tried once for each retry of %s', async (dest) => {
     const before = await failed();
     await retry(before, dest);

@@ -104,6 +104,20 @@ describe('a file whose last change the service has rejected', () => {
     expect((await reboot(rig, () => rig.source.put({ '/a': '2' }))).out('x')).toBe('2');
   });
 
+  test('is like any other after the change was undone while the service is stopped', async () => {
+    const rig = await reboot(await rejected());
+    await rig.put({ '/a': '1' });
+    const revision = await rig.put({ '/a': '2' });
+    expect([rig.out('x'), (await rig.wait(revision, 1_000)).problems]).toEqual(['2', []]);
+  });
+
+  test('is like any other after the change was undone while confetd was stopped too', async () => {
+    const before = await rejected();
+    const rig = await reboot(before, () => before.source.put({ '/a': '1' }));
+    await rig.put({ '/a': '2' });
+    expect(rig.out('x')).toBe('2');
+  });
+
   test('gets new content if confetd starts the service, which has crashed', async () => {
     const rig = await rejected();
     rig.service.running = undefined;
@@ -233,6 +247,7 @@ describe('a file whose last change the service has rejected', () => {
       return (await renderOnce(pair(), rig.source, rig.deps, settings)).ok;
     };
     expect([await run(false), await run(true), rig.out('x')]).toEqual([true, false, '1']);
+    expect(rig.log.filter((line) => line.endsWith('the command gets the last good file'))).toHaveLength(1);
   });
 
   test('needs a probe that passes, even if that fails with the last good file too', async () => {

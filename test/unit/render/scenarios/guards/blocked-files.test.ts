@@ -58,7 +58,7 @@ describe('guards', () => {
       return new Rig({ source, files: rig.files }).start(resource('x'));
     }
 
-    test('keeps the file until the member has caught up with its cluster', async () => {
+    test('keeps the file until its keys change after the member has caught up with its cluster', async () => {
       const rig = await startOldCopy();
       expect(rig.out('x')).toBe('new');
       expect(rig.status('x')).toMatchObject({
@@ -69,7 +69,9 @@ describe('guards', () => {
       expect(rig.out('x')).toBe('new');
       rig.source.confirm();
       await rig.renderer.idle();
-      expect(rig.out('x')).toBe('not the newest either');
+      expect(rig.out('x')).toBe('new');
+      await rig.put({ '/a': 'newest' });
+      expect(rig.out('x')).toBe('newest');
     });
 
     /** A single member is always up to date with itself. */
@@ -84,16 +86,16 @@ describe('guards', () => {
       return again;
     }
 
-    test('repairs the file on a single host, whenever its record was last touched', async () => {
+    test('takes the file for an edit on a single host, whenever its record was last touched', async () => {
       const rig = await restartAlone((files) => {
         files.put('/out/x', 'new', 0o644, files.wallMs() + 1_000);
         // As by chown -R.
         for (const path of files.paths('/state'))
           files.put(path, files.text(path) ?? '', 0o600, files.wallMs() + 2_000);
       });
-      expect([rig.out('x'), rig.status('x').state]).toEqual(['old', 'up_to_date']);
-      expect(rig.files.text('/state/backup/out/x.edit.1')).toBe('new');
+      expect([rig.out('x'), rig.status('x').state]).toEqual(['new', 'blocked']);
       await rig.put({ '/a': 'next' });
+      expect(rig.files.text('/state/backup/out/x.edit.1')).toBe('new');
       expect(rig.out('x')).toBe('next');
     });
 
@@ -103,19 +105,19 @@ describe('guards', () => {
         for (const path of files.paths('/state'))
           files.put(path, files.text(path) ?? '', 0o600, files.wallMs() + 20);
       });
-      expect([rig.out('x'), rig.status('x').state]).toEqual(['old', 'up_to_date']);
+      expect(rig.status('x').lastError).toContain('edited by hand');
     });
 
-    test('still repairs a file that was only edited while confetd was stopped', async () => {
+    test('repairs an older file that was put there while confetd was stopped', async () => {
       const rig = await restartAlone((files) =>
-        files.put('/out/x', 'by hand', 0o644, files.wallMs() + 1_000),
+        files.put('/out/x', 'of a package', 0o644, files.wallMs() - 1_000),
       );
       expect(rig.out('x')).toBe('old');
     });
 
     test('replaces the file when that is accepted', async () => {
       const rig = await startOldCopy();
-      expect(await rig.renderer.controls.accept(undefined)).toEqual(['/out/x']);
+      expect(await rig.renderer.controls.accept('/out/x')).toEqual(['/out/x']);
       await rig.renderer.idle();
       expect(rig.out('x')).toBe('old');
     });
@@ -240,11 +242,11 @@ describe('guards', () => {
     async (_what, change) => {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
       await rig.start(resource('x', { reloadCmd: 'reload' }));
-      await rig.renderer.checkDrift();
+      await rig.renderer.look('cheap');
       expect(rig.status('x')).toMatchObject({ state: 'up_to_date', drifts: 0, renders: 1 });
 
       await change(rig);
-      await rig.renderer.checkDrift();
+      await rig.renderer.look('cheap');
       expect(rig.status('x')).toMatchObject({
         state: 'blocked',
         lastError: expect.stringContaining('edited by hand'),
@@ -255,7 +257,7 @@ describe('guards', () => {
       expect(rig.out('x')).toBe('1');
       expect(rig.status('x')).toMatchObject({ state: 'up_to_date', drifts: 1 });
       expect(rig.commands).toEqual(['reload', 'reload']);
-      await rig.renderer.checkDrift();
+      await rig.renderer.look('cheap');
       expect(rig.status('x').state).toBe('up_to_date');
     },
   );
@@ -285,14 +287,14 @@ describe('guards', () => {
   test('reports such an edit, and that it was undone, within seconds', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 600_000 }).template('x', '$/a');
     await rig.start(resource('x', { onDrift: 'report' }));
-    for (const [text, state] of [
-      ['by hand', 'blocked'],
-      ['1', 'up_to_date'],
+    for (const [text, state, diff] of [
+      ['by hand', 'blocked', '-by hand\n'],
+      ['1', 'up_to_date', '--- /dev/null\n'],
     ] as const) {
       rig.files.put('/out/x', text);
       await rig.advance(5_000);
       await expect.poll(() => rig.status('x').state).toBe(state);
+      expect((await rig.renderer.why('/out/x', '', 1)).diff).toContain(diff);
     }
-    expect((await rig.renderer.why('/out/x', '', 1)).diff).toContain('-by hand\n');
   });
 });

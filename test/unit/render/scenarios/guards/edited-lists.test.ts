@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/render/backends/index.js';
+import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/backends/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Templates } from '../../../../../src/render/index.js';
 import { renderOnce } from '../../../../../src/render/once.js';

@@ -174,6 +174,18 @@ describe('with keep_expired, a file whose leased keys have all expired within on
     },
   );
 
+  test('keeps them while an error in conf.d keeps its resource from being loaded', async () => {
+    const rig = await cutOff();
+    await rig.renderer.setConfiguration({
+      resources: [resource('y')],
+      hooks: [],
+      problems: [{ severity: 'error', file: '/conf.d/x.toml', line: 1, column: 1, message: 'refused' }],
+    });
+    await rig.configure(X, resource('y'));
+    await rig.put({ '/port': '81' });
+    expect(rig.out('x')).toBe('81 a,b');
+  });
+
   test('keeps them across a restart as the file of an item, which is unknown until the keys are loaded', async () => {
     const rig = withServers({ '/s/a': 'a', '/s/b': 'b', '/sites/web': '' }).template('x', '*/s/*');
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: false };

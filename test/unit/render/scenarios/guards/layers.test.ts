@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
+import { LayeredSource } from '../../../../../src/backends/layered/source.js';
 import { reasonPattern } from '../../../../support/reasons.js';
 import type { MemoryFiles } from '../support/memory-files.js';
 import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';

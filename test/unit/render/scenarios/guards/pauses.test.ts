@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { UNKNOWN_DEST } from '../../../../support/messages.js';
-import { systemError } from '../support/memory-files.js';
+import { type MemoryFiles, systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 async function rigOf(): Promise<Rig> {
@@ -165,4 +165,45 @@ describe('a paused destination', () => {
     await expect(rig.renderer.controls.resume('/out/x')).rejects.toThrow('/out/x is not paused');
     await expect(rig.renderer.controls.resume(undefined)).rejects.toThrow('nothing is paused');
   });
+});
+
+describe.each<[string, (files: MemoryFiles) => void]>([
+  ['is empty', (files) => files.put('/state/pauses', '')],
+  [
+    'is on a failing disk',
+    (files) => {
+      const read = files.read.bind(files);
+      files.read = (path) =>
+        path === '/state/pauses' && files.text(path) ? Promise.reject(systemError('EIO', path)) : read(path);
+    },
+  ],
+])('if the list of pauses %s', (_, damage) => {
+  test('all files and hooks are paused until `resume`, also after another restart', async () => {
+    const first = await rigOf();
+    const { files, source } = first;
+    await first.renderer.controls.pause('/out/x', 0);
+    await first.renderer.shutdown();
+    files.put('/out/x', 'by hand');
+    source.put({ '/a': '2' });
+    damage(files);
+    const start = () => new Rig({ source, files }).start(resource('x'), resource('y'));
+    await (await start()).renderer.shutdown();
+    const rig = await start();
+    expect(both(rig)).toEqual(['by hand', '1']);
+    expect(rig.status('y')).toMatchObject({ state: 'paused', commands: ['confetctl resume'] });
+    expect(rig.renderer.pauses.reason('notify#1')).toMatchObject({
+      author: expect.stringContaining("/state/pauses can't be read"),
+    });
+    await rig.renderer.controls.resume(undefined);
+    await rig.renderer.idle();
+    expect([rig.out('y'), files.text('/state/pauses')]).toEqual(['2', undefined]);
+  });
+});
+
+test('without a state directory, a pause is refused', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
+  await rig.start(resource('x'));
+  await expect(rig.renderer.controls.pause('/out/x', 0)).rejects.toThrow(/nothing was paused.*--state-dir/);
+  await rig.put({ '/a': '2' });
+  expect(rig.out('x')).toBe('2');
 });

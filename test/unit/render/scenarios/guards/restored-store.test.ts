@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Source } from '../../../../../src/render/backends/index.js';
+import type { Source } from '../../../../../src/backends/index.js';
 import { type Hook, NO_DEFINITIONS } from '../../../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../../../src/render/hooks/index.js';
 import { renderOnce } from '../../../../../src/render/once.js';
@@ -87,7 +87,7 @@ describe.each([
     for (const value of ['1', '2', '3', '4', '5']) await source.put('/a', value);
     const host = await startHost(source, await first.stop());
     const { problems } = await host.settled(host.session.wait(source.revision, 1_000, { keys: ['/a'] }));
-    expect(problems).toMatchObject([{ dest: 'h', reason: { code: 'SourceChanged' } }]);
+    expect(problems).toMatchObject([{ subject: 'h', reason: { code: 'SourceChanged' } }]);
     await expect(host.session.accept('h')).rejects.toThrow('confetctl accept --all');
     expect(host.runs).toEqual([]);
 

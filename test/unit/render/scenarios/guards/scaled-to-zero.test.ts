@@ -4,9 +4,9 @@ import { renderOnce } from '../../../../../src/render/once.js';
 import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.js';
 import { Previewer } from '../../../../../src/render/preview/previewer.js';
 import { terminal } from '../../../../../src/render/status/terminal.js';
-import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { findingOfProposal } from '../../../../../src/success/proposal.js';
-import { readOnlyDisk } from '../../template/support.js';
+import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.js';
+import { readOnlyDisk } from '../../../templates/support.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 const TEMPLATE = 'web={{#each web}}{{this}}{{/each}} api={{#each api}}{{this}}{{/each}}';
@@ -96,7 +96,7 @@ describe('a loop without an else part over a directory without keys', () => {
     });
   });
 
-  test.each([true, false])('is a warning in a preview; by a daemon: %s', async (isForClient) => {
+  test.each([true, false])('is a note in a preview; by a daemon: %s', async (isForClient) => {
     const rig = await setUp().rig.start(LB);
     const { files } = await checkProposedKeys(
       {
@@ -110,7 +110,9 @@ describe('a loop without an else part over a directory without keys', () => {
       [LB],
       [{ key: '/lb/api/a', value: undefined }],
     );
-    expect(files.map(findingOfProposal)).toEqual(['warned']);
+    expect(files.map((file) => [file.note, findingOfProposal(file)])).toEqual([
+      [expect.stringContaining(ADVICE), undefined],
+    ]);
   });
 });
 

@@ -206,7 +206,7 @@ describe('min_reload_interval', () => {
     const waiting = rig.wait(await rig.put({ '/a': '2' }), 30_000);
     await rig.renderer.controls.pause('/out/a', 0);
     await rig.advance(1000);
-    expect((await waiting).problems).toMatchObject([{ dest: '/out/a', reason: { code: 'Paused' } }]);
+    expect((await waiting).problems).toMatchObject([{ subject: '/out/a', reason: { code: 'Paused' } }]);
     expect(rig.commands).toEqual(['reload']);
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { judgeChange } from '../../../../../src/render/status/verdict.js';
 import type { WaitOptions } from '../../../../../src/render/status/waits.js';
+import { judgeChange } from '../../../../support/judged-wait.js';
 import type { Rig } from '../support/rig.js';
 import { started } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';

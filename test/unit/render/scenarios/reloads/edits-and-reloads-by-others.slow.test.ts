@@ -8,7 +8,7 @@ const POLL_MS = 5_000;
 
 /** The state of a file, as a request for the status gets it. */
 async function stateOf(rig: Rig, name: string): Promise<string> {
-  await Promise.all([rig.renderer.checkDrift(), rig.renderer.checkHealth()]);
+  await rig.renderer.look('cheap');
   return rig.status(name).state;
 }
 
@@ -246,7 +246,8 @@ describe('an edit that fails the verification', () => {
     const restarted = ({ files }: Rig) =>
       new Rig({ files: files.reboot('all'), source: sourceOf({ '/a': '1', '/b': '2' }, 2) });
     const first = await withBrokenEdit();
-    first.files.put('/out/y', 'broken');
+    // A start repairs only a file that is older than confetd's version.
+    first.files.put('/out/y', 'broken', 0o644, first.clock.wallMs() - 3_600_000);
     const interrupted = restarted(first);
     await new Promise<void>((isVerifying) => {
       interrupted.onRun = () => new Promise(() => isVerifying());
@@ -258,6 +259,9 @@ describe('an edit that fails the verification', () => {
     rig.onRun = () => (++runs === 1 || rig.out('y') === 'broken' ? 1 : 0);
     await rig.start(...pair({ verifyCmd: 'verify' }));
     rig.source.confirm();
+    await rig.renderer.idle();
+    // The restored edit is a new file, which the start keeps.
+    await rig.renderer.controls.resume('/out/y');
     for (let minutes = 0; minutes < 3; minutes++) await rig.advance(60_000);
     expect([rig.status('y').state, rig.service.running]).toEqual(['up_to_date', { x: '1', y: '2' }]);
   });
@@ -329,7 +333,7 @@ test("a request for the status doesn't take the answer that the service gave bef
     resolve = open;
   });
   rig.service.health = () => health().then((answer) => promise.then(() => answer));
-  const earlier = rig.renderer.checkHealth();
+  const earlier = rig.renderer.look('cheap');
   await rig.clock.yield();
   rig.files.put('/out/x', 'by hand');
   rig.service.restart();

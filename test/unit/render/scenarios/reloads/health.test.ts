@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../../../../src/lib/io/clock.js';
 import { Status_State as State } from '../../../../../src/proto/generated/render.js';
-import type { Health } from '../../../../../src/render/service/types.js';
+import type { Health } from '../../../../../src/services/types.js';
 import type { Rig } from '../support/rig.js';
 import { started } from '../support/service-pair.js';
 
 async function statusWhen(rig: Rig, status: Health['status']) {
   rig.service.reportedHealth = { status, reason: `it is ${status}` };
-  await rig.renderer.checkHealth();
+  await rig.renderer.look('cheap');
   return rig.status('x').status;
 }
 
@@ -42,12 +42,12 @@ test.each([true, false])(
     rig.service.status = 'is stopped';
     await rig.put({ '/a': '2' });
     rig.service.status = running;
-    if (isSeen) await rig.renderer.checkHealth();
+    if (isSeen) await rig.renderer.look('cheap');
     for (const value of ['2', '3']) {
       await rig.advance(1_000);
       await rig.put({ '/b': value });
       expect(rig.status('x').status?.warnings).toEqual([]);
-      await rig.renderer.checkHealth();
+      await rig.renderer.look('cheap');
     }
     expect(rig.events.filter(({ type }) => type === 'service').length).toBeLessThan(2);
   },
@@ -75,8 +75,8 @@ test('a wait fails if the service was stopped at the change, and has crashed sin
   const revision = await rig.put({ '/a': '2' });
   await statusWhen(rig, 'crashed');
   const { problems, notices } = await rig.renderer.wait(revision, 1);
-  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: 'ServiceCrashed' } }]);
-  expect(notices).not.toContainEqual(expect.objectContaining({ dest: '/out/x' }));
+  expect(problems).toMatchObject([{ subject: '/out/x', reason: { code: 'ServiceCrashed' } }]);
+  expect(notices).not.toContainEqual(expect.objectContaining({ subject: '/out/x' }));
 });
 
 test.each([
@@ -92,7 +92,7 @@ test.each([
     const revision = await rig.put({ '/a': '2' });
     rig.service.reportedHealth = { status, reason: '' };
     const { problems } = await rig.renderer.wait(revision, 1);
-    expect(problems[0]).toMatchObject({ dest: '/out/x', previousFile });
+    expect(problems[0]).toMatchObject({ subject: '/out/x', previousFile });
   },
 );
 
@@ -109,7 +109,7 @@ test('a crash is reported once within seconds, without anybody asking', async ()
 test('a retry starts a service that has crashed', async () => {
   const rig = await started();
   rig.service.running = undefined;
-  await rig.renderer.checkHealth();
+  await rig.renderer.look('cheap');
   expect(rig.status('x').state).toBe('failed');
   expect(rig.renderer.controls.retry(undefined)).toEqual(['/out/x', '/out/y']);
   await rig.renderer.idle();
@@ -119,7 +119,7 @@ test('a retry starts a service that has crashed', async () => {
 test('a service that does not answer delays the status by a second at most', async () => {
   const rig = await started();
   rig.service.health = () => new Promise(() => {});
-  const checked = rig.renderer.checkHealth();
+  const checked = rig.renderer.look('cheap');
   rig.clock.advance(1_000);
   await expect(checked).resolves.toBeUndefined();
 });
@@ -131,10 +131,10 @@ test("a mount that hangs during one health check doesn't hide a crash from the n
   // The health check reads a file that needs a restart, to see whether it still does.
   await new Promise<void>((isReading) => {
     rig.service.recheck = () => new Promise(() => isReading());
-    void rig.renderer.checkHealth();
+    void rig.renderer.look('cheap');
   });
   rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };
-  const checked = rig.renderer.checkHealth();
+  const checked = rig.renderer.look('cheap');
   await rig.clock.yield();
   rig.clock.advance(1_000);
   await checked;

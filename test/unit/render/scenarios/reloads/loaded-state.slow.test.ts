@@ -85,7 +85,7 @@ describe('a touched file of a reload_cmd does not stay pending', () => {
     await disturb(rig);
     await rig.advance(POLL_MS);
     rig.files.put('/out/x', '1');
-    await rig.renderer.checkDrift();
+    await rig.renderer.look('cheap');
     await rig.advance(POLL_MS);
     expect(rig.status('x').state).toBe('up_to_date');
   });

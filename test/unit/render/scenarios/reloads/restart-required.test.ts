@@ -14,7 +14,7 @@ async function withIgnoredChange(): Promise<Rig> {
   rig.service.status = 'needs a restart';
   const revision = await rig.put({ '/a': '2' });
   const { problems } = await rig.renderer.wait(revision, 1);
-  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: 'RestartRequired' } }]);
+  expect(problems).toMatchObject([{ subject: '/out/x', reason: { code: 'RestartRequired' } }]);
   return rig;
 }
 
@@ -30,7 +30,7 @@ test("a file that is not in effect stays, fails alone, and isn't reloaded again 
 test('it is up to date once the service has been restarted', async () => {
   const rig = await withIgnoredChange();
   rig.service.restart();
-  await rig.renderer.checkHealth();
+  await rig.renderer.look('cheap');
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
   expect(rig.log.join('\n')).toContain('/out/x is now in effect');
 });
@@ -67,7 +67,7 @@ test('a removed file is listed until its removal is in effect', async () => {
   await rig.put({ '/sites/b/port': null });
   expect([rig.out('b'), listed()]).toEqual([undefined, ['/out/a', '/out/b']]);
   rig.service.restart();
-  await rig.renderer.checkHealth();
+  await rig.renderer.look('cheap');
   await rig.renderer.idle();
   expect(listed()).toEqual(['/out/a']);
 });
@@ -80,7 +80,7 @@ test('an edited file is forgotten with its item, even if it was not in effect', 
   await rig.put({ '/s/b/port': '2' });
   rig.files.put('/out/b', 'by hand');
   const { problems } = await rig.renderer.wait(await rig.put({ '/s/b/port': null }), 1);
-  expect(problems).toMatchObject([{ dest: '/out/b', reason: { code: 'NotPruned' } }]);
+  expect(problems).toMatchObject([{ subject: '/out/b', reason: { code: 'NotPruned' } }]);
   expect([rig.out('b'), rig.statuses().map(({ dest }) => dest)]).toEqual(['by hand', ['/out/a']]);
 });
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
+import { LayeredSource } from '../../../../../src/backends/layered/source.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type {
   RolloutReport,

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { WarningSource } from '../../../../../src/render/service/types.js';
+import type { WarningSource } from '../../../../../src/services/types.js';
 import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';
 import { started } from '../support/service-pair.js';
 import { SPEC } from '../support/simulated-service.js';
@@ -55,7 +55,7 @@ describe('the warnings of a service', () => {
     const shown = () => rig.renderer.status().resources[0]?.status?.warnings;
     await warningsOf({ '/a': 'odd' });
     rig.service.restart();
-    await rig.renderer.checkHealth();
+    await rig.renderer.look('cheap');
     await rig.advance(60_000);
     expect([rig.commands, shown()?.length]).toEqual([[CHECK, CHECK], 1]);
     await warningsOf({ '/a': 'even' });

@@ -20,7 +20,7 @@ test('an edit by hand is overwritten within the time that its status names', asy
   const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 300_000 }).template('x', '$/a');
   await rig.start(resource('x'));
   rig.files.put('/out/x', 'by hand');
-  await rig.renderer.checkDrift();
+  await rig.renderer.look('cheap');
   expect(adviceOf(rig)).toContain('overwrites the edit within 5 minutes');
   expect(rig.status('x').commands).toContain('confetctl pause /out/x');
   await rig.advance(300_000);
@@ -33,7 +33,7 @@ test('an edit of a paused file is not said to be overwritten', async () => {
   await rig.renderer.controls.pause('/out/x', 0);
   await rig.renderer.idle();
   rig.files.put('/out/x', 'by hand');
-  await rig.renderer.checkDrift();
+  await rig.renderer.look('cheap');
   await rig.advance(300_000);
   expect([adviceOf(rig), ...rig.log].join()).not.toContain('overwrites');
   expect(rig.out('x')).toBe('by hand');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RunCommand } from '../../../../../src/lib/subprocess/index.js';
-import { quotedSetting } from '../../../../../src/render/service/report/quotes.js';
+import { quotedSetting } from '../../../../../src/services/report/quotes.js';
 import { started } from '../support/service-pair.js';
 
 /** Of the service's two files, only y is sensitive. */

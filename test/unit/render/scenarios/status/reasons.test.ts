@@ -48,7 +48,7 @@ describe('the status, the last reconcile and a caller who waits get the same rea
     expect(rig.out('x')).toBe('1');
     expect(rig.status('x').status).toMatchObject({ state, reason, appliedRevision: 1 });
     expect((await rig.renderer.wait(revision, 1_000)).problems).toMatchObject([
-      { dest: '/out/x', state, reason },
+      { subject: '/out/x', state, reason },
     ]);
     const { caused } = await rig.renderer.why('/out/x', '', 0);
     expect(caused).toMatchObject({
@@ -146,7 +146,7 @@ test('a change without proof is up to date with a warning, until one is proved',
   });
   expect(await rig.renderer.wait(revision, 1_000)).toMatchObject({
     problems: [],
-    notices: [{ dest: '/out/x', state: State.UNSPECIFIED, reason: warning }],
+    notices: [{ subject: '/out/x', state: State.UNSPECIFIED, reason: warning }],
   });
   rig.service.status = 'runs';
   await rig.put({ '/a': '3' });

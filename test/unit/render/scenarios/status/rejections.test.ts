@@ -2,8 +2,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/index.js';
 import { FileRenderer } from '../../../../../src/render/desired/file/file-renderer.js';
 import { FileSet } from '../../../../../src/render/desired/file/file-set.js';
-import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
-import { readOnlyDisk } from '../../template/support.js';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
+import { readOnlyDisk } from '../../../templates/support.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 const SERVERS = '{{range validGets "/web/*" "ip:port"}}{{.Value}}{{end}}';
@@ -133,6 +133,19 @@ test('a template that fails early keeps the validations of its last complete ren
   await rig.configure(...resources);
   await rig.renderer.idle();
   expect(await rejecting('/web/a', 'x')).toBe('');
+});
+
+test('a rejection says if it comes from the last valid version of a broken template', async () => {
+  const { rig, write, resources } = await setUp({ a: PORT, b: PORT });
+  const blamed = async (text: string): Promise<string[]> => {
+    write('a', text);
+    await rig.configure(...resources);
+    const rejections = await rig.renderer.rejections([{ key: '/port', value: 'x' }], rig.source.revision);
+    const ofBroken = rejections.filter(({ problem }) => /on disk has an error.*last valid/.test(problem));
+    return [...new Set(ofBroken.map(({ template }) => template))];
+  };
+  expect(await blamed('{{validGetv (}}')).toEqual(['a.hbs']);
+  expect(await blamed(`${PORT}\n`)).toEqual([]);
 });
 
 test('a reload that hangs delays the verdict only briefly, and the edits behind it count', async () => {

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { MAX_ITEMS } from '../../../../../src/render/desired/definitions/expansion.js';
-import type { Template } from '../../../../../src/render/template/types.js';
+import type { Template } from '../../../../../src/templates/types.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 /** Each item can see the keys of all others, but reads only its own and a shared one. */

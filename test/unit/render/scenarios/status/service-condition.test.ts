@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../../src/render/once.js';
-import type { Probe } from '../../../../../src/render/service/types.js';
+import type { Probe } from '../../../../../src/services/types.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
 import { SimulatedService, SPEC } from '../support/simulated-service.js';
@@ -53,7 +53,7 @@ describe('during the reload of another file', () => {
     const rig = await started();
     rig.service.status = 'is stopped';
     const end = await reloadSlowly(rig);
-    await rig.renderer.checkHealth();
+    await rig.renderer.look('cheap');
     expect(codesOf(rig, 'y')).toEqual(['NotRunning']);
     const waited = waitFor(rig, '/b');
     await rig.clock.yield();
@@ -70,7 +70,7 @@ describe('during the reload of another file', () => {
       rig.service.running = undefined;
     });
     const waited = waitFor(rig, '/b');
-    await rig.renderer.checkHealth();
+    await rig.renderer.look('cheap');
     expect(codesOf(rig, 'y')).toEqual(['Unverified']);
     await rig.clock.yield();
     rig.service.status = status;
@@ -95,7 +95,7 @@ describe('a crash', () => {
     rig.onRun = () => Number(rig.out('x') === '2');
     await rig.put({ '/a': '2' });
     rig.service.running = undefined;
-    await rig.renderer.checkHealth();
+    await rig.renderer.look('cheap');
     expect(codesOf(rig, 'x')).toEqual(['VerifyFailed', 'ServiceCrashed']);
   });
 
@@ -198,6 +198,28 @@ describe('a probe', () => {
     expect(repeatProbes.mock.calls.length).toBeLessThanOrEqual(2);
   });
 
+  test('that hangs delays only the look that has started it', async () => {
+    const { rig, backend } = await changedDuringOutage();
+    let answer = (): void => {};
+    const answered = new Promise<void>((resolve) => {
+      answer = resolve;
+    });
+    const probe = rig.service.repeatProbes.bind(rig.service);
+    const repeatProbes = vi
+      .spyOn(rig.service, 'repeatProbes')
+      .mockImplementation((probes) => answered.then(() => probe(probes)));
+    const first = rig.renderer.look('all');
+    await vi.waitFor(() => expect(repeatProbes).toHaveBeenCalled());
+    rig.clock.advance(1_000);
+    await first;
+    // The clock stands still, so this look would never end if it waited for the probe.
+    await rig.renderer.look('all');
+    expect([codesOf(rig, 'x'), repeatProbes.mock.calls.length]).toEqual([['Unverified'], 1]);
+    backend.isUp = true;
+    answer();
+    await vi.waitFor(() => expect(codesOf(rig, 'x')).toEqual([]));
+  });
+
   test("is repeated although confetd can't look the service up", async () => {
     const { rig, backend } = await changedDuringOutage();
     rig.service.reportedHealth = { status: 'unknown', reason: 'no /proc' };
@@ -291,6 +313,20 @@ describe("a file that the service didn't include", () => {
     await rig.renderer.shutdown();
     await renderOnce(sites, rig.source, rig.deps, { ...ONCE, options: { syncOnly: true } });
     expect(rig.log).not.toContain('web now includes /out/x');
+  });
+
+  test('stays excluded while the configuration is only partly examined', async () => {
+    const { rig, link } = await excluded();
+    const { configuration } = rig.service;
+    if (configuration === undefined) throw new Error('the service has no configuration');
+    const findUses = configuration.findUses?.bind(configuration);
+    configuration.findUses = async () => ({ unexamined: new Set(['/out/x']) });
+    expect((await waitFor(rig, '/a')).codes).toEqual(['NotIncluded']);
+    await rig.put({ '/b': '2' });
+    expect(codesOf(rig, 'x')).toEqual(['NotIncluded']);
+    configuration.findUses = findUses;
+    link();
+    expect((await waitFor(rig, '/a')).codes).toEqual([]);
   });
 
   test('costs no reload at a restart while it stays excluded', async () => {

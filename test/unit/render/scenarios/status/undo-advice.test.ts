@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
+const advisedBy = (rig: Rig) =>
+  (rig.renderer.status().resources[0]?.status?.reason?.steps ?? [])
+    .filter(({ command }) => command === 'rollback')
+    .map(({ operands }) => operands.join(' '));
+
 /** The template fails at the first of its keys that is missing. */
 async function setUp() {
   const reload = { ok: true };
@@ -16,11 +21,7 @@ async function setUp() {
     options: { storeFlags: [] },
   });
   await rig.template('x', '$/a $/b').start(resource('x', { reloadCmd: 'reload' }));
-  const advised = () =>
-    (rig.renderer.status().resources[0]?.status?.reason?.steps ?? [])
-      .filter(({ command }) => command === 'rollback')
-      .map(({ operands }) => operands.join(' '));
-  return { rig, reload, advised };
+  return { rig, reload, advised: () => advisedBy(rig) };
 }
 
 test.each([
@@ -52,4 +53,18 @@ test("a rollback after which the reload still fails isn't advised again", async 
   await rig.put({ '/a': '1' });
   await rig.advance(60_000);
   expect([rig.status('x').state, advised()]).toEqual(['failed', []]);
+});
+
+test("a change that arrives during a restart isn't blamed for an earlier one", async () => {
+  const { rig: before } = await setUp();
+  await before.renderer.shutdown();
+  const { source, files } = before;
+  source.put({ '/a': 'bad' });
+  const rig = new Rig({ source, files, options: { storeFlags: [] } });
+  rig.onRun = () => 1;
+  await rig.renderer.start();
+  await rig.configure(resource('x', { checkCmd: 'check', reloadCmd: 'reload' }));
+  source.sendSnapshot();
+  await rig.put({ '/b': '2' });
+  expect(advisedBy(rig)).toEqual(['/a', '/a /b']);
 });

@@ -1,6 +1,7 @@
 // A wait for all files judges them at its end, for its revision.
 import { expect, test, vi } from 'vitest';
-import { judgeRevision, type WaitOptions } from '../../../../../src/render/status/index.js';
+import type { WaitOptions } from '../../../../../src/render/status/index.js';
+import { judgeRevision } from '../../../../support/judged-wait.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { pair, started } from '../support/service-pair.js';
 
@@ -13,7 +14,7 @@ async function waitForAll(rig: Rig, revision: number, options: WaitOptions = {},
     otherWork,
   );
   const { problems, notices, files } = judgeRevision(waited);
-  const codes = (list: typeof problems) => list.map(({ dest, reason }) => `${dest} ${reason?.code}`);
+  const codes = (list: typeof problems) => list.map(({ subject, reason }) => `${subject} ${reason?.code}`);
   return { problems: codes(problems), notices: codes(notices), files: files.map(({ dest }) => dest) };
 }
 
@@ -46,6 +47,18 @@ test('a pause counts only if it keeps a change back', async () => {
   await rig.renderer.idle();
   expect((await waitForAll(rig, 1)).problems).toEqual([]);
   expect((await waitForAll(rig, await rig.put({ '/a': '2' }))).problems).toEqual(['/out/x Paused']);
+});
+
+test("a paused file fails no wait for changes of other files' keys", async () => {
+  const rig = await started();
+  await rig.renderer.controls.pause('/out/x', 0);
+  await rig.renderer.idle();
+  const unrelated = await rig.put({ '/b': '2' });
+  expect((await waitForAll(rig, unrelated)).problems).toEqual([]);
+  expect((await waitForAll(rig, await rig.put({ '/a': '2' }))).problems).toEqual(['/out/x Paused']);
+  expect((await waitForAll(rig, unrelated)).problems).toEqual([]);
+  expect((await waitForAll(rig, await rig.put({ '/b': '3' }))).problems).toEqual(['/out/x Paused']);
+  expect((await waitForAll(rig, await rig.put({ '/a': '1' }))).problems).toEqual([]);
 });
 
 test('with acceptsOldFiles, a file whose service runs with the version on disk is only mentioned', async () => {

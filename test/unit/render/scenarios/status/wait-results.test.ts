@@ -149,7 +149,7 @@ test("a good change that has failed together with somebody else's bad one is wai
   for (let second = 0; second < 5; second++) await rig.advance(1_000);
   expect(await answers).toMatchObject([
     { timedOut: false, problems: [], files: [{ dest: '/out/x' }] },
-    { timedOut: false, problems: [{ dest: '/out/y' }] },
+    { timedOut: false, problems: [{ subject: '/out/y' }] },
   ]);
 });
 

@@ -1,14 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import {
+  RenderWhyResponse_DiffOutcome as Outcome,
   type RenderWhyResponse,
   Status_State as State,
   RenderReconcile_Trigger as Trigger,
 } from '../../../../../src/proto/generated/render.js';
-import { type Lookup, MissingLookups } from '../../../../../src/render/template/lookups.js';
-import type { RenderContext } from '../../../../../src/render/template/types.js';
+import { type Lookup, MissingLookups } from '../../../../../src/templates/lookups.js';
+import type { RenderContext } from '../../../../../src/templates/types.js';
 import { UNKNOWN_DEST } from '../../../../support/messages.js';
-import { compile } from '../../template/support.js';
+import { compile } from '../../../templates/support.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
+import { SPEC } from '../support/simulated-service.js';
 
 const ask = (rig: Rig, name = 'x', limit = 100): Promise<RenderWhyResponse> =>
   rig.renderer.why(`/out/${name}`, '', limit);
@@ -196,7 +198,66 @@ describe('what caused the last render', () => {
     });
     rig.onRun = () => 1;
     await rig.put({ '/a': '3' });
-    expect(await ask(rig)).toMatchObject({ diff: expect.stringContaining('-2\n+3\n') });
+    expect(await ask(rig)).toMatchObject({
+      diff: expect.stringContaining('-2\n+3\n'),
+      diffOutcome: Outcome.REJECTED,
+    });
+    await rig.put({ '/a': '2' });
+    expect(await ask(rig)).toMatchObject({
+      diff: expect.stringContaining('-1\n+2\n'),
+      diffOutcome: Outcome.APPLIED,
+      diffRevision: 2,
+    });
+  });
+
+  test.each([
+    ['verify_cmd', { verifyCmd: 'verify' }],
+    ['the service', { service: SPEC }],
+  ])("that %s has rejected after the write doesn't pass for applied", async (_, declared) => {
+    const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
+      .template('x', '$/a')
+      .start(resource('x', declared));
+    await rig.put({ '/a': '2' });
+    rig.onRun = () => Number(rig.out('x') === 'bad');
+    await rig.put({ '/a': 'bad' });
+    expect(rig.out('x')).toBe('2');
+    expect(await ask(rig)).toMatchObject({
+      diff: expect.stringMatching(/-2.*\+bad/s),
+      diffOutcome: Outcome.REJECTED,
+    });
+    await rig.put({ '/a': '2' });
+    expect(await ask(rig)).toMatchObject({
+      diff: expect.stringMatching(/-1.*\+2/s),
+      diffOutcome: Outcome.APPLIED,
+    });
+  });
+
+  test('that waits in a pause is shown only while the file on disk is the one that it would replace', async () => {
+    const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
+    await rig.renderer.controls.pause('/out/x', 0, '');
+    await rig.put({ '/a': '2' });
+    expect(await ask(rig)).toMatchObject({
+      diff: expect.stringMatching(/-1.*\+2/s),
+      diffOutcome: Outcome.WAITING,
+    });
+    rig.files.put('/out/x', 'by hand');
+    await rig.renderer.look('cheap');
+    expect(await ask(rig)).toMatchObject({ diff: '', diffOutcome: Outcome.UNSPECIFIED });
+    await rig.put({ '/a': '3' });
+    expect(await ask(rig)).toMatchObject({
+      diff: expect.stringMatching(/-by hand.*\+3/s),
+      diffIsForeign: true,
+    });
+  });
+
+  test('that waits in a pause is as private and as sensitive as one that is written', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
+    withTemplate(rig, ({ keys, env }) => (keys.get('/a')?.value === '1' ? '1' : String(env.PASSWORD)));
+    await rig.start(resource('x'), resource('y', { src: 'x', srcPath: resource('x').srcPath, mode: 0o600 }));
+    await rig.renderer.controls.pause(undefined, 0, '');
+    await rig.put({ '/a': '2' });
+    expect(await ask(rig)).toMatchObject({ diffOutcome: Outcome.WAITING, diffIsPrivate: true });
+    expect(await ask(rig, 'y')).toMatchObject({ diffOutcome: Outcome.WAITING, sensitive: true, diff: '' });
   });
 
   test('does not pass for an edit by hand that only a scan has found', async () => {
@@ -204,7 +265,7 @@ describe('what caused the last render', () => {
     await rig.start(resource('x'));
     await rig.put({ '/a': '2' });
     rig.files.put('/out/x', 'by hand');
-    await rig.renderer.checkDrift();
+    await rig.renderer.look('cheap');
     expect(await ask(rig)).toMatchObject({ status: { status: { reason: { code: 'Modified' } } }, diff: '' });
     await rig.advance(300_000);
     expect((await ask(rig)).diff).toContain('-by hand\n');
@@ -288,7 +349,7 @@ describe('what caused the last render', () => {
     await rig.renderer.controls.resume('/out/x');
     await rig.renderer.idle();
     rig.files.put('/out/x', 'by hand');
-    await rig.renderer.checkDrift();
+    await rig.renderer.look('cheap');
     await rig.renderer.controls.accept('/out/x');
     await rig.renderer.idle();
     const { reconciles } = await ask(rig);

@@ -146,7 +146,9 @@ export class MemoryFiles implements RenderFiles {
   async read(path: string): Promise<FileNow | undefined> {
     await this.step('read', path);
     const inode = this.#names.get(path);
-    return inode === undefined ? undefined : { ...inode, content: Buffer.from(inode.content) };
+    return inode === undefined
+      ? undefined
+      : { ...inode, content: Buffer.from(inode.content), modifiedAtMs: inode.changedAtMs };
   }
 
   /** There are no other accounts. */

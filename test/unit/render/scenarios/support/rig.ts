@@ -1,7 +1,3 @@
-import type { Log } from '../../../../../src/lib/io/log.js';
-import type { Exit } from '../../../../../src/lib/subprocess/index.js';
-import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.js';
-import { stateName } from '../../../../../src/proto/index.js';
 import type {
   ChangeOrigin,
   KeyUpdate,
@@ -10,15 +6,19 @@ import type {
   Source,
   SourceListener,
   SourceSubscription,
-} from '../../../../../src/render/backends/source.js';
+} from '../../../../../src/backends/source.js';
+import type { Log } from '../../../../../src/lib/io/log.js';
+import type { Exit } from '../../../../../src/lib/subprocess/index.js';
+import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.js';
+import { stateName } from '../../../../../src/proto/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Renderer, type RendererSettings } from '../../../../../src/render/daemon.js';
 import type { Accounts } from '../../../../../src/render/disk/accounts.js';
 import type { RenderEvent } from '../../../../../src/render/model/events.js';
 import type { RolloutSlots } from '../../../../../src/render/reconcile/rollout/rollout-slots.js';
-import type { Lookup, LookupResults, Resolver } from '../../../../../src/render/template/lookups.js';
 import type { RenderDeps } from '../../../../../src/render/wiring.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
+import type { Lookup, LookupResults, Resolver } from '../../../../../src/templates/lookups.js';
 import { ManualClock } from '../../../../support/clocks.js';
 import { parsedResource } from '../../../../support/definitions.js';
 import { MemoryFiles } from './memory-files.js';

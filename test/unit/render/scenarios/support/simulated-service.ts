@@ -1,19 +1,19 @@
 import { basename } from 'node:path';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { DeferredCheck, REFUSED } from '../../../../../src/render/service/activation/deferred-check.js';
+import { DeferredCheck, REFUSED } from '../../../../../src/services/activation/deferred-check.js';
 import {
   judgeByProbe,
   type ProbeBaseline,
   planProbes,
-} from '../../../../../src/render/service/proof/change-probes.js';
-import { probeKey } from '../../../../../src/render/service/recipe/probe-settings.js';
+} from '../../../../../src/services/proof/change-probes.js';
+import { probeKey } from '../../../../../src/services/recipe/probe-settings.js';
 import type {
   ActivationContext,
   ConfigurationInspector,
   Preparation,
   ProcessMonitor,
   Service,
-} from '../../../../../src/render/service/service.js';
+} from '../../../../../src/services/service.js';
 import type {
   FileChange,
   Health,
@@ -24,7 +24,7 @@ import type {
   ServiceResult,
   ServiceSpec,
   ServiceStep,
-} from '../../../../../src/render/service/types.js';
+} from '../../../../../src/services/types.js';
 import type { MemoryFiles } from './memory-files.js';
 
 export const SPEC: ServiceSpec = {

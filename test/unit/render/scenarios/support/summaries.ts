@@ -1,7 +1,7 @@
 // Flattens the renderer's responses into a few strings, which tests compare more easily than nested messages.
 
 import {
-  type RenderProblem,
+  type Problem,
   type RenderWaitResponse,
   type ResourceStatus,
   Status_State,
@@ -44,7 +44,7 @@ const PREFIXES: Partial<Record<Status_State, string>> = {
 };
 
 export function summarizeWait(response: RenderWaitResponse) {
-  const line = ({ dest, state, reason }: RenderProblem): string =>
-    [dest, PREFIXES[state], reason?.message].filter(Boolean).join(': ');
+  const line = ({ subject, state, reason }: Problem): string =>
+    [subject, PREFIXES[state], reason?.message].filter(Boolean).join(': ');
   return { ...response, errors: response.problems.map(line), warnings: response.notices.map(line) };
 }

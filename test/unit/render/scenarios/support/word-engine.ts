@@ -1,18 +1,20 @@
-import { MissingLookups } from '../../../../../src/render/template/lookups.js';
-import type { TemplateEngine } from '../../../../../src/render/template/template-engine.js';
-import type { RenderContext, Template } from '../../../../../src/render/template/types.js';
+import { MissingLookups } from '../../../../../src/templates/lookups.js';
+import type { TemplateEngine } from '../../../../../src/templates/template-engine.js';
+import type { RenderContext, Template } from '../../../../../src/templates/types.js';
 import type { MemoryFiles } from './memory-files.js';
 
 /**
  * A toy language: each word `$KEY` is the key's value (an error if there is none), `*GLOB` the values of a glob, `@rev`
  * the revision, `@now` the time, `!HOST` the addresses of a host, `#NAME` a variable `CONFETD_NAME`. `~NAME` is
  * the value of `NAME` under the item of a `for_each`, `?KEY` a value with a default, `%DIRECTORY` the names in a
- * directory, and `@endless` runs into the timeout.
+ * directory, and `@endless` runs into the timeout. `^KEY` is a value too, but takes as many milliseconds as that says.
  */
 export class WordEngine implements TemplateEngine {
   readonly extension = '.hbs';
   readonly #files: MemoryFiles;
   compiled = 0;
+  /** How many words `^KEY` have taken more than a millisecond. */
+  slowRuns = 0;
   /** Lets time pass during a render. */
   spend: (ms: number) => void = () => {};
 
@@ -30,11 +32,21 @@ export class WordEngine implements TemplateEngine {
       render: (context: RenderContext) => ({
         text: source
           .split(' ')
-          .map((word) => (word === '@endless' ? this.#timeOut(context, path) : wordOf(word, context, path)))
+          .map((word) => this.#word(word, context, path))
           .join(' '),
         warnings: [],
       }),
     });
+  }
+
+  #word(word: string, context: RenderContext, path: string): string {
+    if (word === '@endless') this.#timeOut(context, path);
+    if (!word.startsWith('^')) return wordOf(word, context, path);
+    const value = wordOf(`$${word.slice(1)}`, context, path);
+    if (Number(value) > 1) this.slowRuns++;
+    if (context.monotonicMs() + Number(value) > context.deadlineMs) this.#timeOut(context, path);
+    this.spend(Number(value));
+    return value;
   }
 
   #timeOut({ deadlineMs, monotonicMs }: RenderContext, path: string): never {

@@ -30,6 +30,11 @@ const deleteOp = (from: string, end = ''): RequestOp => ({
 const txnOp = (success: RequestOp[], failure: RequestOp[] = []): RequestOp => ({
   request: { $case: 'requestTxn', value: { compare: [], success, failure } },
 });
+const nested = (levels: number): TxnRequest => ({
+  compare: [{ ...Compare.fromPartial({ key: key('a') }), targetUnion: { $case: 'version', value: 0 } }],
+  success: levels === 1 ? [] : [{ request: { $case: 'requestTxn', value: nested(levels - 1) } }],
+  failure: [],
+});
 const txn = (success: RequestOp[], failure: RequestOp[] = []): TxnRequest => ({
   compare: [],
   success,
@@ -288,7 +293,15 @@ describe('KV through a real client', () => {
       expect(harness.member.revision).toBe(before);
     });
 
+    test.each([50, 51, 100])('rejects %i levels, which a log entry may be unable to hold', async (levels) => {
+      expect(await harness.callError(KVService.txn, nested(levels))).toMatchObject({
+        code: Status.INVALID_ARGUMENT,
+        details: 'transactions are nested more than 49 levels deep: use fewer levels',
+      });
+    });
+
     test.each<[string, TxnRequest]>([
+      ['49 levels', nested(49)],
       [
         '128 operations in each branch',
         txn(

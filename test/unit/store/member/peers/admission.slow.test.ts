@@ -1,8 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { HandshakeResult, Hello } from '../../../../../src/proto/generated/peer.js';
+import { StoredMember } from '../../../../../src/proto/generated/store.js';
 import { LocalState } from '../../../../../src/store/member/directory/local-state.js';
-import { LOG_VERSION, PeerAdmission } from '../../../../../src/store/member/peers/admission.js';
+import {
+  LOG_VERSION,
+  MIN_LOG_VERSION,
+  PeerAdmission,
+  peersKeepMessages,
+} from '../../../../../src/store/member/peers/admission.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { SimDisk } from '../../../../sim/disk.js';
@@ -89,7 +95,9 @@ describe('a member is admitted', () => {
 
   test('unless its log version is older; the warning says to upgrade it', async () => {
     const { admit, warnings } = await host();
-    expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION - 1 }))).toBe(HandshakeResult.OLDER_VERSION);
+    expect(await admit(hello(2n, 22n, { logVersion: MIN_LOG_VERSION - 1 }))).toBe(
+      HandshakeResult.OLDER_VERSION,
+    );
     expect(warnings).toEqual([expect.stringContaining('Upgrade it')]);
     expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION + 1 }))).toBe(HandshakeResult.ADMITTED);
   });
@@ -189,4 +197,22 @@ test('beyond 1,000 known peers, removed members are evicted first, then non-memb
   await admit(referred(2_002n));
   expect(local.knownPeer(3n)).toBeUndefined();
   expect(await admit(hello(2n, 23n))).toBe(HandshakeResult.OTHER_INSTANCE);
+});
+
+test('messages are kept if each peer that has ever started was last seen with a release that keeps them', async () => {
+  const { clock, disk, admit, local } = await host();
+  const keepsMessages = (state: LocalState, started: readonly bigint[]): boolean => {
+    const members = [1n, 2n, 3n].map((id) =>
+      StoredMember.fromPartial({ id, clientUrls: started.includes(id) ? ['http://host:2379'] : [] }),
+    );
+    return peersKeepMessages(1n, { members: () => members }, state);
+  };
+  await admit(hello(2n, 22n, { logVersion: MIN_LOG_VERSION }));
+  expect(keepsMessages(local, [1n])).toBe(false);
+  await admit(hello(2n, 22n, { boot: 1 }));
+  expect(keepsMessages(local, [1n, 2n])).toBe(true);
+  expect(keepsMessages(local, [1n, 2n, 3n])).toBe(false);
+  await admit(hello(3n, 33n));
+  // A member that is down must not cost the messages after a restart of this one.
+  expect(keepsMessages((await host(clock, disk)).local, [1n, 2n, 3n])).toBe(true);
 });

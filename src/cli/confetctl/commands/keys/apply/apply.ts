@@ -8,7 +8,7 @@ import { revisionsText } from '../../../keys/bulk.js';
 import { rejectLeased } from '../../../keys/plan.js';
 import { APPLY_FLAGS } from './flags.js';
 import { readInput } from './input.js';
-import { otherKeysText, replaceLists } from './other-keys.js';
+import { replaceLists } from './lists.js';
 import { changeOf, countsText, limitsOf, planList, proposePlan, writeWithProgress } from './steps.js';
 import { undoAdvice } from './undo.js';
 
@@ -16,7 +16,7 @@ export const apply = command({
   synopsis: '[flags] PATH… | [flags] -- COMMAND',
   description:
     "With PATH, apply stores a file of keys once, as from git. PATH is a YAML or JSON file, a directory of such files, or - for standard input. apply shows what would change, and runs the services' checks. If a check fails, nothing is stored.\n\n" +
-    'With COMMAND, and --interval or --follow, apply is a list sync: it keeps running, and stores each list of keys that COMMAND prints, without checks. If COMMAND fails, the keys stay, and it is run again.',
+    'With COMMAND, and --interval or --follow, apply is a list sync: it keeps storing each list of keys that COMMAND prints, without checks. If COMMAND fails, it is rerun, and the keys stay.',
   examples: [
     ['confetctl apply keys.yaml --wait', 'check and store a file, and wait for the hosts'],
     ['confetctl apply --prefix /web/ --prune --interval 10s -- ./list', 'keep /web/ equal to a list'],
@@ -42,16 +42,15 @@ export const apply = command({
     let plan = await planList(invocation, flags, file.keys);
     if (!flags.prune) plan = await replaceLists(client, file, plan, limitsOf(invocation, flags));
     rejectLeased(plan.changes, 'remove it from the file, or delete it first');
-    const others = flags.prune ? '' : await otherKeysText(client, file, plan, flags.prefix);
     const { changes, unchanged } = plan;
     const isEmpty = changes.length === 0;
     const nothingToDo = {
-      text: `nothing to do: ${plural(unchanged.length, 'key')} unchanged${others}\n`,
+      text: `nothing to do: ${plural(unchanged.length, 'key')} unchanged\n`,
       json: {},
     };
     const dryRun = isEmpty
       ? nothingToDo
-      : { text: `dry run, nothing was written: ${countsText(plan)}${others}\n`, json: {} };
+      : { text: `dry run, nothing was written: ${countsText(plan)}\n`, json: {} };
     // The checks run by default, but only an explicit --check insists on them.
     const check = flags.check && origins.check === 'flag';
 
@@ -61,7 +60,7 @@ export const apply = command({
       defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
       propose: async () => (isEmpty ? undefined : proposePlan(invocation, flags, plan)),
       dryRun: flags['dry-run'] ? dryRun : undefined,
-      async store(_client, transactions) {
+      async store(writer, transactions) {
         if (transactions === undefined) {
           // An earlier run may have stored keys, or emptied lists, that weren't applied.
           const written = unchanged.map(({ key }) => key);
@@ -75,10 +74,10 @@ export const apply = command({
         }
         const keys = changes.map(({ key }) => key);
         const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
-        const revisions = await writeWithProgress(invocation, transactions, keys.length, undo);
+        const revisions = await writeWithProgress(invocation, writer, transactions, keys.length, undo);
         return {
           change: changeOf(plan, revisions),
-          text: `${revisionsText(revisions)}: ${countsText(plan)}${others}\n`,
+          text: `${revisionsText(revisions)}: ${countsText(plan)}\n`,
           json: { revisions },
           undo: () => undo(revisions[0] ?? 0),
         };

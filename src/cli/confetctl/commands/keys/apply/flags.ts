@@ -1,5 +1,6 @@
 import { type FlagValues, flag } from '../../../../../lib/flags/index.js';
 import { EXIT } from '../../../../exit-error.js';
+import { MESSAGE_FLAG } from '../../../change/message.js';
 import { REVEAL_FLAG } from '../../../change/reveal.js';
 import { WAIT_FLAGS } from '../../../change/wait-flags.js';
 import { MAX_TXN_OPS_FLAG } from '../../../keys/bulk.js';
@@ -13,6 +14,7 @@ export const APPLY_FLAGS = {
   'dry-run': flag.boolean('show and check the changes without writing them'),
   'exit-code': flag.boolean(`with --dry-run: exit ${EXIT.wouldChange} if a key would change`),
   ...REVEAL_FLAG,
+  ...MESSAGE_FLAG,
   ...WAIT_FLAGS,
   batches: flag.boolean("split a change that is too large for one transaction; this isn't atomic"),
   ...MAX_TXN_OPS_FLAG,

@@ -1,6 +1,3 @@
-import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../../../../lib/documents/index.js';
-import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../../lib/index.js';
-import { decodeText, goQuote, printableLine } from '../../../../../lib/text/index.js';
 import {
   type FileContents,
   findConflict,
@@ -9,7 +6,10 @@ import {
   mergeKeysFiles,
   parseKeysFile,
   skippedBackup,
-} from '../../../../../render/backends/index.js';
+} from '../../../../../backends/index.js';
+import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../../../../lib/documents/index.js';
+import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../../lib/index.js';
+import { decodeText, goQuote, printableLine } from '../../../../../lib/text/index.js';
 import { failure } from '../../../../exit-error.js';
 import type { CliDeps } from '../../../invocation/deps.js';
 import { isUnder } from '../../../keys/bulk.js';

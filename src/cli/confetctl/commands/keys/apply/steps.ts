@@ -53,11 +53,11 @@ export function notAtomicWarning({ writes }: Transactions): string {
 
 export async function writeWithProgress(
   invocation: Invocation,
+  client: WriteDeps['client'],
   transactions: Transactions,
   total: number,
   undo: WriteDeps['undo'],
 ): Promise<readonly number[]> {
-  const client = await invocation.client();
   const progress = invocation.progress();
   let written = 0;
   progress.show(() => `${progressBar(written / total)} ${written} of ${plural(total, 'key')} written`);

@@ -25,7 +25,7 @@ export function undoAdvice(
 }
 
 /** For each top-level directory, the deepest directory that has all of its keys, or else its only key. */
-export function commonPrefixes(keys: readonly string[]): string[] {
+function commonPrefixes(keys: readonly string[]): string[] {
   const prefixes = new Map<string, string>();
   for (const key of keys) {
     const directory = /^\/?[^/]*\/?/.exec(key)?.[0] ?? '';

@@ -1,11 +1,10 @@
 /** Asks a daemon about one file or hook, for `confetctl why`. */
 import { resolve } from 'node:path';
-import { groupByCause } from '../../../../../fleet/index.js';
+import { groupByCause, problemOf } from '../../../../../fleet/index.js';
 import type { Clock } from '../../../../../lib/io/index.js';
 import { type GoJsonObject, printableLine } from '../../../../../lib/text/index.js';
 import { RenderService, type RenderStatusResponse } from '../../../../../proto/generated/render.js';
 import { snakeCase } from '../../../../output/json-line.js';
-import { occurrenceOf } from '../../../files/problems.js';
 import { sourceLine } from '../files/status-text.js';
 import type { AskedDaemon } from '../hosts/overview.js';
 import { fileJson, hookWhyJson } from './json.js';
@@ -34,7 +33,7 @@ export async function explain(
 export function mostSevere({ resources, hooks, sourceState }: RenderStatusResponse): string | undefined {
   const occurrences = [...resources, ...hooks.map(({ name, status }) => ({ dest: name, status }))]
     .filter(({ status }) => (status?.reason ?? status?.warnings[0]) !== undefined)
-    .map(({ dest, status }) => occurrenceOf(dest, status));
+    .map(({ dest, status }) => ({ ...problemOf(dest, status), host: '' }));
   return sourceState === 'lost' ? undefined : groupByCause(occurrences)[0]?.occurrences[0].dest;
 }
 

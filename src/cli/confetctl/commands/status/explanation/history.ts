@@ -11,6 +11,7 @@ import {
   ServiceStep_Kind,
 } from '../../../../../proto/generated/render.js';
 import { describeTrigger, stateName, stateText } from '../../../../../proto/index.js';
+import { messageLines } from '../../../../output/change-message.js';
 import { formatAge, formatTimestamp, formatTook } from '../../../../output/time.js';
 import { enumJson } from '../../../files/json.js';
 import { describeAuthor, hasKnownFiles } from '../files/status-text.js';
@@ -94,14 +95,15 @@ function serviceLines(
     if (isUnused) return 'runs without the file';
     return hasKnownFiles(name) ? 'uses the file' : 'has reloaded';
   };
+  const because = (text: string): string => text && `: ${oneLine(text)}`;
   return [
-    field(name, `${describeOutcome(result)}, ${formatAge(at, nowMs)} ago: ${oneLine(reason)}`),
+    field(name, `${describeOutcome(result)}, ${formatAge(at, nowMs)} ago${because(reason)}`),
     ...serviceStepLines(steps),
     ...outputLines(output),
     ...(restored === undefined
       ? []
       : [
-          field('restored', `${name} ${describeOutcome(restored.result)}: ${oneLine(restored.reason)}`),
+          field('restored', `${name} ${describeOutcome(restored.result)}${because(restored.reason)}`),
           ...serviceStepLines(restored.steps),
         ]),
   ];
@@ -115,12 +117,16 @@ function serviceStepLines(steps: readonly ServiceStep[]): string[] {
 }
 
 function changedKeyLines({ count, keys }: RenderCause): string[] {
-  const lines = keys.map((change) => {
+  const lines = keys.flatMap((change, index) => {
     const { key, revision, deleted, changedAt } = change;
     const author = describeAuthor(change);
     const at = revision === 0 ? '' : `  revision ${revision}`;
     const by = author === '' ? '' : `, by ${author} at ${formatTimestamp(changedAt)}`;
-    return field(deleted ? 'delete' : 'put', `${key}${at}${by}`);
+    const message = keys[index + 1]?.revision === revision ? [] : messageLines(change.message);
+    return [
+      field(deleted ? 'delete' : 'put', `${key}${at}${by}`),
+      ...message.map((line) => field('', `> ${line}`.trimEnd())),
+    ];
   });
   const more = count - keys.length;
   return more > 0 ? [...lines, field('', `and ${more} more`)] : lines;

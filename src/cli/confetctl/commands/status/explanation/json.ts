@@ -6,6 +6,7 @@ import {
   type RenderReconcile,
   RenderReconcile_Trigger,
   type RenderWhyResponse,
+  RenderWhyResponse_DiffOutcome,
 } from '../../../../../proto/generated/render.js';
 import { stateName } from '../../../../../proto/index.js';
 import { snakeCase, snakeCaseExcept } from '../../../../output/json-line.js';
@@ -67,7 +68,13 @@ export function fileJson(response: RenderWhyResponse): GoJsonObject {
     reload: commandJson(status?.reload),
     service: serviceJson(status?.service),
     lines: status?.lines === undefined ? null : { ...status.lines },
-    ...(response.diff === '' ? {} : { diff: response.diff }),
+    ...(response.diff === ''
+      ? {}
+      : {
+          diff: response.diff,
+          diff_outcome: enumJson(RenderWhyResponse_DiffOutcome, response.diffOutcome),
+          diff_revision: response.diffRevision,
+        }),
   };
 }
 
@@ -91,6 +98,7 @@ function causeJson({ revision, at, count, keys }: RenderCause): GoJson {
       type: change.deleted ? 'delete' : 'put',
       author: describeAuthor(change) || null,
       changed_at: timeJson(change.changedAt),
+      message: change.message,
     })),
   };
 }

@@ -1,11 +1,6 @@
 /** The layout that all paragraphs of an explanation share. */
-import { printableLine } from '../../../../../lib/text/index.js';
 import type { CommandStatus } from '../../../../../proto/generated/render.js';
 import { formatAge, formatTook } from '../../../../output/time.js';
-
-export function paragraph(lines: readonly string[]): string {
-  return lines.map((line) => `${printableLine(line)}\n`).join('');
-}
 
 export function field(name: string, value: string): string {
   return `  ${name.padEnd(10)}  ${value}`;

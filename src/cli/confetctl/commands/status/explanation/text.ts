@@ -1,17 +1,19 @@
 /** The explanation of a file or a hook as text. */
-import { oneLine, plural } from '../../../../../lib/text/index.js';
-import type {
-  HookStatus,
-  Reason,
-  RenderWhyResponse,
-  ResourceStatus,
+import { oneLine, plural, printableLines } from '../../../../../lib/text/index.js';
+import {
+  type HookStatus,
+  type Reason,
+  type RenderWhyResponse,
+  RenderWhyResponse_DiffOutcome,
+  type ResourceStatus,
 } from '../../../../../proto/generated/render.js';
 import { stateName, stateText, warningLabel } from '../../../../../proto/index.js';
+import { enumJson } from '../../../files/json.js';
 import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
 import { describeNextStep } from '../files/status-text.js';
 import { dependencyLines } from './dependencies.js';
 import { historyLines } from './history.js';
-import { field, fieldLines, outputLines, paragraph, timing } from './layout.js';
+import { field, fieldLines, outputLines, timing } from './layout.js';
 
 /** A paragraph for the file, one for its last render, and one for each kind of dependency. */
 export function fileText(response: RenderWhyResponse, nowMs: number, connection: ConnectionContext): string {
@@ -22,17 +24,21 @@ export function fileText(response: RenderWhyResponse, nowMs: number, connection:
     diffLines(response),
   ]
     .filter((lines) => lines.length > 0)
-    .map(paragraph)
+    .map(printableLines)
     .join('\n');
 }
 
-function diffLines({ diff }: RenderWhyResponse): string[] {
-  return diff === '' ? [] : diff.trimEnd().split('\n');
+function diffLines({ diff, diffOutcome, diffRevision }: RenderWhyResponse): string[] {
+  if (diff === '') return [];
+  // An older daemon doesn't say what has become of the change.
+  const outcome = diffOutcome ? enumJson(RenderWhyResponse_DiffOutcome, diffOutcome) : 'last';
+  const revision = diffRevision === 0 ? '' : `, at revision ${diffRevision}`;
+  return [`${outcome} change of the file${revision}:`, ...diff.trimEnd().split('\n')];
 }
 
 export function hookText(hook: HookStatus, nowMs: number, connection: ConnectionContext): string {
   const { name, subtrees, patterns, backlog, runs, failures } = hook;
-  return paragraph([
+  return printableLines([
     ...stateLines(`hook ${name}`, { ...hook, running: undefined, reloadDue: false }, nowMs, connection),
     field('keys', (patterns.length > 0 ? patterns : subtrees).map((entry) => entry || '/').join(', ')),
     ...(backlog > 0 ? [field('backlog', `${plural(backlog, 'change')} to deliver`)] : []),

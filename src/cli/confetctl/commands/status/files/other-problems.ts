@@ -1,12 +1,13 @@
 // The entries of a daemon's list of problems that have no other place in the output.
 
+import { isStaleList } from '../../../../../fleet/index.js';
 import type { Problem, RenderStatusResponse } from '../../../../../proto/generated/render.js';
 import { isHalt, mainSteps } from '../../../../../proto/index.js';
 import { wrap } from '../../../../output/layout.js';
 import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
 
-/** The status has fields of its own for these. */
-const SHOWN_CODES = ['SourceLost', 'ConfigInvalid', 'HostWarning', 'ListSyncGone', 'ListSyncFailing'];
+/** The status has fields of its own for these, and for the stale lists. */
+const SHOWN_CODES = ['SourceLost', 'ConfigInvalid', 'HostWarning'];
 
 /**
  * Returns the entries that no other part of the output shows. Those of a member, which have a scope, are among the
@@ -29,6 +30,7 @@ export function otherProblems(
       !scope &&
       !rows.has(subject) &&
       !SHOWN_CODES.includes(reason.code) &&
+      !isStaleList({ reason }) &&
       !(isHalt(reason) && halted.has(subject)),
   );
 }

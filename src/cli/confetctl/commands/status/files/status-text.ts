@@ -1,5 +1,13 @@
-import { groupByCause } from '../../../../../fleet/index.js';
-import { authorText, oneLine, plural, printableLine } from '../../../../../lib/text/index.js';
+import { groupByCause, problemOf } from '../../../../../fleet/index.js';
+import {
+  authorText,
+  groupEqualFiles,
+  oneLine,
+  plural,
+  printableLines,
+  truncatedList,
+  withoutVolatile,
+} from '../../../../../lib/text/index.js';
 import {
   type ChangedKey,
   type HookStatus,
@@ -14,15 +22,17 @@ import {
 import { isProblem, mainSteps, type Step, stateName, warningLabel } from '../../../../../proto/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../../../output/time.js';
+import { abbreviateList } from '../../../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../../../width.js';
 import { shortenPath, shortenPathsIn } from '../../../files/paths.js';
-import { occurrenceOf } from '../../../files/problems.js';
 import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
 import { problemLines } from './other-problems.js';
 import { staleListLines } from './stale-lists.js';
 
 /** Maximum number of changed keys that are named for a file. */
 const MAX_KEYS = 3;
+/** Maximum number of files that are named for one problem. */
+const MAX_NAMED_PROBLEMS = 10;
 
 /** A file or a hook in the list. */
 interface Row {
@@ -35,9 +45,13 @@ interface Row {
   readonly change: string;
 }
 
+/** Files that are in the same state, with the same reason and warnings. */
+type EqualFiles = readonly [ResourceStatus, ...ResourceStatus[]];
+
 /**
  * Formats the state of each file and hook in 80 columns. Problems come first: the files that have the same one, its
  * explanation with the next steps, and then what it holds back. `others` are the result of `otherProblems`.
+ * Unless `listsAll` is set, equal files of a long list share a row.
  */
 export function statusText(
   response: RenderStatusResponse,
@@ -45,20 +59,22 @@ export function statusText(
   nowMs: number,
   indicators: Indicators,
   connection: ConnectionContext,
+  listsAll = false,
 ): string {
   const { resources, hooks, configErrors, warnings, source, sourceState } = response;
-  const width = maxDisplayWidth(resources.map(({ dest }) => shortenPath(dest)));
+  const groups = listsAll ? resources.map((file): EqualFiles => [file]) : groupFiles(resources, nowMs);
+  const width = maxDisplayWidth(groups.map(nameOf));
   const rows = [
-    ...resources.map((resource) => fileRow(resource, width, indicators, nowMs)),
+    ...groups.map((files) => fileRow(files, width, indicators, nowMs)),
     ...hooks.map((hook) => hookRow(hook, indicators, nowMs)),
   ];
   const hasProblem = ({ status }: Row): boolean => isProblem(stateName(status));
   const causes = groupByCause(
-    rows.filter(hasProblem).map((row) => ({ ...row, ...occurrenceOf(row.dest, row.status) })),
+    rows.filter(hasProblem).map((row) => ({ ...row, ...problemOf(row.dest, row.status), host: '' })),
   );
   const explained = new Set<string>();
   const isHealthyLocalStore = source === 'embedded' && (sourceState === '' || sourceState === 'connected');
-  const lines = [
+  return printableLines([
     // The source (where the keys come from) is omitted if it is the member's own store, except when the member is cut
     // off from its cluster.
     ...(isHealthyLocalStore ? [] : wrap(sourceLine(response, nowMs), '')),
@@ -75,15 +91,40 @@ export function statusText(
     ...wrap(hiddenHooksNote(response), ''),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
     ...(response.note === undefined ? [] : wrap(`note: ${response.note}`, '')),
-  ];
-  return lines.map((line) => `${printableLine(line)}\n`).join('');
+  ]);
 }
 
-function fileRow(resource: ResourceStatus, width: number, indicators: Indicators, nowMs: number): Row {
-  const { dest, status, cause, lines } = resource;
-  const label = `${indicators[stateName(status)]} ${padToWidth(shortenPath(dest), width)}`;
+/** Equal files may differ only in their revisions, their countdowns, their own paths, and the times of one failure. */
+function groupFiles(files: readonly ResourceStatus[], nowMs: number): readonly EqualFiles[] {
+  return groupEqualFiles(files, (file) => {
+    const { reason, warnings = [] } = file.status ?? {};
+    const texts = [
+      stateName(file.status),
+      describeProgress([file], nowMs).replace(/(?<=rev |wanted )\d+|\d+ s$/g, ''),
+      reason && [withoutVolatile(reason.message), reason.steps],
+      warnings.map(({ message, steps }) => [message, steps]),
+    ];
+    return JSON.stringify(texts).replaceAll(file.dest, '');
+  });
+}
+
+function nameOf(files: EqualFiles): string {
+  return files.length === 1 ? shortenPath(files[0].dest) : plural(files.length, 'file');
+}
+
+function fileRow(files: EqualFiles, width: number, indicators: Indicators, nowMs: number): Row {
+  const [{ dest, status, cause, lines }] = files;
+  const label = `${indicators[stateName(status)]} ${padToWidth(nameOf(files), width)}`;
+  const paths = files.map((file) => shortenPath(file.dest));
+  const names = isProblem(stateName(status))
+    ? truncatedList(paths, MAX_NAMED_PROBLEMS)
+    : abbreviateList(paths);
   const change = cause === undefined ? '' : describeCause(cause, lines, nowMs);
-  return { dest, status, heading: labeled(label, describeProgress(resource, nowMs)), change };
+  const heading = [
+    ...labeled(label, describeProgress(files, nowMs)),
+    ...(files.length === 1 ? [] : wrap(`${names} (--all lists each)`, INDENT)),
+  ];
+  return { dest, status, heading, change };
 }
 
 /**
@@ -119,11 +160,13 @@ function rowLines(
 function hookRow({ name, status, backlog }: HookStatus, indicators: Indicators, nowMs: number): Row {
   const retryInSeconds = Math.max(1, Math.ceil(((status?.retryAt ?? 0) - nowMs) / 1000));
   const progress = [
+    status?.reason?.isOptional ? 'optional, ' : '',
     `rev ${status?.appliedRevision ?? 0}`,
     backlog > 0 ? `, ${plural(backlog, 'change')} to deliver` : '',
     status?.retryAt ? `; retry in ${retryInSeconds} s` : '',
   ];
-  const heading = labeled(`${indicators[stateName(status)]} hook ${name}`, progress.join(''));
+  const state = status?.reason === undefined ? stateName(status) : problemOf(name, status).state;
+  const heading = labeled(`${indicators[state]} hook ${name}`, progress.join(''));
   return { dest: name, status, heading, change: '' };
 }
 
@@ -134,18 +177,27 @@ function hiddenHooksNote({ hiddenHooks }: RenderStatusResponse): string {
 }
 
 /** Describes how far a file has come, such as `rev 3, wanted 4; retry in 1 s`. */
-function describeProgress(resource: ResourceStatus, nowMs: number): string {
+function describeProgress(files: EqualFiles, nowMs: number): string {
+  const [resource] = files;
   const { status, wantedRevision, reloadDue, service } = resource;
   const appliedRevision = status?.appliedRevision ?? 0;
   const isBehind = stateName(status) !== 'up_to_date' && appliedRevision < wantedRevision;
   const parts = [
-    appliedRevision === 0 ? 'not written' : `rev ${appliedRevision}`,
-    ...(isBehind ? [`wanted ${wantedRevision}`] : []),
+    appliedRevision === 0
+      ? 'not written'
+      : `rev ${rangeOf(files.map((file) => file.status?.appliedRevision ?? 0))}`,
+    ...(isBehind ? [`wanted ${rangeOf(files.map((file) => file.wantedRevision))}`] : []),
     ...(reloadDue ? ['not reloaded'] : []),
     ...(resource.loaded ? [describeLoad(service?.name)] : []),
   ].join(', ');
   const next = describeNextStep(resource, nowMs);
   return next === '' ? parts : `${parts}; ${next}`;
+}
+
+/** Such as `3`, or `3 to 7`. */
+function rangeOf(numbers: readonly number[]): string {
+  const sorted = numbers.toSorted((a, b) => a - b);
+  return [...new Set([sorted[0], sorted.at(-1)])].join(' to ');
 }
 
 /** A command that has been running for this long may hang. */

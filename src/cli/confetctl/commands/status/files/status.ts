@@ -1,6 +1,6 @@
 // The status of one daemon as a table, as JSON and as fields.
 
-import { type GoJsonObject, oneLine, printableLine } from '../../../../../lib/text/index.js';
+import { type GoJsonObject, oneLine, printableLines } from '../../../../../lib/text/index.js';
 import {
   type CommandStatus,
   type Problem,
@@ -46,21 +46,19 @@ export function formatTable(
     `${sourceLine(response, nowMs)}\n`,
     resources.length === 0 ? '' : listTable(columns(nowMs), resources, 'left'),
     ...(note === '' ? [] : [`${note}\n`]),
-    ...resources.flatMap(({ dest, status }) =>
-      (status?.warnings ?? []).map(
-        ({ message }) => `${printableLine(`warning: ${dest}: ${oneLine(message)}`)}\n`,
+    printableLines([
+      ...resources.flatMap(({ dest, status }) =>
+        (status?.warnings ?? []).map(({ message }) => `warning: ${dest}: ${oneLine(message)}`),
       ),
-    ),
-    ...response.hooks.map((hook) => `${printableLine(`hook ${oneLine(hookSummary(hook))}`)}\n`),
+      ...response.hooks.map((hook) => `hook ${oneLine(hookSummary(hook))}`),
+    ]),
     ...configErrors.map((error) => `config error: ${error}\n`),
-    ...[...staleListLines(response, connection), ...problemLines(others, connection)].map(
-      (line) => `${printableLine(line)}\n`,
-    ),
+    printableLines([...staleListLines(response, connection), ...problemLines(others, connection)]),
     ...warnings.map((warning) => `warning: ${warning}\n`),
   ].join('');
 }
 
-/** The fields of a status that only serve other commands, the metrics or the reports. */
+/** The fields of a status that only serve other commands, the metrics, the reports or the web page. */
 const NOT_IN_JSON = [
   'sourceAuthError',
   'filesKnown',
@@ -75,6 +73,7 @@ const NOT_IN_JSON = [
   'servesKeys',
   'host',
   'halts',
+  'controllable',
 ] as const;
 
 /** Without a daemon's status, the fields are empty. */
@@ -134,7 +133,7 @@ function problemJson({ reason = Reason.fromPartial({}), ...others }: Problem): G
     code,
     severity,
     is_error: isError,
-    ...snakeCaseExcept(others, 'scope'),
+    ...snakeCaseExcept(others, 'scope', 'state', 'previousFile', 'mayRead'),
     message,
     ...stepsJson(steps),
   };

@@ -1,15 +1,15 @@
 // The problems that the store's members report, with the commands that depend on this user's flags and on the hosts.
 
 import type { Client } from '../../../../../client/index.js';
-import { type Host, isHostOf } from '../../../../../fleet/index.js';
+import { type Host, type HostProblem, isHostOf, type Problem } from '../../../../../fleet/index.js';
 import { codeOf, groupsOf } from '../../../../../lib/index.js';
 import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.js';
 import type { Member } from '../../../../../proto/generated/etcd_rpc.js';
-import { describeLostMajority, downMembers } from '../../../../../proto/index.js';
+import { describeLostMajority, downMembers, type Step } from '../../../../../proto/index.js';
+import { fails } from '../../../../../success/index.js';
 import type { Invocation } from '../../../invocation/command.js';
 import { readClusterView } from '../../../invocation/majority.js';
 import { type ConnectionContext, forgetCommand, suggest } from '../../../invocation/suggestions.js';
-import type { Trouble } from './troubles.js';
 
 const TIMEOUT_MS = 1_000;
 const ABOUT_OTHERS = ['NoLeader', 'MemberDown', 'MemberNotStarted'];
@@ -70,68 +70,64 @@ interface Context {
   readonly store: ConnectionContext;
   /** Undefined if the endpoint renders no files. */
   readonly daemon: ConnectionContext | undefined;
+  /** The user has given --local. */
+  readonly isLocal: boolean;
 }
 
-/** The most severe first. */
-export function memberTroubles(members: Members, context: Context): readonly Trouble[] {
-  const { view, others } = members;
-  return reportedTroubles([view, ...others]).map((trouble) => ({
-    ...trouble,
-    steps: [...(trouble.steps ?? []), ...commandsFor(trouble, members, context)],
-  }));
-}
-
-/**
- * For --local: the troubles of the one member that a daemon is, or forwards to, without those that are about the other
- * members. They fail no health check of the host, unless its keys are those of the wrong cluster. Never rejects.
- */
-export async function readOwnTroubles(client: Client): Promise<readonly Trouble[]> {
-  const view = client.withTimeout(TIMEOUT_MS).call(ClusterViewService.get, {}, 'read');
-  return (await view.then(troublesOfMember, () => []))
-    .filter(({ code }) => !ABOUT_OTHERS.includes(code))
-    .map((trouble) => (trouble.code === 'SecondCluster' ? trouble : { ...trouble, level: 'warning' }));
-}
-
-type Report = Pick<ClusterViewResponse, 'name' | 'problems'>;
-
-/** Leaves out the renderer's entries, if the list is that of a whole daemon. */
-export function troublesOfMember(report: Report): readonly Trouble[] {
-  return reportedTroubles([report]);
+/** For --local: the view of the one member that a daemon is, or forwards to, without what is about other members. */
+export async function readOwnView(client: Client): Promise<readonly ClusterViewResponse[]> {
+  const view = await client
+    .withTimeout(TIMEOUT_MS)
+    .call(ClusterViewService.get, {}, 'read')
+    .catch(() => undefined);
+  if (view === undefined) return [];
+  return [
+    { ...view, problems: view.problems.filter(({ reason }) => !ABOUT_OTHERS.includes(reason?.code ?? '')) },
+  ];
 }
 
 /**
- * What several members report is one trouble. The first member speaks for the cluster: what only another one says about it
- * is a warning, because members notice a change at different times.
+ * Tells each problem of the members once, with its commands, the most severe first. The member that was asked speaks for the
+ * cluster: what only another one says about it is a warning, because members notice a change at different times.
  */
-function reportedTroubles(reports: readonly Report[]): readonly Trouble[] {
-  const entries = reports.flatMap(({ name, problems }, index) =>
-    problems.flatMap(({ subject, scope, reason }) =>
-      scope && reason
-        ? { name, subject, reason, isOfCluster: scope === 'cluster', isFirst: index === 0 }
-        : [],
-    ),
+export function memberTroubles(
+  problems: readonly HostProblem[],
+  members: Members | undefined,
+  context: Context,
+): readonly Problem[] {
+  const groups = groupsOf(
+    problems.filter(({ scope }) => scope),
+    ({ subject, reason, scope }) =>
+      JSON.stringify([reason.code, subject, scope === 'cluster' || reason.message]),
   );
-  const groups = groupsOf(entries, ({ subject, reason, isOfCluster }) =>
-    JSON.stringify([reason.code, subject, isOfCluster || reason.message]),
-  );
-  const troubles = groups.map((group) => {
-    const [{ subject, reason, isOfCluster, isFirst }] = group;
-    const names = group.map(({ name }) => name).sort();
-    const who = isOfCluster ? '' : `${names.length === 1 ? 'member' : 'members'} ${names.join(', ')}: `;
-    const level: Trouble['level'] = reason.isError && (isFirst || !isOfCluster) ? 'error' : 'warning';
-    const steps = reason.steps.map(({ text }) => ({ text }));
-    return { level, code: reason.code, message: who + reason.message, steps, subject };
+  const troubles = groups.map((group): Problem => {
+    const [first] = group;
+    const { host, scope, reason } = first;
+    const names = group.map(({ host }) => host).sort();
+    const who =
+      scope === 'cluster' ? '' : `${names.length === 1 ? 'member' : 'members'} ${names.join(', ')}: `;
+    const isConfirmed = scope !== 'cluster' || members === undefined || host === members.view.name;
+    const isError = isConfirmed && fails({ reason, isLocal: context.isLocal }, 'status');
+    const steps = [
+      ...(reason.steps ?? []).map(({ text }) => ({ text })),
+      ...(members ? commandsFor(first, members, context) : []),
+    ];
+    return {
+      ...first,
+      state: isError ? 'failed' : 'warning',
+      reason: { ...reason, message: who + reason.message, steps },
+    };
   });
-  return troubles.toSorted((a, b) => Number(a.level === 'warning') - Number(b.level === 'warning'));
+  return troubles.toSorted((a, b) => Number(a.state === 'warning') - Number(b.state === 'warning'));
 }
 
 function commandsFor(
-  { code, subject }: Trouble,
+  { reason, subject }: Problem,
   { view, listed }: Members,
   context: Context,
-): NonNullable<Trouble['steps']> {
+): readonly Step[] {
   const { daemon, store } = context;
-  switch (code) {
+  switch (reason.code) {
     case 'NoLeader':
       return [
         ...(describeLostMajority(view) === undefined ? [] : START),
@@ -159,7 +155,7 @@ function retireOrReplace(
   member: Pick<Member, 'ID' | 'name'>,
   listed: readonly Member[],
   { hosts, store }: Context,
-): NonNullable<Trouble['steps']> {
+): readonly Step[] {
   const { ID, name } = member;
   const remove = removeCommand(member, store);
   const host = hosts.find((one) => isHostOf(member, one));

@@ -4,11 +4,10 @@ import {
   describeTotals,
   HOST_STATES,
   type HostDetails,
-  occurrencesOf,
   type Variant,
   variantsOf,
 } from '../../../../../fleet/index.js';
-import { type GoJsonObject, plural, printableLine } from '../../../../../lib/text/index.js';
+import { type GoJsonObject, plural, printableLine, printableLines } from '../../../../../lib/text/index.js';
 import { type EveryField, stateText } from '../../../../../proto/index.js';
 import { fieldLine } from '../../../../output/fields.js';
 import { snakeCaseExcept } from '../../../../output/json-line.js';
@@ -18,9 +17,8 @@ import { goQuote } from '../../../../output/text.js';
 import { abbreviateList } from '../../../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../../../width.js';
 import { reportedReasonJson } from '../../../hosts/reports.js';
-import { haltsOf } from './halts.js';
 import type { HostStatus } from './overview.js';
-import { type Problems, textOf } from './problems.js';
+import type { Problems } from './problems.js';
 import type { StoreSpace } from './store-space.js';
 
 /** Of more hosts, those with the same state and details share a line. */
@@ -42,7 +40,7 @@ export function hostsText(
   const isGrouped = !listsAll && hosts.length > MAX_HOST_LINES;
   const groups = isGrouped ? groupHosts(sorted) : sorted.map((host): Group => [host]);
   const width = isGrouped ? 0 : maxDisplayWidth(hosts.map(({ host }) => host.name));
-  return textOf([
+  return printableLines([
     ...wrap(describeTotals(hosts.map(({ state }) => state)), ''),
     '',
     ...groups.flatMap((group) => {
@@ -71,11 +69,11 @@ export function hostsTable(hosts: readonly HostStatus[]): string {
 
 export function hostsFields(hosts: readonly HostStatus[], { templates }: Problems): string {
   return [
-    ...hosts.flatMap(({ host, state, details }) => [
+    ...hosts.flatMap(({ host, state, problems }) => [
       fieldLine('HostName', goQuote(host.name)),
       fieldLine('HostState', goQuote(state)),
       fieldLine('HostRevision', host.summary?.revision ?? 0),
-      ...[...occurrencesOf(host.name, details), ...haltsOf(host.name, details)].map((one) =>
+      ...problems.map((one) =>
         fieldLine('HostProblem', goQuote(`${one.dest || host.name}: ${one.state}: ${one.reason.message}`)),
       ),
       '\n',
@@ -141,7 +139,7 @@ function detailLines({ host, state, details }: HostStatus): readonly string[] {
 
 export function driftText(statuses: readonly HostStatus[]): string {
   const hosts = statuses.map(({ host }) => host);
-  return textOf([
+  return printableLines([
     ...variantLines(variantsOf(hosts, 'version'), 'version of confetd', 'versions of confetd'),
     ...variantLines(variantsOf(hosts, 'digest'), 'digest of the configuration', 'configurations'),
   ]);

@@ -1,23 +1,27 @@
 // Collects what `status` and `why` know: the status of the daemon that is asked, and the reports of all hosts.
 
-import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../../../../../client/index.js';
 import {
-  buildReport,
   bySeverity,
   type Fleet,
   fleetOfOne,
-  type HostDetails,
+  type HostProblem,
+  type HostRecords,
   type HostState,
-  type HostWithResources,
   hostState,
   type IgnoredRecord,
+  isHaltedRollout,
+  type JoinedHost,
+  joinHosts,
+  limitOwnReport,
+  type Problem,
   readDetails,
   readResources,
   variantsOf,
   withPresence,
 } from '../../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../../lib/index.js';
+import type { ClusterViewResponse } from '../../../../../proto/generated/cluster_view.js';
 import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
 import { downMembers } from '../../../../../proto/index.js';
 import { failure } from '../../../../exit-error.js';
@@ -26,17 +30,10 @@ import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../
 import { findScope, findStore } from '../../../hosts/scope.js';
 import type { Invocation } from '../../../invocation/command.js';
 import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.js';
-import { withoutEndedHalts } from './halts.js';
-import {
-  type Members,
-  memberTroubles,
-  readMembers,
-  readOwnTroubles,
-  requireMembers,
-  troublesOfMember,
-} from './member-troubles.js';
+import { endedHalts } from './halts.js';
+import { type Members, memberTroubles, readMembers, readOwnView, requireMembers } from './member-troubles.js';
 import { checkEtcdSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
-import { type Trouble, troublesJson, troublesText } from './troubles.js';
+import { troublesJson, troublesText } from './troubles.js';
 
 /** The daemon that has answered. */
 export interface AskedDaemon {
@@ -45,17 +42,18 @@ export interface AskedDaemon {
   readonly connection: ConnectionContext;
 }
 
-export interface HostStatus extends HostWithResources {
+export interface HostStatus extends JoinedHost {
   readonly state: HostState;
-  /** Undefined if they weren't read, as for the hosts beyond `Options.limit`. */
-  readonly details: HostDetails | undefined;
 }
 
 interface Reports {
-  readonly hosts: readonly HostStatus[];
+  readonly hosts: readonly HostRecords[];
+  readonly endedHalts?: readonly string[];
   readonly ignored: readonly IgnoredRecord[];
   readonly space: StoreSpace;
   readonly members?: Members | undefined;
+  /** Takes the place of `members` with --local. */
+  readonly ownView?: readonly ClusterViewResponse[];
   /** Why the hosts couldn't be read; undefined if they were. */
   readonly error: unknown;
 }
@@ -64,10 +62,13 @@ export interface Overview {
   readonly daemon: AskedDaemon | undefined;
   /** Includes the daemon's own host. */
   readonly hosts: readonly HostStatus[];
+  /** The problems of the hosts that aren't stopped. */
+  readonly problems: readonly HostProblem[];
   /** False if the other hosts couldn't be asked. */
   readonly isComplete: boolean;
   readonly space: StoreSpace;
-  readonly troubles: readonly Trouble[];
+  /** The problems of the members, and of the cluster as a whole. */
+  readonly troubles: readonly Problem[];
   /** For suggested commands that go through the store. */
   readonly connection: ConnectionContext;
 }
@@ -101,33 +102,16 @@ export async function showOverview(
   const format = invocation.globals['write-out'];
   const store = scope.store ?? invocation;
   const connection = storeConnection(store);
-  const findTroubles = (daemon: AskedDaemon | undefined, { hosts, members }: Reports) => {
-    // The account may be allowed to use the daemon's socket, but not the store's port.
-    if (members === undefined)
-      return daemon ? troublesOfMember({ name: daemon.status.host, problems: daemon.status.problems }) : [];
-    return memberTroubles(members, {
-      hosts: hosts.map(({ host }) => host),
-      store: connection,
-      daemon: daemon?.connection,
-    });
-  };
-  const section = async (
-    daemon: AskedDaemon | undefined,
-    reports: Reports,
-    ofMembers = findTroubles(daemon, reports),
-  ): Promise<Section> => {
-    const { ignored, error } = reports;
-    const isComplete = error === undefined;
-    const troubles = troublesOf(reports, ofMembers, daemon !== undefined);
-    const space = { ...reports.space, isFull: troubles.some(({ code }) => code === 'StoreFull') };
-    const hosts = daemon === undefined ? reports.hosts : withOwnStatus(reports.hosts, daemon.status);
-    const { output, paint, check } = await show({ daemon, hosts, isComplete, space, troubles, connection });
+  const section = async (daemon: AskedDaemon | undefined, reports: Reports): Promise<Section> => {
+    const overview = overviewOf(daemon, reports, connection);
+    const { troubles, space, isComplete } = overview;
+    const { output, paint, check } = await show(overview);
     return {
       preface: troublesText(troubles, format),
       output: typeof output === 'string' ? output : { troubles: troublesJson(troubles), ...output },
       paint,
       async check() {
-        await printIgnored(invocation, ignored);
+        await printIgnored(invocation, reports.ignored);
         for (const warning of space.warnings) await invocation.deps.stderr(`warning: ${warning}\n`);
         await check?.();
         if (!isComplete) throw failure();
@@ -138,7 +122,7 @@ export async function showOverview(
     const daemon = scope.daemon ?? invocation;
     return await showEndpoints(daemon, async (client, status, connection) => {
       const asked = { client, status, connection };
-      if (options.local) return section(asked, NO_REPORTS, await readOwnTroubles(client));
+      if (options.local) return section(asked, { ...NO_REPORTS, ownView: await readOwnView(client) });
       const [reports, members] = await Promise.all([
         readOnlyHost(daemon, asked, options),
         readMembers(store),
@@ -161,31 +145,70 @@ export async function showOverview(
         endpoints.filter((one) => !failed.includes(one)),
         STORE_TIMEOUT_MS,
       ));
-  if (answer === undefined && reports.hosts.length === 0 && findTroubles(undefined, reports).length === 0)
+  if (
+    answer === undefined &&
+    reports.hosts.length === 0 &&
+    !viewsOf(reports)?.some(({ problems }) => problems.length > 0)
+  )
     throw reports.error ?? failure(reports.space.isFull ? STORE_FULL_TEXT : NO_HOSTS);
   const { endpoint = scope.store.globals.endpoints.join(), host = '' } = answer ?? {};
   const value = await section(answer?.value, reports);
   await printSections(scope.daemon ?? scope.store, [{ is: 'done', endpoint, host, value }]);
 }
 
-/** The first lines of the output. */
-function troublesOf(
-  { space, error }: Reports,
-  ofMembers: readonly Trouble[],
-  hasDaemon: boolean,
-): readonly Trouble[] {
-  const troubles = [...ofMembers];
-  const lacksMajority = ofMembers.some(({ code }) => code === 'NoLeader');
-  const effect = hasDaemon ? ', so only this host is shown, as with --local' : '';
+function overviewOf(
+  daemon: AskedDaemon | undefined,
+  reports: Reports,
+  connection: ConnectionContext,
+): Overview {
+  const { error, members, ownView } = reports;
+  const status = daemon?.status;
+  const isPartial = status !== undefined && hidesSomething(status);
+  const joined = joinHosts({
+    reports: isPartial ? limitOwnReport(reports.hosts, status, status.host) : reports.hosts,
+    status: isPartial ? undefined : status,
+    ownName: status?.host,
+    // The account may be allowed to use the daemon's socket, but not the store's port.
+    members: viewsOf(reports) ?? (status ? [{ name: status.host, problems: status.problems }] : []),
+  });
+  const troubles = [
+    ...memberTroubles(joined.problems, members, {
+      hosts: reports.hosts.map(({ host }) => host),
+      store: connection,
+      daemon: daemon?.connection,
+      isLocal: ownView !== undefined,
+    }),
+  ];
+  const has = (code: string): boolean => troubles.some(({ reason }) => reason.code === code);
+  const add = (code: string, message: string) =>
+    troubles.push({ dest: '', state: 'failed', reason: { code, message } });
+  const effect = daemon ? ', so only this host is shown, as with --local' : '';
   if (error !== undefined)
-    troubles.push({
-      level: 'error',
-      code: 'HostsUnknown',
-      message: `the hosts' reports can't be read${effect}${lacksMajority ? '' : `: ${messageOf(error)}`}`,
-    });
-  if (space.isFull && !ofMembers.some(({ code }) => code === 'StoreFull'))
-    troubles.push({ level: 'error', code: 'StoreFull', message: STORE_FULL_TEXT });
-  return troubles;
+    add(
+      'HostsUnknown',
+      `the hosts' reports can't be read${effect}${has('NoLeader') ? '' : `: ${messageOf(error)}`}`,
+    );
+  if (reports.space.isFull && !has('StoreFull')) add('StoreFull', STORE_FULL_TEXT);
+  // The other entries of the daemons' lists are among the troubles, or are printed with the daemon's own status.
+  const isReported = (one: HostProblem): boolean =>
+    isHaltedRollout(one) ? !reports.endedHalts?.includes(one.reason.rollout ?? '') : !one.isOnlyListed;
+  return {
+    daemon,
+    hosts: joined.hosts.map((one) => ({
+      ...one,
+      state: hostState(one.host),
+      problems: one.problems.filter(isReported),
+    })),
+    problems: joined.problems.filter(isReported),
+    isComplete: error === undefined,
+    space: { ...reports.space, isFull: has('StoreFull') },
+    troubles,
+    connection,
+  };
+}
+
+function viewsOf({ members, ownView }: Reports): readonly ClusterViewResponse[] | undefined {
+  return members ? [members.view, ...members.others] : ownView;
 }
 
 function askDaemons(daemon: Invocation) {
@@ -216,7 +239,7 @@ async function readStore(
   }
 }
 
-/** The only host stores no report, but returns one. That also covers the files that its status hides from this user. */
+/** The only host stores no report, but returns one. That also counts the files that its status hides from this user. */
 async function readOnlyHost(
   daemon: Invocation,
   { client, status }: AskedDaemon,
@@ -255,12 +278,12 @@ async function readRecords(
   ]);
   const hosts = fleet.hosts.map((host) => ({
     host,
-    state: hostState(host),
     details: details.of(host),
     resources: resources?.of(host),
   }));
   return {
-    hosts: await withoutEndedHalts(client, hosts),
+    hosts,
+    endedHalts: await endedHalts(client, hosts),
     ignored: [...fleet.ignored, ...details.ignored],
     error: undefined,
   };
@@ -273,32 +296,4 @@ export function hidesSomething({
   configErrorCount,
 }: RenderStatusResponse): boolean {
   return hidden + hiddenHooks > 0 || (configErrorCount > 0 && configErrors.length === 0);
-}
-
-/** A daemon's status is newer than its report, so it takes the report's place. */
-function withOwnStatus(hosts: readonly HostStatus[], status: RenderStatusResponse): readonly HostStatus[] {
-  if (hidesSomething(status)) return hosts;
-  const { summary, details, resources } = buildReport(status);
-  const updated = (stored?: HostStatus): HostStatus => {
-    const unreported = {
-      version: '',
-      digest: status.configDigest,
-      details: '',
-      resources: '',
-      stopped: false,
-    };
-    return {
-      host: {
-        ...(stored?.host ?? { name: status.host, presence: 'running' }),
-        summary: { ...(stored?.host.summary ?? unreported), ...summary },
-      },
-      state: summary.state,
-      // Hosts with equal details share one object.
-      details: isDeepStrictEqual(details, stored?.details) ? stored?.details : details,
-      resources,
-    };
-  };
-  if (hosts.length === 0) return [updated()];
-  const isOwn = ({ host }: HostStatus): boolean => host.name === status.host && host.presence === 'running';
-  return hosts.map((host) => (isOwn(host) ? updated(host) : host));
 }

@@ -1,19 +1,21 @@
 // The problems that hosts report, grouped by their causes.
 
 import {
+  allOccurrences,
   bySeverity,
   type Cause,
   type DifferentTemplate,
   differentTemplates,
   groupByCause,
+  type HostProblem,
   headingOf,
+  isHaltedRollout,
   isStaleList,
-  type Occurrence,
-  occurrencesOf,
 } from '../../../../../fleet/index.js';
-import { type GoJson, type GoJsonObject, printableLine } from '../../../../../lib/text/index.js';
+import { type GoJson, type GoJsonObject, printableLines } from '../../../../../lib/text/index.js';
 import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
 import { isHalt } from '../../../../../proto/index.js';
+import { fails } from '../../../../../success/index.js';
 import { INDENT, wrap } from '../../../../output/layout.js';
 import { abbreviateList } from '../../../../progress.js';
 import { reportedReasonJson } from '../../../hosts/reports.js';
@@ -24,7 +26,6 @@ import {
   stepLines,
   suggest,
 } from '../../../invocation/suggestions.js';
-import { haltsOf } from './halts.js';
 import { type HostStatus, hidesSomething, type Overview } from './overview.js';
 import type { Selection } from './selection.js';
 
@@ -41,62 +42,39 @@ export interface Problems {
 }
 
 /** Whether the output has explained a problem already. */
-export type IsShown = (occurrence: Occurrence) => boolean;
+export type IsShown = (occurrence: HostProblem) => boolean;
 
 /** Of files whose templates differ, and of the variants of each. */
 const MAX_TEMPLATES = 5;
 
-export function findProblems({ hosts, daemon }: Overview, selection: Selection): Problems {
+export function findProblems({ hosts, problems, daemon }: Overview, selection: Selection): Problems {
   const namesOf = (test: (status: HostStatus) => boolean): string[] =>
     bySeverity(
       selection.hosts.filter((one) => one.state !== 'stopped' && test(one)).map(({ host }) => host),
     ).map(({ name }) => name);
-  const active = hosts.filter(({ state }) => state !== 'stopped');
-  const occurrences = active.flatMap(({ host, details }) => occurrencesOf(host.name, details));
   const blocking = new Set(
-    occurrences.flatMap((one) => (isHalt(one.reason) && selection.includes(one) && one.reason.rollout) || []),
+    problems.flatMap(
+      (one) => (one.dest && isHalt(one.reason) && selection.includes(one) && one.reason.rollout) || [],
+    ),
   );
-  const halts = active
-    .flatMap(({ host, details }) => haltsOf(host.name, details))
-    .filter(({ reason }) => !blocking.has(reason.rollout ?? ''));
   // The cause of one host's problem may be on another host, so the selection applies after the grouping.
-  const causes = groupByCause([...occurrences, ...halts]);
+  const causes = groupByCause(
+    problems.filter((one) => !(isHaltedRollout(one) && blocking.has(one.reason.rollout ?? ''))),
+  );
   const reason = { code: '', message: '' };
   return {
-    causes: causes.filter((cause) => flatten(cause).some(selection.includes)),
+    causes: causes.filter((cause) => allOccurrences(cause).some(selection.includes)),
     blockingRollouts: [...blocking],
     offline: namesOf(({ state }) => state === 'offline'),
     unread: namesOf(({ host, details }) => host.summary !== undefined && details === undefined),
-    truncated: namesOf((one) => one.host.name !== daemon?.status.host && omitsFailures(one)),
+    truncated: namesOf(
+      ({ host, details, omitted }) =>
+        host.name !== daemon?.status.host && details !== undefined && fails(omitted ?? {}, 'status'),
+    ),
     templates: differentTemplates(hosts).filter(({ dest, name, variants }) =>
       variants.flat().some((host) => selection.includes({ host, dest, name, state: 'warning', reason })),
     ),
   };
-}
-
-/** Whether something that is selected has failed or is blocked on a running host, or may be among its unlisted failures. */
-export function hasFailure({ hosts, includes }: Selection, { unread, truncated }: Problems): boolean {
-  const incomplete = new Set([...unread, ...truncated]);
-  return hosts.some((status) => {
-    const { name, presence } = status.host;
-    if (presence !== 'running') return false;
-    if (incomplete.has(name) && isFailure(status)) return true;
-    return [...occurrencesOf(name, status.details), ...haltsOf(name, status.details)]
-      .filter((one) => isFailure(one) || one.reason.isError)
-      .some(includes);
-  });
-}
-
-function isFailure({ state }: { readonly state: string }): boolean {
-  return state === 'failed' || state === 'blocked';
-}
-
-function omitsFailures({ details }: HostStatus): boolean {
-  return details?.unlistedProblem !== undefined && isFailure({ state: details.unlistedProblem });
-}
-
-function flatten({ occurrences, consequences }: Cause): readonly Occurrence[] {
-  return [...occurrences, ...consequences.flatMap(flatten)];
 }
 
 /** What is explained once a daemon's status has been printed. */
@@ -106,14 +84,10 @@ export function shownBy(status: RenderStatusResponse | undefined): IsShown {
     ...status.resources.map(({ dest }) => dest),
     ...status.hooks.map(({ name }) => name),
   ]);
-  return ({ host, dest, reason }) =>
-    dest === '' && isHalt(reason)
-      ? status.halts.some(({ rollout }) => rollout === reason.rollout)
-      : host === status.host && (dest === '' ? !hidesSomething(status) : dests.has(dest));
-}
-
-export function textOf(lines: readonly string[]): string {
-  return lines.map((line) => `${printableLine(line)}\n`).join('');
+  return (one) =>
+    isHaltedRollout(one)
+      ? status.halts.some(({ rollout }) => rollout === one.reason.rollout)
+      : one.host === status.host && (one.dest === '' ? !hidesSomething(status) : dests.has(one.dest));
 }
 
 export function joinParagraphs(paragraphs: readonly string[]): string {
@@ -139,14 +113,14 @@ export function problemsText(
       : wrap(`not all failures of ${abbreviateList(truncated)} are reported: run this command there`, ''),
     templateLines(templates),
   ];
-  return joinParagraphs(paragraphs.map(textOf));
+  return joinParagraphs(paragraphs.map(printableLines));
 }
 
 /** Of a cause that has been explained, says only what else it affects, and which commands reach the other hosts. */
 function remainingLines(cause: Cause, isShown: IsShown, connection: ConnectionContext): readonly string[] {
   const shown = cause.occurrences.find(isShown);
   if (shown === undefined) return causeLines(cause, connection);
-  if (isStaleList(shown.reason)) return [];
+  if (isStaleList(shown)) return [];
   const heading = ({ occurrences }: Cause): string[] => {
     const [first, ...others] = occurrences.filter((one) => !isShown(one));
     return first === undefined ? [] : [headingOf({ ...cause, occurrences: [first, ...others] })];

@@ -1,7 +1,7 @@
 // What the arguments of `status` and `why` name among the hosts, their files and their hooks.
 
 import { resolve } from 'node:path';
-import { type Occurrence, occurrencesOf } from '../../../../../fleet/index.js';
+import type { HostProblem } from '../../../../../fleet/index.js';
 import { failure } from '../../../../exit-error.js';
 import { matchFiles, requireFiles } from '../../../files/selection.js';
 import type { HostStatus, Overview } from './overview.js';
@@ -10,7 +10,7 @@ export interface Selection {
   /** The hosts that are named, or that may have a named file or hook. */
   readonly hosts: readonly HostStatus[];
   /** Whether the arguments concern a problem. */
-  readonly includes: (occurrence: Occurrence) => boolean;
+  readonly includes: (occurrence: HostProblem) => boolean;
 }
 
 /** Without arguments, selects everything. Fails if an argument names nothing. */
@@ -36,10 +36,10 @@ function selectOne(overview: Overview, argument: string): Selection {
   const named = hosts.filter(({ host }) => host.name === argument);
   if (!isHere && (named.length > 0 || argument === own))
     return { hosts: named, includes: ({ host }) => host === argument };
-  const isNamed = ({ dest, name = dest }: Pick<Occurrence, 'dest' | 'name'>): boolean =>
+  const isNamed = ({ dest, name = dest }: Pick<HostProblem, 'dest' | 'name'>): boolean =>
     dest !== '' && matchFiles([{ dest, name }], argument).length > 0;
-  const mayHave = ({ host, details, resources }: HostStatus): boolean => {
-    if (occurrencesOf(host.name, details).some(isNamed)) return true;
+  const mayHave = ({ host, problems, resources }: HostStatus): boolean => {
+    if (problems.some(isNamed)) return true;
     if (host.name === own) return isHere;
     if (resources === undefined) return Boolean(host.summary?.resources);
     return (

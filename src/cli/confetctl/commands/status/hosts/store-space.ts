@@ -16,7 +16,7 @@ export interface StoreSpace {
 const NEARLY_FULL = 0.8;
 /** Only the first endpoints are asked for their size. */
 const MAX_ENDPOINTS = 7;
-const REMEDY = 'compact and defragment it (docs/how-to/space.md)';
+const REMEDY = 'compact and defragment it (docs/how-to/recover.md)';
 
 export const STORE_FULL_TEXT = `the store is full, so it refuses writes, including the hosts' reports: ${REMEDY}, then run \`confetctl alarm disarm\``;
 

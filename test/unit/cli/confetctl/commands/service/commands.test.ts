@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeClock } from '../../../../../../src/lib/node/clock.js';
-import type { OperatingSystem } from '../../../../../../src/render/service/os/operating-system.js';
+import type { OperatingSystem } from '../../../../../../src/services/os/operating-system.js';
 import { type Run, RunningCommand } from '../../../../../support/confetctl.js';
 import { UNKNOWN_RECIPE } from '../../../../../support/messages.js';
-import { SimulatedHost } from '../../../../render/service/simulated-host.js';
+import { SimulatedHost } from '../../../../services/simulated-host.js';
 
 let confdir: string;
 let host: SimulatedHost;

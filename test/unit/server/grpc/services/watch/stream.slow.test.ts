@@ -1,5 +1,5 @@
 import { type ClientDuplexStream, Metadata, type ServiceError, status as Status } from '@grpc/grpc-js';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -9,6 +9,7 @@ import {
   WatchResponse,
   WatchService,
 } from '../../../../../../src/proto/generated/etcd_rpc.js';
+import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.js';
 import { Harness } from '../../../harness.js';
 
 /** A watch stream whose responses are read one by one. */
@@ -285,6 +286,48 @@ describe('Watch through a real client', () => {
     expect(parts.map((part) => part.fragment)).toEqual([true, true, false]);
     expect(parts.flatMap(keys)).toEqual(['k0', 'k1', 'k2', 'k3', 'k4']);
     expect(keys(whole)).toEqual(['k0', 'k1', 'k2', 'k3', 'k4']);
+  });
+
+  describe('a revision with large previous values', () => {
+    const range = { key: bytes('k'), rangeEnd: bytes('l') };
+    const names = Array.from({ length: 30 }, (_, at) => `k${at + 10}`);
+    const fill = (size: number) =>
+      harness.member.putAll(names.map((name) => [name, Buffer.alloc(size)] as const));
+
+    test('is sent as the client reads, with no other response between its fragments, even after a cancellation', async () => {
+      fill(900_000);
+      stream.create({ key: bytes('other'), watchId: 2n });
+      await stream.next();
+      const encode = vi.spyOn(EventCache.prototype, 'encode');
+      onTestFinished(() => encode.mockRestore());
+      stream.create({ ...range, prevKv: true, fragment: true, watchId: 3n });
+      await stream.next();
+      fill(1);
+      expect(encode.mock.calls.length).toBeLessThan(names.length);
+      const responses = [await stream.next()];
+      put('other');
+      stream.cancel(3n);
+      while (!responses.some(({ canceled }) => canceled) || !responses.some(({ watchId }) => watchId === 2n))
+        responses.push(await stream.next());
+      const fragments = responses.slice(0, -2);
+      expect(fragments.flatMap(keys)).toEqual(names);
+      expect(fragments.map(({ fragment }) => fragment).indexOf(false)).toBe(fragments.length - 1);
+      expect(fragments.flatMap(({ events }) => events.map(({ prevKv }) => prevKv?.value.length))).toEqual(
+        names.map(() => 900_000),
+      );
+    });
+
+    test('is one response for a watcher without fragments, and comes before later revisions and progress', async () => {
+      fill(100_000);
+      stream.create({ ...range, prevKv: true, watchId: 2n });
+      await stream.next();
+      fill(1);
+      put('k10');
+      stream.progress();
+      expect(keys(await stream.next())).toEqual(names);
+      expect(keys(await stream.next())).toEqual(['k10']);
+      expect(await stream.next()).toMatchObject({ watchId: -1n, events: [] });
+    });
   });
 
   test('buffers a bounded amount for a client that stops reading, and loses nothing', async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { runToCompletion } from '../../../../../../src/lib/sliced.js';
 import { WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
 import type { StreamCall } from '../../../../../../src/server/grpc/call.js';
 import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.js';
@@ -27,6 +28,7 @@ test('replays a revision with more events than a call can have arguments', () =>
       header: () => Buffer.alloc(0),
       scheduleFlush() {},
       onStalled() {},
+      sendInSlices: (_, slices) => runToCompletion(slices),
       onCompacted() {},
     },
   );

@@ -12,6 +12,7 @@ import {
 import { type Backoff, backoffMs } from '../../../../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../../../../lib/io/index.js';
 import { failure } from '../../../../../exit-error.js';
+import { changeMessage } from '../../../../change/message.js';
 import type { Invocation } from '../../../../invocation/command.js';
 import { findLostMajority } from '../../../../invocation/majority.js';
 import { followLog } from './log.js';
@@ -30,6 +31,7 @@ const MIN_REQUEST_TIMEOUT_MS = 1_000;
 /** Keeps the keys of a prefix equal to the list of a source while that source works, until a signal stops the process. */
 export async function followSource(invocation: Invocation, settings: FollowSettings): Promise<void> {
   const command = sourceCommand(invocation, settings);
+  const message = changeMessage(invocation, settings.flags.message);
   const { deps } = invocation;
   const { clock } = deps;
   const { prefix, prune, ttl } = settings.flags;
@@ -76,7 +78,14 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     onOutage,
   });
   const waits = new Waits(invocation, settings, log);
-  const writer = new ListWriter(settings.flags, { invocation, owner: lease, waits, log, sourceWorks });
+  const writer = new ListWriter(settings.flags, {
+    invocation,
+    owner: lease,
+    message,
+    waits,
+    log,
+    sourceWorks,
+  });
   const reporter = new ListSyncReporter(
     { by, prefix, prunes: prune },
     { api, leases, clock, keyLease: lease.lease, problem },

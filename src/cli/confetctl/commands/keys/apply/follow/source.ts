@@ -1,6 +1,10 @@
 import { backoffMs, formatDuration, messageOf } from '../../../../../../lib/index.js';
 import { type Clock, sleep } from '../../../../../../lib/io/index.js';
-import { describeExit, type RunCommand, withheldVariables } from '../../../../../../lib/subprocess/index.js';
+import {
+  describeExit,
+  type RunCommand,
+  uninheritedVariables,
+} from '../../../../../../lib/subprocess/index.js';
 import { goQuote, truncated, truncatedList } from '../../../../../../lib/text/index.js';
 import type { ApplyFlags } from '../flags.js';
 import { type List, ListBuffer, parseList } from './list.js';
@@ -108,7 +112,7 @@ export class ListSource {
       timeoutMs: Number.POSITIVE_INFINITY,
       signal: kill.signal,
       leavesNoProcesses: true,
-      env: withheldVariables(),
+      env: uninheritedVariables(),
       onOutput: (chunk) => this.#logMessage(chunk),
       onStdout: (chunk) => {
         // A pipeline that is being killed may still print a list, which lacks servers.

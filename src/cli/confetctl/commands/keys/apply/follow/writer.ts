@@ -1,3 +1,4 @@
+import type { ChangeMessage } from '../../../../../../client/index.js';
 import { messageOf } from '../../../../../../lib/index.js';
 import { byteText, plural, truncatedList } from '../../../../../../lib/text/index.js';
 import type { Compare } from '../../../../../../proto/generated/etcd_rpc.js';
@@ -24,6 +25,7 @@ const MAX_NAMED_KEYS = 5;
 interface WriterDeps {
   readonly invocation: Invocation;
   readonly owner: KeyOwner;
+  readonly message: ChangeMessage | undefined;
   readonly waits: Pick<Waits, 'start'>;
   readonly log: FollowLog;
   readonly sourceWorks: () => boolean;
@@ -106,7 +108,7 @@ export class ListWriter {
     const limits = limitsOf(invocation, this.#flags);
     const transactions = toTransactions(changesOnly, limits, this.#flags.batches, [guard]);
     if (transactions.writes.length > 1) this.#warnings.report(notAtomicWarning(transactions));
-    const store = await invocation.client();
+    const store = (await invocation.client()).withMessage(this.#deps.message);
     const client: WriteDeps['client'] = {
       async txn(request) {
         if (!sourceWorks()) throw new Error('the source has failed meanwhile');

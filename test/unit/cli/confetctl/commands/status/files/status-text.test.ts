@@ -195,3 +195,20 @@ test('a warning of several lines that many files share is explained once', () =>
   expect(shown.match(/unknown directive|Repair/g)).toEqual(['unknown directive', 'Repair']);
   expect(shown).toContain("/c  rev 4\n    warning: its service's next start would fail, as above\n");
 });
+
+test('equal files of a long list share a row, and a problem or a warning keeps its own', () => {
+  const tenants = Array.from({ length: 200 }, (_, index) => ({
+    dest: `/t/${index}`,
+    status: upToDate({ appliedRevision: 3 + (index % 2), warnings: index === 150 ? [UNVERIFIED] : [] }),
+  }));
+  const lines = text([...tenants, failing('bad')], ASCII_INDICATORS).split('\n');
+  expect(lines.slice(0, 6)).toEqual([
+    'FAILED     out/nginx.conf  rev 3, wanted 4; retry in 1 s',
+    '    bad',
+    'up to date 199 files       rev 3 to 4',
+    '    /t/0, /t/1, /t/2 and 196 more (--all lists each)',
+    'up to date /t/150          rev 3',
+    expect.stringContaining('warning: '),
+  ]);
+  expect(text(tenants.slice(0, 10)).trimEnd().split('\n')).toHaveLength(10);
+});

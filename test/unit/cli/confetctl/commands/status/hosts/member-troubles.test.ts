@@ -1,10 +1,22 @@
 import { expect, test } from 'vitest';
-import { memberTroubles } from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.js';
+import {
+  type Members,
+  memberTroubles,
+} from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.js';
+import { type Host, joinHosts } from '../../../../../../../src/fleet/index.js';
 import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.js';
 import { Member } from '../../../../../../../src/proto/generated/etcd_rpc.js';
 import { problemOf } from '../../../../../../../src/server/problems/reasons.js';
 
-const CONTEXT = { hosts: [], store: { flags: [], servesKeys: true }, daemon: undefined };
+function troublesOf(members: Members, hosts: readonly Host[] = [], isLocal = false) {
+  const { problems } = joinHosts({ reports: [], members: [members.view, ...members.others] });
+  return memberTroubles(problems, members, {
+    hosts,
+    store: { flags: [], servesKeys: true },
+    daemon: undefined,
+    isLocal,
+  });
+}
 
 const down = (name: string, from: string) =>
   problemOf('MemberDown', { detail: `${name} from ${from}` }, name);
@@ -14,8 +26,8 @@ test('the command that replaces a member keeps its host counted', () => {
   const view = ClusterViewResponse.fromPartial({ name: 'a', members, problems: [down('c', 'a')] });
   const listed = [Member.fromPartial({ ID: 3n, name: 'c', peerURLs: ['http://c:2380'] })];
   const hosts = [{ name: 'c', presence: 'offline', summary: undefined }] as const;
-  const [trouble] = memberTroubles({ view, others: [], listed }, { ...CONTEXT, hosts });
-  expect(trouble?.steps?.slice(-2).map(({ command }) => command)).toEqual([
+  const [trouble] = troublesOf({ view, others: [], listed }, hosts);
+  expect(trouble?.reason.steps?.slice(-2).map(({ command }) => command)).toEqual([
     'confetctl member remove 3 && confetctl forget c',
     'confetctl member remove 3 && confetctl member add c --peer-urls=http://c:2380 --auto-promote',
   ]);
@@ -28,11 +40,29 @@ test('what several members report is printed once, and the first speaks for the 
     { name: 'b', members: [], problems: [down('c', 'b'), down('d', 'b'), backup('EIO')] },
     { name: 'c', members: [], problems: [backup('ENOSPC')] },
   ];
-  const troubles = memberTroubles({ view, others, listed: [] }, CONTEXT);
-  expect(troubles.map(({ level, message }) => `${level}: ${message}`)).toEqual([
-    'error: d from a',
-    'error: members a, b: EIO',
-    'error: member c: ENOSPC',
+  const troubles = troublesOf({ view, others, listed: [] });
+  expect(troubles.map(({ state, reason }) => `${state}: ${reason.message}`)).toEqual([
+    'failed: d from a',
+    'failed: members a, b: EIO',
+    'failed: member c: ENOSPC',
     'warning: c from b',
+  ]);
+});
+
+test('with --local, a critical problem and a second cluster are errors, but a failed backup is not', () => {
+  const problems = [
+    problemOf('StoreFull', {}),
+    problemOf('SecondCluster', { name: 'a', claimedBy: 'b' }),
+    { ...problemOf('BackupFailed', { detail: 'no space left' }), scope: 'member' },
+  ];
+  const troubles = troublesOf(
+    { view: { name: 'a', members: [], problems }, others: [], listed: [] },
+    [],
+    true,
+  );
+  expect(troubles.map(({ state, reason }) => `${state}: ${reason.code}`)).toEqual([
+    'failed: StoreFull',
+    'failed: SecondCluster',
+    'warning: BackupFailed',
   ]);
 });

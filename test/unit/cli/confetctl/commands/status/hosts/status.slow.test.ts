@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { Problem } from '../../../../../../../src/fleet/index.js';
 import { blankRecord } from '../../../../../../../src/fleet/rollout/record.js';
 import { Mutex } from '../../../../../../../src/lib/index.js';
 import {
@@ -117,7 +118,8 @@ const numbered = (length: number, fields: (index: number) => Partial<FakeHost>):
 describe('status', () => {
   test("shows the halt in the hosts' reports once, and only while the rollout is halted", async () => {
     const reason = { code: 'RolloutHalted', message: 'by an operator', rollout: 'web', isError: true };
-    const details = { problems: [{ subject: 'web', reason, more: 0 }] };
+    // An earlier release writes neither `dest` nor `state`.
+    const details = { problems: [{ subject: 'web', reason, more: 0 } as Problem] };
     const { ctl, set } = await fleet(numbered(2, () => ({ details })));
     expect((await ctl('status')).exitCode).toBe(0);
     await set('/_confetd/rollouts/web', JSON.stringify({ ...blankRecord(''), phase: { state: 'aborted' } }));

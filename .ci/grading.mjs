@@ -1,0 +1,54 @@
+// Keeps the code that presents problems from grading them by their codes, which only src/success/table.ts may do.
+// In these directories of the current one, the code of a reason may be written only to raise that reason.
+import { readdirSync, readFileSync } from 'node:fs';
+import { parseSync, Visitor } from 'rolldown/utils';
+import { parse } from 'yaml';
+
+const DIRECTORIES = ['cli', 'fleet', 'server', 'ui'];
+const EXCEPTIONS = '.ci/grading.yaml';
+
+const table = readFileSync('src/success/table.ts', 'utf8');
+const codes = new Set(table.match(/(?<=^ {2})[A-Z]\w+(?=: +\[)/gm));
+if (codes.size === 0) throw new Error('src/success/table.ts has no rows');
+
+/** The codes that a file has as strings, other than in `{ code: 'X' }` and `problemOf('X')`. */
+function mentionsIn(file) {
+  const text = readFileSync(`src/${file}`, 'utf8');
+  const raised = new Set();
+  const mentions = [];
+  new Visitor({
+    Property: ({ key, value }) => key.name === 'code' && raised.add(value),
+    CallExpression: ({ callee, arguments: [first] }) => callee.name === 'problemOf' && raised.add(first),
+    Literal(node) {
+      if (codes.has(node.value) && !raised.has(node))
+        mentions.push({ file, code: node.value, line: text.slice(0, node.start).split('\n').length });
+    },
+  }).visit(parseSync(file, text).program);
+  return mentions;
+}
+
+const mentions = DIRECTORIES.flatMap((directory) =>
+  readdirSync(`src/${directory}`, { recursive: true, encoding: 'utf8' })
+    .filter((file) => /\.tsx?$/.test(file))
+    .flatMap((file) => mentionsIn(`${directory}/${file}`)),
+);
+const allowed = Object.entries(parse(readFileSync(EXCEPTIONS, 'utf8'))).flatMap(([file, names]) =>
+  names.split(' ').map((code) => ({ file, code })),
+);
+const lacks = (list, { file, code }) => !list.some((one) => one.file === file && one.code === code);
+
+const problems = [
+  ...mentions
+    .filter((mention) => lacks(allowed, mention))
+    .map(
+      ({ file, line, code }) =>
+        `src/${file}:${line}: '${code}': ask fails() in src/success/, or explain in ${EXCEPTIONS} why this is no grading`,
+    ),
+  ...allowed
+    .filter((exception) => lacks(mentions, exception))
+    .map(({ file, code }) => `${EXCEPTIONS}: ${file} doesn't use ${code}: remove the exception`),
+];
+if (problems.length > 0) {
+  console.error(problems.join('\n'));
+  process.exitCode = 1;
+}

@@ -1,0 +1,34 @@
+import { Client, type ClientOptions } from '../../client/index.js';
+import type { Clock, Log, Random } from '../../lib/io/index.js';
+import type { EtcdSpec } from '../etcd/source.js';
+import { nodeFinder } from '../srv.js';
+
+/** Longer than it takes to detect a hung member, so that time remains to try the next one. */
+const REQUEST_TIMEOUT_MS = 15_000;
+
+/** Creates a client with the defaults of the source. */
+export function sourceClient(options: ClientOptions): Client {
+  return new Client({
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
+    connectAdvice: 'start the store, or take the keys from elsewhere with --backend, such as env',
+    ...options,
+  });
+}
+
+/** Implements `openClusterClient` of the registry. */
+export async function openClient(
+  { endpoints, srv, credentials, tls, timing = {} }: EtcdSpec,
+  { clock, random, log }: { readonly clock: Clock; readonly random: Random; readonly log: Log },
+): Promise<Client> {
+  const { dialTimeoutMs, readTimeoutMs } = timing;
+  return sourceClient({
+    endpoints,
+    findEndpoints: nodeFinder(srv, clock),
+    clock,
+    random,
+    ...(dialTimeoutMs === undefined ? {} : { dialTimeoutMs }),
+    ...(readTimeoutMs === undefined ? {} : { requestTimeoutMs: readTimeoutMs }),
+    ...(credentials === undefined ? {} : { credentials }),
+    ...(tls === undefined ? {} : { tls: await (await import('../tls.js')).openTls(tls, { clock, log }) }),
+  });
+}

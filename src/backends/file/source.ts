@@ -1,0 +1,250 @@
+import { ConfetdError, compileGlob, type Glob, Mutex, messageOf } from '../../lib/index.js';
+import { type Clock, unlessAborted } from '../../lib/io/index.js';
+import { deletionsOf, LocalRevisions } from '../local-revisions.js';
+import type { KeyUpdate, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
+import { inSubtrees, keyOfChange } from '../subtree.js';
+import { readKeys } from './read.js';
+
+export interface FileSpec {
+  readonly type: 'file';
+  readonly paths: readonly string[];
+  /** The paths of higher layers of files. Their lists and nulls remove keys from this layer, but their keys aren't added. */
+  readonly above?: readonly string[];
+  /** A pattern (Go's path.Match) for the names of files in directories; all files by default. */
+  readonly filter?: string;
+  /** Rejects what `confetctl apply` rejects, such as duplicates. */
+  readonly strict?: boolean;
+  /** How often watched files are read although no change was reported. */
+  readonly intervalMs?: number;
+}
+
+/**
+ * Reports when files, or directories or their contents, may have changed. Resolves once every later change will be
+ * reported.
+ */
+export type WatchPaths = (
+  paths: readonly string[],
+  listener: { readonly onChange: () => void; readonly onError: (message: string) => void },
+) => Promise<{ close(): Promise<void> }>;
+
+interface FileSubscriber {
+  readonly subtrees: readonly Subtree[];
+  readonly listener: SourceListener;
+  /** Whether it has received its snapshot. */
+  started: boolean;
+  /** Whether the current outage has been reported to it. */
+  disconnected: boolean;
+  /** As in its last snapshot. */
+  isIntact?: boolean;
+  hasBlankFile?: boolean;
+  ignored?: string | undefined;
+}
+
+/**
+ * The keys of YAML and JSON files. If several files have the same key, the last one wins. Revisions count the changes
+ * that this process has seen, from 1. While a file can't be read or parsed, the last valid state stays in effect.
+ *
+ * Files aren't a `KeyStore`, which each subscription lists for itself, and retries after a delay. Parsing a file can take
+ * seconds, so all subscriptions share one read. An invalid file stays invalid until somebody changes it, so `refresh`
+ * fails at once, and the next attempt waits for that change.
+ */
+export class FileSource implements Source {
+  readonly name = 'file';
+  readonly #paths: readonly string[];
+  readonly #above: readonly string[];
+  readonly #watch: WatchPaths;
+  readonly #filter: Glob | undefined;
+  readonly #strict: boolean;
+  readonly #subscribers = new Set<FileSubscriber>();
+  readonly #revisions: LocalRevisions;
+  #watcher: Promise<{ close(): Promise<void> }> | undefined;
+  readonly #refreshMutex = new Mutex();
+  /** A refresh that is queued but hasn't started; further requests share it. */
+  #queued: Promise<string | undefined> | undefined;
+  /** The files that weren't blank at the last successful read. */
+  #documents: ReadonlySet<string> = new Set();
+  /** The most files that haven't been blank at the same time. */
+  #maxDocuments = 0;
+  #isIntact = false;
+  #hasBlankFile = false;
+  #ignored: string | undefined;
+  #closed = false;
+
+  /**
+   * `paths` are files, or directories whose files are read in the order of their names. `filter` (path.Match) selects
+   * files in directories by name.
+   * @throws `usage` if the filter isn't a valid pattern.
+   */
+  constructor(
+    paths: readonly string[],
+    watch: WatchPaths,
+    filter = '*',
+    strict = false,
+    above: readonly string[] = [],
+  ) {
+    this.#above = above;
+    this.#paths = paths;
+    this.#watch = watch;
+    this.#filter = filter === '*' ? undefined : compileFilter(filter);
+    this.#strict = strict;
+    this.#revisions = new LocalRevisions(`file:${paths.join(',')}`);
+  }
+
+  async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
+    const error = await unlessAborted(this.#refresh(), signal);
+    if (signal.aborted) throw new ConfetdError('source', 'the files were not read in time');
+    if (error !== undefined) throw new ConfetdError('source', error);
+    return this.#snapshot(subtrees);
+  }
+
+  subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
+    const subscriber: FileSubscriber = { subtrees, listener, started: false, disconnected: false };
+    this.#subscribers.add(subscriber);
+    this.#watcher ??= this.#startWatching();
+    void this.#watcher.then(() => this.#refresh());
+    return {
+      close: async () => {
+        this.#subscribers.delete(subscriber);
+        if (this.#subscribers.size === 0) await this.#stopWatching();
+      },
+    };
+  }
+
+  async refresh(signal: AbortSignal): Promise<boolean> {
+    await this.load([], signal);
+    return true;
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#subscribers.clear();
+    await this.#stopWatching();
+    await this.#refreshMutex.idle();
+  }
+
+  #snapshot(subtrees: readonly Subtree[]): Snapshot {
+    return {
+      ...this.#revisions.snapshot(subtrees),
+      isIntact: this.#isIntact,
+      hasBlankFile: this.#hasBlankFile,
+      ignored: this.#ignored,
+    };
+  }
+
+  async #startWatching(): Promise<{ close(): Promise<void> }> {
+    const onError = (message: string): void => {
+      for (const subscriber of this.#subscribers) reportOutage(subscriber, message);
+    };
+    try {
+      return await this.#watch([...this.#paths, ...this.#above], {
+        onChange: () => void this.#refresh(),
+        onError,
+      });
+    } catch (error) {
+      onError(`can't watch ${this.#paths.join(', ')}: ${String(error)}`);
+      return { close: () => Promise.resolve() };
+    }
+  }
+
+  async #stopWatching(): Promise<void> {
+    const watcher = await this.#watcher;
+    this.#watcher = undefined;
+    await watcher?.close();
+  }
+
+  /** Rereads all files and notifies the subscribers. Returns the error, if there is one. */
+  #refresh(): Promise<string | undefined> {
+    this.#queued ??= this.#refreshMutex.run(() => {
+      this.#queued = undefined;
+      return this.#read();
+    });
+    return this.#queued;
+  }
+
+  async #read(): Promise<string | undefined> {
+    const result = await readKeys(this.#paths, this.#filter, this.#strict, this.#above);
+    if (this.#closed) return 'the source is closed';
+    if (result.error !== undefined) {
+      for (const subscriber of this.#subscribers) reportOutage(subscriber, result.error);
+      return result.error;
+    }
+    const { keys, converted, documents, hasBlankFile } = result;
+    const changes = this.#revisions.update(keys, converted);
+    const isFileLost = [...this.#documents].some((file) => !documents.has(file));
+    this.#documents = documents;
+    this.#maxDocuments = Math.max(this.#maxDocuments, documents.size);
+    this.#hasBlankFile = hasBlankFile;
+    this.#ignored = result.ignored;
+    this.#isIntact = documents.size > 0 && !hasBlankFile && documents.size === this.#maxDocuments;
+    for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);
+    return undefined;
+  }
+
+  /**
+   * `isFileLost` means that a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose.
+   */
+  #notify(subscriber: FileSubscriber, changes: readonly KeyUpdate[], isFileLost: boolean): void {
+    const { subtrees, listener, started, disconnected } = subscriber;
+    if (disconnected || !started) listener.connected(this.#paths.join(', '));
+    subscriber.disconnected = false;
+    subscriber.started = true;
+    const relevant = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
+    const mayHaveLost = (disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete');
+    // A repair may change no key, and still release what was blocked.
+    const isRepaired =
+      (this.#isIntact && !subscriber.isIntact) || (subscriber.hasBlankFile && !this.#hasBlankFile);
+    if (!started || mayHaveLost || isRepaired || subscriber.ignored !== this.#ignored) {
+      subscriber.ignored = this.#ignored;
+      subscriber.hasBlankFile = this.#hasBlankFile;
+      subscriber.isIntact = this.#isIntact;
+      listener.snapshot(this.#snapshot(subtrees));
+      return;
+    }
+    if (changes.length > 0) {
+      const deletions = deletionsOf(relevant, () => 'deleted');
+      listener.changes({
+        revision: this.#revisions.revision,
+        changes: relevant,
+        deletions,
+        committedAtMs: undefined,
+      });
+    }
+  }
+}
+
+function reportOutage(subscriber: FileSubscriber, reason: string): void {
+  if (subscriber.disconnected) return;
+  subscriber.disconnected = true;
+  subscriber.listener.disconnected(reason);
+}
+
+function compileFilter(pattern: string): Glob {
+  try {
+    if (pattern.includes('**/'))
+      throw new Error('the filter applies to the names of files in all subdirectories: leave out **/');
+    return compileGlob(pattern);
+  } catch (error) {
+    throw new ConfetdError('usage', `--filter ${JSON.stringify(pattern)}: ${messageOf(error)}`);
+  }
+}
+
+/** Also reports a possible change at every interval, because a watcher misses some, such as a switched link's. */
+export function watchAndPoll(watch: WatchPaths, clock: Clock, intervalMs: number): WatchPaths {
+  return async (paths, listener) => {
+    const watcher = await watch(paths, listener);
+    const poller = await pollPaths(clock, intervalMs)(paths, listener);
+    return { close: () => poller.close().then(() => watcher.close()) };
+  };
+}
+
+/** Reports a possible change at every interval, without watching anything. */
+export function pollPaths(clock: Clock, intervalMs: number): WatchPaths {
+  return (_paths, { onChange }) => {
+    const poll = (): void => {
+      timer = clock.schedule(intervalMs, poll);
+      onChange();
+    };
+    let timer = clock.schedule(intervalMs, poll);
+    return Promise.resolve({ close: () => Promise.resolve(timer.cancel()) });
+  };
+}

@@ -1,0 +1,99 @@
+/**
+ * Where templates and hooks get their keys from. Each directory here is one backend, under the name that users give to
+ * --backend; the files beside them are shared. An open backend is a `Source` (source.ts: start reading there), and the
+ * renderer copies its keys into a `Mirror`. layered/ makes one source of several.
+ *
+ * A source delivers a snapshot and then whole revisions in order, and reconnects by itself. It reports a key as deleted
+ * only if it knows that; if the key may have been lost with the store's data, it delivers a new snapshot instead.
+ * etcdv3/restores.ts, for example, notices that an etcd cluster was restored from a backup.
+ *
+ * To add a backend:
+ * 1. Create its directory, with the type of its settings and a class that implements `Source`. If the store can only be
+ *    listed as a whole, implement the smaller `KeyStore` (relisting.ts) instead, as consul/ does.
+ * 2. In registry.ts, add its settings to `BackendSpec` and a case to `openBackend`.
+ * 3. Turn its flags into those settings in main/: see "Add a backend" in docs/CONTRIBUTING.md.
+ */
+
+export { denialOf, isWithin, listDenialOf, subtreesToRequest } from './denials.js';
+export { listDirectoryBackups } from './directory/read.js';
+export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
+export { FeedServer } from './embedded/feed-server.js';
+export { EmbeddedSource } from './embedded/source.js';
+export {
+  ENVIRONMENT,
+  hasKeysBelow,
+  isOnlyDirectory,
+  keyOfVariable,
+  listedVariable,
+  overrides,
+  variableFor,
+  variableOfKey,
+} from './env/names.js';
+export { EnvSource } from './env/source.js';
+export type { ClusterClient } from './etcdv3/client.js';
+export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.js';
+export { type KeyFiles, listKeyFiles, skippedBackup } from './file/directory.js';
+export { formatKeysFile } from './file/format.js';
+export { hasNoValues, parseKeysFile } from './file/keys-file.js';
+export {
+  enclosingItems,
+  type FileContents,
+  findConflict,
+  type KeysAndLists,
+  mergeKeysFiles,
+} from './file/lists.js';
+export { flatten } from './flatten.js';
+export { consulVariables, vaultVariables } from './hashicorp-variables.js';
+export { withStoreChanges } from './layered/stack.js';
+export { LocalRevisions } from './local-revisions.js';
+export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
+export { itemsOfList } from './numbered-entries.js';
+export { type ProposedKey, updatesOf } from './proposed-keys.js';
+export {
+  type BackendSpec,
+  layersOf,
+  openClusterClient,
+  openSource,
+  type SourceDeps,
+  type SourceSpec,
+  sourceAddresses,
+  storeOf,
+} from './registry.js';
+export type { RelistOptions } from './relisting.js';
+export type {
+  ChangeBatch,
+  ChangeOrigin,
+  History,
+  KeyUpdate,
+  LayerKeys,
+  Pair,
+  PairLease,
+  Snapshot,
+  Source,
+  SourceListener,
+  SourcePosition,
+  SourceSubscription,
+  SourceTiming,
+  StateFiles,
+  Subtree,
+} from './source.js';
+export { isRestoredSince, REREAD_GAP_MS } from './source.js';
+export { type SrvSpec, srvNodes } from './srv.js';
+export {
+  cleanKey,
+  combinedSubtrees,
+  containsSubtree,
+  inKeyRanges,
+  inSubtree,
+  inSubtrees,
+  keyOfChange,
+  keyRanges,
+  mayFind,
+  outermostSubtrees,
+  revisionOfChange,
+  SubtreeSet,
+  slashlessRanges,
+  textPrefix,
+} from './subtree.js';
+export { nodeTlsOptions, openTls, type TlsFiles } from './tls.js';
+export type { VaultAuth } from './vault/session.js';

@@ -1,0 +1,23 @@
+import type { ChangeMessage } from '../../../client/index.js';
+import { flag } from '../../../lib/flags/index.js';
+import { changeMessageProblem, MAX_CHANGE_MESSAGE_BYTES, MESSAGE_NOT_KEPT } from '../../../lib/index.js';
+import { badArguments, type Invocation } from '../invocation/command.js';
+
+/** For the commands that change keys. */
+export const MESSAGE_FLAG = {
+  message: flag.string(
+    `why, in up to ${MAX_CHANGE_MESSAGE_BYTES} bytes; whoever sees the change sees this text too`,
+  ),
+};
+
+/**
+ * Validates the value of --message, and returns it for `Client.withMessage`. If the store doesn't keep the message, the
+ * user is warned once.
+ */
+export function changeMessage({ deps }: Invocation, text: string): ChangeMessage | undefined {
+  const problem = changeMessageProblem(text);
+  if (problem !== undefined) throw badArguments(`--message: ${problem}`);
+  if (text === '') return undefined;
+  let warning: Promise<void> | undefined;
+  return { text, onNotKept: () => (warning ??= deps.stderr(`warning: ${MESSAGE_NOT_KEPT}\n`)) };
+}

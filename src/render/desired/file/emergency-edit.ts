@@ -1,0 +1,140 @@
+import { createHash } from 'node:crypto';
+import { inSubtrees, type Mirror } from '../../../backends/index.js';
+import { bytesOf } from '../../../lib/text/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { ReadonlyRecord } from '../../disk/index.js';
+import { hasHistory } from '../../guards/index.js';
+import { isEdited, type KeyBaseline } from '../../model/index.js';
+import { scopeOf } from '../definitions/definition.js';
+import type { DriftTracker } from '../drift.js';
+import type { EditWindow } from '../edit-window.js';
+import { isInReadSet } from '../keys/read-set.js';
+import type { Destination } from './destination.js';
+
+interface EditedFile {
+  readonly resource: Resource;
+  readonly record: ReadonlyRecord;
+  readonly destination: Destination;
+  readonly drift: DriftTracker;
+}
+
+/**
+ * Decides whether other content in one file is an emergency edit, which acts as a pause until the file's keys change.
+ * `reconcile/steps/keep-edit.ts` records the beginning and the end of such an edit.
+ */
+export class EmergencyEdit {
+  /** What the keys gave while the edit was last kept. A drain needs it to recognize a server that the edit has removed. */
+  rendered: { readonly content: Buffer; endedAt?: number } | undefined;
+  /** The `stat` of the edit that the service's check has last examined. */
+  checkedStat: string | undefined;
+  readonly #file: EditedFile;
+  readonly #window: EditWindow | undefined;
+  /** The `EditWindow.epoch` in which the file was last looked at; undefined until the first look after the start. */
+  #seenIn: number | undefined;
+  /** The `stat` of the file at the first look after the start. */
+  #statAtStart: string | undefined;
+
+  /** Only a daemon has a `window`. Without one, no edit is kept. */
+  constructor(file: EditedFile, window: EditWindow | undefined) {
+    this.#file = file;
+    this.#window = window;
+    this.#seenIn = window?.isStarting === false ? window.epoch : undefined;
+  }
+
+  /** Whether the daemon has yet to look at the file for the first time since its start. */
+  get isAtStart(): boolean {
+    return this.#window !== undefined && this.#seenIn === undefined;
+  }
+
+  /** Whether the file has an emergency edit, or a look at it may find one. */
+  get isPossible(): boolean {
+    const window = this.#window;
+    if (window === undefined) return false;
+    return window.isLost || this.#seenIn !== window.epoch || this.#file.record.value.keptEdit !== undefined;
+  }
+
+  /** Whether the file had an emergency edit at the latest look, recorded or not. */
+  get isKept(): boolean {
+    if (!this.isPossible) return false;
+    const { resource, record, destination, drift } = this.#file;
+    const { applied, keptEdit, endedEdit } = record.value;
+    const { last } = destination;
+    if (resource.absent || applied === undefined || last?.is !== 'Read') return false;
+    const { sha256 } = last.disk;
+    if (sha256 === '' || !isEdited(record.value, last.disk)) return false;
+    if (keptEdit !== undefined) return true;
+    return ![endedEdit, drift.swappedSha256].includes(sha256) && !this.isPackaged(sha256, last.modifiedAtMs);
+  }
+
+  /** Whether other content is no edit, but what a new container or a package brings: old, or seen by confetd before. */
+  isPackaged(sha256: string, modifiedAtMs: number): boolean {
+    const { record, destination } = this.#file;
+    const { applied, keptEdit, endedEdit, originalDigest, previousDigests, replacedDigests } = record.value;
+    if (applied === undefined || keptEdit !== undefined || sha256 === endedEdit) return false;
+    // Removing the newest server by hand also gives an earlier version. Under a running daemon, no container is new.
+    const isFromStart = this.#seenIn === undefined || this.#statAtStart === (destination.disk?.stat ?? '');
+    const earlier = isFromStart ? [...previousDigests, ...replacedDigests] : [];
+    return modifiedAtMs < applied.nowMs || [originalDigest, ...earlier].includes(sha256);
+  }
+
+  /** Must be called before a look. The returned function says that any edit which that look has found is recorded. */
+  beginLook(): () => void {
+    const epoch = this.#window?.epoch;
+    return () => {
+      if (this.isAtStart) this.#statAtStart = this.#file.destination.disk?.stat;
+      this.#seenIn = epoch;
+    };
+  }
+
+  /** The state of the file's keys from which a change ends the edit; undefined while they may be outdated. */
+  baseline(keys: Mirror): KeyBaseline | undefined {
+    const { keptEdit } = this.#file.record.value;
+    const saved = keptEdit?.baseline;
+    if (saved !== undefined && this.#isComparable(saved, keys)) return saved;
+    const isFromOutage = keptEdit === undefined && !this.isAtStart;
+    const before = isFromOutage ? this.#window?.lastKeys : undefined;
+    const found = before !== undefined && this.#sourceOf(before) === this.#sourceOf(keys) ? before : keys;
+    // The changes that a member only catches up with are older than the edit.
+    if (hasHistory(found.origin) && found.revision < (found.newest ?? Number.POSITIVE_INFINITY))
+      return saved?.source === this.#sourceOf(keys) ? saved : undefined;
+    return { source: this.#sourceOf(found), revision: found.revision, digest: this.#digestOf(found) };
+  }
+
+  hasKeyChange(baseline: KeyBaseline, keys: Mirror): boolean {
+    return this.#isComparable(baseline, keys) && !keys.isCorrupt && baseline.digest !== this.#digestOf(keys);
+  }
+
+  /** Keys that differ because of a restore, or of an edit of the resource, haven't been changed. */
+  #isComparable({ source, revision }: KeyBaseline, keys: Mirror): boolean {
+    return source === this.#sourceOf(keys) && (!hasHistory(keys.origin) || keys.revision >= revision);
+  }
+
+  #sourceOf({ origin, restoredAt }: Mirror): string {
+    return JSON.stringify([origin, restoredAt, scopeOf(this.#file.resource)]);
+  }
+
+  /** Covers the keys that the applied version has read, so that an edit of the template changes nothing. */
+  #digestOf(keys: Mirror): string {
+    const { resource, record } = this.#file;
+    const { applied } = record.value;
+    const readSet = applied?.scope === scopeOf(resource) ? applied.readSet : undefined;
+    const digest = createHash('sha256');
+    keys.scan(resource.prefix, ({ key, value }) => {
+      if (inSubtrees(resource.subtrees, key) && (readSet === undefined || isInReadSet(readSet, key)))
+        digest.update(bytesOf(`${key.length} ${value.length} ${key}${value}`));
+      return true;
+    });
+    return digest.digest('hex');
+  }
+}
+
+/** Whether two contents differ only in comments and in white space, as when an edit has commented a line out. */
+export function hasSameWords(one: Buffer, other: Buffer): boolean {
+  const wordsOf = (content: Buffer): string =>
+    content
+      .toString('latin1')
+      .replace(/(?<=^|[\s;])#.*/g, '')
+      .replace(/\s+/g, ' ')
+      .trim();
+  return wordsOf(one) === wordsOf(other);
+}

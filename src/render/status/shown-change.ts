@@ -1,0 +1,39 @@
+// Selects the change of a file that `why` shows, and says what has become of it.
+
+import {
+  RenderWhyResponse_DiffOutcome as DiffOutcome,
+  type ResourceStatus,
+} from '../../proto/generated/render.js';
+import { isProblem, stateName } from '../../proto/index.js';
+import type { ManagedFile, RecordedChange } from '../desired/index.js';
+import { unifiedDiff } from './diff.js';
+
+/** Beside a problem, an earlier change would pass for its cause, or for what `resume` applies. So none is returned then. */
+export function shownChange(
+  { history: { written, unwritten }, destination, reason, reloadFailure }: ManagedFile,
+  { status, reloadDue }: ResourceStatus,
+): (RecordedChange & { readonly outcome: DiffOutcome }) | undefined {
+  if (unwritten !== undefined) {
+    // A scan finds an edit by hand without comparing the contents.
+    const isEdited = destination.last !== undefined && destination.disk?.sha256 !== unwritten.baseSha256;
+    const outcome = unwritten.isRejected ? DiffOutcome.REJECTED : DiffOutcome.WAITING;
+    return isEdited ? undefined : { ...unwritten, outcome };
+  }
+  if (written === undefined) return undefined;
+  if (reason === undefined && reloadFailure !== undefined)
+    return { ...written, outcome: DiffOutcome.REJECTED };
+  if (isProblem(stateName(status))) return undefined;
+  return { ...written, outcome: reloadDue ? DiffOutcome.WAITING : DiffOutcome.APPLIED };
+}
+
+/** Returns a unified diff with the line numbers of the whole file; '' if the content isn't text. */
+export function diffOf(
+  dest: string,
+  { before, after, skipped }: NonNullable<RecordedChange['excerpt']>,
+): string {
+  return (unifiedDiff(dest, before, after) ?? '').replace(
+    /^@@ -(\d+)(,\d+)? \+(\d+)/gm,
+    (_, old: string, count: string | undefined, now: string) =>
+      `@@ -${Number(old) + skipped}${count ?? ''} +${Number(now) + skipped}`,
+  );
+}

@@ -1,0 +1,467 @@
+import { hash } from 'node:crypto';
+import { normalize } from 'node:path';
+import { messageOf } from '../../../lib/index.js';
+import type { Variables } from '../../../lib/syntax/index.js';
+import { UNIT_USER } from '../../check/context.js';
+import type { StartInspector } from '../../check/inspector.js';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
+import { withoutReplacedMounts } from '../../process/copies.js';
+import { processKey } from '../../process/tree.js';
+import { createProofStrategy } from '../../proof/select.js';
+import { addedAddresses, type FileAddress } from '../../recipe/addresses.js';
+import type { ServiceSpec } from '../../types.js';
+import type { Analysis, AnalyzedChange, Driver } from '../driver.js';
+import { findUnreferenced, needsReference, withUnreferenced } from '../references.js';
+import { ServedNames } from '../served-names.js';
+import { findBackendsAtRisk, findDownBackends, readBackendResults } from './backend-checks.js';
+import { findMapWarnings } from './configuration/backends.js';
+import { parseCommandLine, withoutTakeover } from './configuration/command-line.js';
+import {
+  ConfigurationReader,
+  type HaproxyConfiguration,
+  type HaproxyInvocation,
+  joinPath,
+} from './configuration/configuration.js';
+import { findDirectives, type Source } from './configuration/document.js';
+import { findEmptyBackends } from './configuration/empty-backends.js';
+import { findKeyPairs, isHalf } from './configuration/key-pairs.js';
+import {
+  findListeners,
+  findPidFile,
+  listenersHaveVariables,
+  type NetworkListener,
+} from './configuration/listeners.js';
+import { findReloadLosses } from './configuration/reload-losses.js';
+import { findSharedAddresses } from './configuration/shared-addresses.js';
+import { findSites, keepsSites } from './configuration/sites.js';
+import { parseTimeMs } from './configuration/time.js';
+import {
+  findDirectlyReadFiles,
+  findPossiblyUnused,
+  findReferences,
+  findUnusedFiles,
+} from './configuration/unused.js';
+import { UpdatePlanner } from './planner.js';
+import { ServerReadiness } from './readiness.js';
+import { describeCertificates, HostNames } from './runtime/certificates.js';
+import { Connector } from './runtime/connection.js';
+import { DrainingServers } from './runtime/draining-servers.js';
+import { findResolvedServers, listServers } from './runtime/listed-servers.js';
+import { canQueue } from './runtime/queues.js';
+import { findReloadLimitWarnings } from './runtime/reload-limit.js';
+import { readRouting, routesWith } from './runtime/routing.js';
+import { findSocketConflicts } from './runtime/socket-conflict.js';
+import { type ReportSource, SocketReports } from './runtime/workers.js';
+import { findShadowed } from './shadowing.js';
+import {
+  compareWith,
+  findAssigned,
+  findReported,
+  inheritedVariables,
+  keptPermissions,
+  keptVariables,
+} from './startup-settings.js';
+import { type Declared, StopDetector } from './stopping.js';
+import { haproxyStrategy } from './strategy.js';
+import { readHaproxyWarnings } from './warnings.js';
+
+/** That of the recipe haproxy.toml. Any other one was set on purpose. */
+const DEFAULT_PID_FILE = '/run/haproxy.pid';
+
+const INTERRUPTED = "an earlier change wasn't completed, so the state of the running process isn't known";
+
+/** `socket` is the one to use if the command line names no master socket. */
+export function haproxyDriver(socket: string, os: OperatingSystem, inspector: StartInspector): Driver {
+  const { files, processes } = os;
+  const reader = new ConfigurationReader(os);
+  const connector = new Connector(socket, os);
+  const draining = new DrainingServers(os.clock);
+  const planner = new UpdatePlanner(os, connector, draining);
+  /** The variables that the files have changed in the last master that was seen. */
+  let assigned = { process: '', names: new Set<string>() };
+
+  /** By the command line of the main process, or else by the settings of the resource and the unit. */
+  async function findInvocation(
+    spec: ServiceSpec,
+    main: ProcessInfo | undefined,
+  ): Promise<HaproxyInvocation> {
+    const config = spec.config === undefined ? [] : [spec.config];
+    if (main === undefined) {
+      const context = await inspector.context(spec, UNIT_USER, undefined).catch(() => undefined);
+      const options = parseCommandLine(['haproxy', ...(context?.args ?? [])].join(' '));
+      const directory = context?.directory ?? '/';
+      return { ...options, files: [...config, ...options.files], isRunning: false, root: '', directory };
+    }
+    const [commandLine, directory, hasOtherMounts] = await Promise.all([
+      processes.commandLine(main.pid),
+      processes.workingDirectory(main.pid),
+      processes.hasOtherMounts(main.pid),
+    ]);
+    const options = parseCommandLine(commandLine);
+    return options.files.length === 0
+      ? { ...options, files: config, isRunning: false, root: '', directory }
+      : { ...options, isRunning: true, root: hasOtherMounts ? `/proc/${main.pid}/root` : '', directory };
+  }
+
+  /** Falls back on the files of the resource, because the paths of another user's process may lead nowhere for confetd. */
+  async function readVisible(
+    from: ConfigurationReader,
+    spec: ServiceSpec,
+    main: ProcessInfo | undefined,
+    changes: AnalyzedChange['files'],
+  ): Promise<HaproxyConfiguration> {
+    const running = await from.read(await findInvocation(spec, main), changes);
+    return running.after.length > 0 ? running : from.read(await findInvocation(spec, undefined), changes);
+  }
+
+  async function readEnvironment({ spec, main }: Pick<AnalyzedChange, 'spec' | 'main'>): Promise<Variables> {
+    const { variables } = await inspector.context(spec, UNIT_USER, main);
+    return (name) => (Object.hasOwn(variables, name) ? variables[name] : undefined);
+  }
+
+  async function readDeclared(spec: ServiceSpec, main: ProcessInfo): Promise<Declared> {
+    const configuration = await readVisible(reader, spec, main, []);
+    const { after } = configuration;
+    const environment = listenersHaveVariables(after)
+      ? await readEnvironment({ spec, main }).catch(() => undefined)
+      : undefined;
+    const { network } = findListeners(after, (name) => environment?.(name));
+    const addresses = network.flatMap(({ host, port, protocol }) =>
+      protocol === 'tcp' ? { host, port, protocol } : [],
+    );
+    return { configuration, addresses, hasGrace: findGraceMs(after) > 0 };
+  }
+
+  async function analyzeListeners(
+    change: AnalyzedChange,
+    configuration: HaproxyConfiguration,
+    isUpdate: boolean,
+  ): Promise<Pick<Analysis, 'addresses' | 'localAddresses' | 'conflicts' | 'conflictsAmong'>> {
+    const { invocation, before, after } = configuration;
+    const dests = new Set([...before, ...after].flatMap((file) => file.change?.dest ?? []));
+    if (dests.size === 0) return { addresses: { before: [], after: [] }, localAddresses: [] };
+    // Asking systemd for the variables starts a program, and an update changes no listener.
+    const needsVariables = !isUpdate && listenersHaveVariables([...before, ...after]);
+    const environment = needsVariables ? await readEnvironment(change).catch(() => undefined) : undefined;
+    const variables: Variables = (name) => environment?.(name);
+    const old = findListeners(before, variables);
+    const next = findListeners(after, variables);
+    const isIndirect = needsVariables || undefined;
+    const addressesOf = (listeners: readonly NetworkListener[]): readonly FileAddress[] =>
+      listeners
+        .filter(({ source }) => dests.has(source.path))
+        .map(({ host, port, protocol, source }) => ({ host, port, protocol, dest: source.path, isIndirect }));
+    const addresses = { before: addressesOf(old.network), after: addressesOf(next.network) };
+    const local = addressesOf(next.network.filter(({ isTransparent }) => !isTransparent));
+    const oldPaths = new Set(old.unix.map(({ path }) => path));
+    const sockets = next.unix
+      .filter(({ path, source }) => path.startsWith('/') && !oldPaths.has(path) && dests.has(source.path))
+      .map(({ path, source }) => ({ dest: source.path, isIndirect, path }));
+    const conflicts =
+      change.main && (await findSocketConflicts(sockets, change.main, os).catch(() => undefined));
+    const conflictsAmong = async (applied: ReadonlySet<string>) => {
+      const part = change.files.filter(({ dest }) => applied.has(dest));
+      const own = part.length === change.files.length ? configuration : await reader.read(invocation, part);
+      // After an edit by hand, the loaded content isn't known, and the file on disk takes its place.
+      const isKnown = own.after.every(({ change: one }) => !one || one.before !== undefined || one.isNew);
+      const previous = isKnown ? own.before : (await reader.read(invocation, [])).after;
+      return findSharedAddresses(previous, own.after, variables, isIndirect);
+    };
+    return {
+      addresses,
+      localAddresses: addedAddresses({ before: addresses.before, after: local }),
+      ...(conflicts && { conflicts }),
+      ...(!isUpdate && { conflictsAmong }),
+    };
+  }
+
+  async function analyzeSettings(
+    change: AnalyzedChange,
+    configuration: HaproxyConfiguration,
+    isUpdate: boolean,
+  ): Promise<Analysis['startupSettings']> {
+    const { spec, main } = change;
+    const { before, after } = configuration;
+    // An update changes no socket and no variable.
+    if (isUpdate && change.files.every(({ notInEffect }) => notInEffect === undefined))
+      return compareWith([]);
+    const unknown: Variables = () => undefined;
+    const environment = () => readEnvironment(change).catch(() => unknown);
+    if (main === undefined) {
+      for (const name of findAssigned(before, await environment())) assigned.names.add(name);
+      return compareWith([]);
+    }
+    const variables = listenersHaveVariables([...before, ...after]) ? await environment() : unknown;
+    const finders = [await keptPermissions(configuration, variables, main, os)];
+
+    if (assigned.process !== processKey(main)) assigned = { process: processKey(main), names: new Set() };
+    const inherited = await inheritedVariables(main, os);
+    if (inherited === undefined) return compareWith(finders);
+    for (const name of [...findAssigned(before, inherited), ...findReported(configuration, change.files)])
+      assigned.names.add(name);
+    if (assigned.names.size > 0) {
+      // Only a unit shows what a variable was before the files changed it.
+      const hasUnit = (await inspector.unit(spec).catch(() => undefined)) !== undefined;
+      const initial = hasUnit ? await environment() : unknown;
+      finders.push(keptVariables(configuration, assigned.names, { inherited, initial }));
+    }
+    return compareWith(finders);
+  }
+
+  async function analyzeUses(
+    { files: changed, main }: AnalyzedChange,
+    configuration: HaproxyConfiguration,
+  ): Promise<Pick<Analysis, 'unused' | 'unverified'>> {
+    const included = new Set(
+      configuration.after.map(({ change, isAssumed }) => (isAssumed ? undefined : change)),
+    );
+    // Only a running HAProxy shows all of its files. A stopped one has a warning of its own.
+    const assumed =
+      main === undefined ? [] : changed.filter((file) => needsReference(file) && !included.has(file));
+    const { unused, unverified } = await withUnreferenced(
+      { unused: findUnusedFiles(changed, configuration) },
+      assumed,
+      () => findReferences(assumed, changed, configuration, os),
+      os,
+    );
+    return { unused: await withoutReplacedMounts(unused, main, os), unverified };
+  }
+
+  async function analyzeNames(
+    { files: changed }: AnalyzedChange,
+    configuration: HaproxyConfiguration,
+  ): Promise<Pick<Analysis, 'warnings' | 'withKnownNames'>> {
+    if (keepsSites(configuration, changed) && !servedNames.isAffectedBy(changed)) return {};
+    const sitesOf = (version: 'before' | 'after') =>
+      findSites(configuration, version, changed, os).catch(() => undefined);
+    const after = await sitesOf('after');
+    if (after === undefined) return {};
+    const isKnown = changed.every(({ before, isNew }) => before !== undefined || isNew === true);
+    return servedNames.compare(isKnown ? await sitesOf('before') : undefined, after, changed);
+  }
+
+  async function chooseMethod(
+    { files: changed, main, mayUpdate }: AnalyzedChange,
+    configuration: HaproxyConfiguration,
+    signal: AbortSignal,
+  ): Promise<Pick<Analysis, 'update' | 'reloadCause'>> {
+    if (main === undefined) return {};
+    if (!mayUpdate) return { reloadCause: INTERRUPTED };
+    try {
+      return { update: await planner.plan(changed, configuration, main, signal) };
+    } catch (error) {
+      return { reloadCause: messageOf(error) };
+    }
+  }
+
+  /** Asks the running process about what a reload would put an end to. */
+  async function analyzeReload(
+    { main }: AnalyzedChange,
+    configuration: HaproxyConfiguration,
+    signal: AbortSignal,
+  ): Promise<Pick<Analysis, 'resolvedServers' | 'reloadWarnings'>> {
+    if (main === undefined) return {};
+    const deps = { os, connector };
+    return {
+      resolvedServers: await findResolvedServers(main, configuration, deps, signal),
+      reloadWarnings: [
+        ...findReloadLosses(configuration),
+        ...(await findReloadLimitWarnings(main, configuration, deps, signal).catch(() => [])),
+      ],
+    };
+  }
+
+  /** The path of `-p`, or else that of `pidfile`. Another user's process can't choose which file confetd reads. */
+  async function findOtherPidFile(
+    spec: ServiceSpec,
+    main: ProcessInfo | undefined,
+  ): Promise<string | undefined> {
+    if (main !== undefined && (await processes.find(main.pid))?.started === main.started) {
+      const { pidFile, root, directory } = await findInvocation(spec, main);
+      if (root !== '' || (await processes.untrustedUid(main.pid)) !== undefined) return undefined;
+      if (pidFile !== undefined) return joinPath(directory, pidFile);
+    }
+    if (spec.config === undefined) return undefined;
+    const invocation = {
+      ...parseCommandLine(''),
+      files: [spec.config],
+      isRunning: false,
+      root: '',
+      directory: '/',
+    };
+    return findPidFile((await mainFileReader.read(invocation, [])).after)?.path;
+  }
+  /** A reader keeps only the files of its last call. */
+  const mainFileReader = new ConfigurationReader(os);
+  const routingReader = new ConfigurationReader(os);
+  const stoppedReader = new ConfigurationReader(os);
+  const readiness = new ServerReadiness(os, connector);
+  const servedNames = new ServedNames(os);
+  const hostNames = new HostNames(os);
+  const stops = new StopDetector(os, connector);
+
+  return {
+    survivesReloads: true,
+    oldWorkersSetting: 'hard-stop-after',
+    startCommand: withoutTakeover,
+    assignedVariables: () => assigned.names,
+    readWarnings: readHaproxyWarnings,
+    isStopping: (spec, main, signal) => stops.isStopping(main, () => readDeclared(spec, main), signal),
+
+    async listenAddresses(spec) {
+      const { after } = await stoppedReader.read(await findInvocation(spec, undefined), []);
+      return findListeners(after, () => undefined).network;
+    },
+
+    async locate(spec, main) {
+      if (spec.pidFile !== DEFAULT_PID_FILE || (await files.identify(spec.pidFile)) !== undefined)
+        return spec;
+      const pidFile = await findOtherPidFile(spec, main).catch(() => undefined);
+      return pidFile !== undefined && (await files.identify(pidFile)) !== undefined
+        ? { ...spec, pidFile }
+        : spec;
+    },
+
+    async keyPairs({ spec, files: changed, main }) {
+      if (!changed.some(isHalf)) return [];
+      const others = changed.filter((file) => !isHalf(file));
+      return findKeyPairs(await reader.read(await findInvocation(spec, main), others), changed, files);
+    },
+
+    async findShadowed({ spec, main }, dests, signal) {
+      const configuration = await reader.read(await findInvocation(spec, main), []);
+      const describe = async (names: readonly string[]) => {
+        const connection = main && (await connector.connectToWorker(main, configuration, signal));
+        return connection ? describeCertificates(names, { socket: connection.socket, signal }) : new Map();
+      };
+      return findShadowed(configuration, dests, { files, hostNames, describe, signal });
+    },
+
+    async findPossiblyUnused({ spec, main }, inPlace) {
+      const configuration = await reader.read(await findInvocation(spec, main), []);
+      const assumed = inPlace.filter(({ isInstanceAssumed }) => isInstanceAssumed);
+      return [
+        ...(await findPossiblyUnused(inPlace, configuration, files)),
+        ...(await findUnreferenced(assumed, () => findReferences(assumed, [], configuration, os), os)),
+      ];
+    },
+
+    async findEmptyBackends({ spec, main, files: changed }) {
+      return findEmptyBackends(await reader.read(await findInvocation(spec, main), changed), changed, os);
+    },
+
+    async configurationPaths({ spec, main }) {
+      const { after, invocation } = await reader.read(await findInvocation(spec, main), []);
+      return after.map(({ name }) => invocation.root + name);
+    },
+
+    async findSyntaxes({ spec, main }) {
+      const configuration = await reader.read(await findInvocation(spec, main), []);
+      const { references } = await findReferences([], [], configuration, os);
+      const syntaxes = new Map(references.map(({ path, syntax }) => [normalize(path), syntax]));
+      return async (dest) => syntaxes.get(dest) ?? syntaxes.get(configuration.invocation.root + dest);
+    },
+
+    async readiness(query, signal) {
+      const { invocation } = await readVisible(routingReader, query.spec, query.main, []);
+      return readiness.observe(query, invocation, signal);
+    },
+
+    async backendResults(query, signal) {
+      const configuration = await readVisible(routingReader, query.spec, query.main, []);
+      return readBackendResults(query, configuration, { os, connector }, signal);
+    },
+
+    async downBackends({ spec, main }, signal) {
+      const configuration = await readVisible(routingReader, spec, main, []);
+      return findDownBackends(main, configuration, { os, connector }, signal);
+    },
+
+    async routing(query, signal) {
+      const configuration = await routingReader.read(await findInvocation(query.spec, query.main), []);
+      return readRouting(query, configuration, { os, connector }, signal);
+    },
+
+    async servers(query, signal) {
+      const invocation = await findInvocation(query.spec, query.main);
+      const before = await routingReader.read(invocation, query.replaced);
+      const now = await routingReader.read(invocation, []);
+      return listServers(query, { now, before }, { os, connector }, signal);
+    },
+
+    workers: {
+      // HAProxy has one worker at a time.
+      current: async (children) =>
+        [...children].sort((a, b) => a.started - b.started || a.pid - b.pid).slice(-1),
+      async routesWith(contents, { spec, main, targets }) {
+        const changes = contents.map((content) => ({ ...content, before: undefined }));
+        const configuration = await new ConfigurationReader(os).read(
+          await findInvocation(spec, main),
+          changes,
+        );
+        return routesWith(contents, configuration, targets, os);
+      },
+      reports({ spec, main, targets }, signal) {
+        const read = async () => routingReader.read(await findInvocation(spec, main), []);
+        const source: ReportSource = {
+          connect: async (deadline) => (await connector.connectToWorker(main, await read(), deadline)).socket,
+          canQueue: async () => canQueue(await read()),
+        };
+        return new SocketReports(source, targets, os, signal);
+      },
+    },
+
+    proofStrategy(spec) {
+      if (spec.proof.type !== 'haproxy') return createProofStrategy(spec, os, inspector);
+      return haproxyStrategy({
+        os,
+        connector,
+        draining,
+        readConfiguration: (main, changes = []) => readVisible(reader, spec, main, changes),
+        readEnvironment: (main) => readEnvironment({ spec, main }),
+      });
+    },
+
+    async analyze(change, signal) {
+      const configuration = await reader.read(await findInvocation(change.spec, change.main), change.files);
+      const method = await chooseMethod(change, configuration, signal);
+      const { main } = change;
+      const ofMaps = await findMapWarnings(configuration, change.files, os).catch(() => undefined);
+      const others = ofMaps && [...(await findEmptyBackends(configuration, change.files, os)), ...ofMaps];
+      const names = await analyzeNames(change, configuration);
+      const hasNames = Boolean(names.warnings?.length || names.withKnownNames?.size);
+      return {
+        ...method,
+        ...(main && {
+          backendsAtRisk: await findBackendsAtRisk(
+            { ...change, main },
+            configuration,
+            { os, connector },
+            signal,
+          ),
+        }),
+        ...(method.update?.isLikelyToFail !== false && (await analyzeReload(change, configuration, signal))),
+        ...(await analyzeListeners(change, configuration, method.update !== undefined)),
+        ...names,
+        // The maps of a stopped HAProxy aren't examined, but a lost name has to begin and end all the same.
+        warnings: hasNames ? [...(others ?? []), ...(names.warnings ?? [])] : others,
+        graceMs: findGraceMs([...configuration.before, ...configuration.after]),
+        ...(await analyzeUses(change, configuration)),
+        readDirectly: findDirectlyReadFiles(change.files, configuration),
+        digests: () =>
+          new Map(
+            configuration.after
+              .filter((file) => file.change === undefined)
+              .map(({ name, document }) => [name, hash('sha256', document.content)]),
+          ),
+        startupSettings: await analyzeSettings(change, configuration, method.update !== undefined),
+      };
+    },
+  };
+}
+
+/** The longest `grace` of the files, in milliseconds: for so long after a reload, the old worker accepts connections. */
+function findGraceMs(sources: readonly Source[]): number {
+  const times = findDirectives(sources, ['grace']).map(({ line }) => parseTimeMs(line.words[1] ?? '') ?? 0);
+  return times.reduce((longest, ms) => Math.max(longest, ms), 0);
+}

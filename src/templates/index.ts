@@ -1,0 +1,59 @@
+/**
+ * The two template languages: Go's text/template as confd uses it (`.tmpl`), and Handlebars (`.hbs`). Both
+ * call the same functions (functions/) on the same values (values.ts). fmt/ and encoding/ reproduce Go's output.
+ * helpers/ loads the user's own functions. syntax/ keeps values from becoming syntax of the rendered file: start there
+ * with marks.ts and place.ts.
+ *
+ * An engine compiles a file once. Rendering is synchronous and does no I/O: it sees the keys at one revision, and if it
+ * needs DNS or a file, `renderWithLookups` fetches that and runs the template again. A render fails when it exceeds the
+ * deadline, the output size or the memory budget of its context. The output and error messages of `.tmpl` files are
+ * tested against a corpus recorded from Go (test/compat/confd/gotemplate.test.ts).
+ *
+ * Start with types.ts and template-engine.ts, then read function.ts and the engine.ts of either language. Each engine is loaded on first use.
+ */
+
+export { allNodes, type CommandNode, type Statements } from './engines/gotemplate/parse/nodes.js';
+export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
+export { goPosition } from './engines/gotemplate/parse/token-stream.js';
+export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
+export { bracesInKey, canMatch, keyArgument, mistakeInPath } from './functions/key-arguments.js';
+export { pathBase } from './functions/paths.js';
+export type { Helpers, HelperTexts } from './helpers/helpers.js';
+export { KeyCopies } from './key-copies.js';
+export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.js';
+export {
+  asksDns,
+  describeUnanswered,
+  isSameOutcome,
+  LastAnswers,
+  type Lookup,
+  LookupCache,
+  MissingLookups,
+  type Resolver,
+  serviceName,
+  type Unanswered,
+} from './lookups.js';
+export { CurrentTemplate, Quarantine, type QuarantineData, type TemplateRun } from './quarantine.js';
+export { fetchLookup, renderWithLookups } from './render-with-lookups.js';
+export { nodeResolver } from './resolver.js';
+export { describeSkipped } from './skipped-keys.js';
+export type { TagNames } from './tag-names.js';
+export type { CompileOptions, TemplateEngine } from './template-engine.js';
+export type {
+  Dependencies,
+  KeyArgument,
+  KeyEntry,
+  KeyPath,
+  KeyView,
+  Listings,
+  ListLookup,
+  MisspelledField,
+  RefusedValue,
+  RenderContext,
+  RenderResult,
+  SkippedKey,
+  Template,
+  TemplateDisk,
+  Validation,
+} from './types.js';
+export { looksLikeVariable } from './variable-names.js';

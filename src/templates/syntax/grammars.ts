@@ -1,0 +1,39 @@
+import type { Syntax } from '../../lib/syntax/index.js';
+import { haproxy, haproxyList, haproxyMap } from './haproxy.js';
+import { json } from './json.js';
+import { nginx } from './nginx.js';
+import type { Grammar, Place } from './place.js';
+import { properties } from './properties.js';
+import { shell } from './shell.js';
+import { toml } from './toml.js';
+import { xml } from './xml.js';
+import { yaml } from './yaml.js';
+
+/** What some reader takes for a line break, and NUL, at which others stop reading. */
+const BREAKS = String.raw`\0\n\v\f\r\x85\u2028\u2029`;
+const LINE: Place = {
+  name: 'in a line',
+  refuses: [new RegExp(`[${BREAKS}]`)],
+  // The line breaks in these results are the encoder's own layout.
+  encoders: { toJson: [], toYaml: [], toTOML: [] },
+  takesStatements: true,
+};
+
+function uniform(harmless: RegExp, place: Place): Grammar {
+  return { harmless, lex: (text, assign) => assign(text.length, place) };
+}
+
+export const GRAMMARS: Readonly<Record<Syntax, Grammar>> = {
+  nginx,
+  haproxy,
+  'haproxy-map': haproxyMap,
+  'haproxy-list': haproxyList,
+  json,
+  yaml,
+  toml,
+  xml,
+  shell,
+  properties,
+  lines: uniform(new RegExp(`^[^${BREAKS}]*$`), LINE),
+  none: uniform(/^[^\0]*$/, { name: '', refuses: [] }),
+};

@@ -1,0 +1,145 @@
+import { tokenize } from '../../lib/syntax/index.js';
+import {
+  type Assign,
+  breaksHeader,
+  COMMENT,
+  findSyntax,
+  type Grammar,
+  lastSpace,
+  ONE_LINE,
+  otherEscape,
+  type Place,
+  patternLexer,
+  type Spot,
+  splitsWord,
+  type Test,
+  WORD_OR_ADDRESS,
+  withinQuotes,
+} from './place.js';
+
+/** The words before an argument that HAProxy reads as a log format, in which `%` begins a sample and `%%` is a `%`. */
+const BEFORE_FORMAT =
+  /(?:^| )(?:(?:set-header|add-header|hdr|replace-(?:pathq?|uri)) \S+|replace-(?:header|value) \S+ \S+|set-(?:pathq?|query|uri|method)|lf-string|(?:uri|body|send)-lf|set-var-fmt\(\S+|(?:error-)?log-format(?:-sd)?|unique-id-format|use_backend)$|^http-.* redirect (?:.* )?(?:location|prefix|scheme)$/;
+/** In the other arguments of an HTTP rule, `%` is known to be literal only in a `string` and in the condition. */
+const BEFORE_UNKNOWN =
+  /^http-(?:request|response|after-response) (?!(?:.* )?(?:string$|(?:if|unless)(?: |$)))/;
+
+/** How HAProxy goes on to read a word, after it has removed the quotes. */
+type Reading = 'literal' | 'format' | 'unknown' | 'call';
+const READINGS: Record<Reading, readonly Test[]> = {
+  literal: [],
+  format: [/%/],
+  unknown: [/%/],
+  // As in `hdr(NAME)`. The arguments have quotes and escapes of their own.
+  call: [/[,()"'\\\]]/],
+};
+
+const hexEscape = (char: string): string => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
+const ESCAPED = /[^\x20-\x7e\x80-\uffff]|["'\\]/g;
+
+function placeOf(quote: string, reading: Reading): Place {
+  const inWord = READINGS[reading];
+  const encoded = ({ text }: Spot): string =>
+    (reading === 'format' ? text.replaceAll('%', '%%') : text).replace(ESCAPED, (char) => {
+      const code = /["'\\]/.test(char) ? `\\${char}` : hexEscape(char);
+      return quote === "'" ? `'${code}'` : code;
+    });
+  const cannotHold = [/\0/, breaksHeader(), ...(reading === 'format' ? [] : inWord)];
+  if (quote !== '') {
+    const refuses = [quote === '"' ? /["$]|\\(?=[ #'\\tnrx]|$)/ : /'/, ...ONE_LINE, ...inWord];
+    const escapeQuoted = (spot: Spot): string =>
+      quote === '"' ? encoded(spot).replaceAll('$', '\\$') : encoded(spot);
+    return { name: 'between quotes', refuses, escape: escapeQuoted, cannotHold };
+  }
+  // An encoder's input may have had each `%` doubled.
+  const inEncoded = withinQuotes([
+    ...ONE_LINE,
+    (spot) => findSyntax(inWord, { ...spot, text: spot.text.replaceAll('%%', '') }),
+  ]);
+  const inDouble = [/\$/, otherEscape('"tnr'), inEncoded, breaksHeader(otherEscape('"t'))];
+  return {
+    name: 'outside of quotes',
+    refuses: [/["'#]|\\(?=[ \\tnrx]|$)/, ...ONE_LINE, splitsWord, ...inWord],
+    encoders: {
+      shquote: [inEncoded],
+      squote: [withinQuotes([/'/]), inEncoded],
+      quote: inDouble,
+      toJson: [/^[^"\d]/, ...inDouble],
+    },
+    escape: (spot) => encoded(spot).replace(/[ #]/g, '\\$&') || "''",
+    cannotHold,
+    takesStatements: true,
+  };
+}
+
+/** HAProxy rejects a line with more words. */
+const MAX_WORDS = 64;
+
+function readingAfter(words: readonly string[]): Reading {
+  const before = words.map((word) => word.replaceAll(' ', '_') || '_').join(' ');
+  if (BEFORE_FORMAT.test(before)) return 'format';
+  return BEFORE_UNKNOWN.test(before) ? 'unknown' : 'literal';
+}
+
+function lex(text: string, assign: Assign): void {
+  const places: Record<string, Place> = {};
+  for (let first = text.indexOf('\0'); first >= 0; ) {
+    const start = text.lastIndexOf('\n', first) + 1;
+    const end = text.indexOf('\n', first) + 1 || text.length + 1;
+    const line = text.slice(start, end - 1);
+    // The template's own `\x00` isn't a value.
+    const { words, quotes } = tokenize(line.replaceAll('\\x00', '\\x01'));
+    let at = -1;
+    let quotesBefore = 0;
+    for (const [index, word] of words.entries()) {
+      if (!word.includes('\0')) continue;
+      const ofWord = index < MAX_WORDS ? readingAfter(words.slice(0, index)) : 'unknown';
+      const hasCalls = /^[\w.,\0-]+\(|%\[/.test(word);
+      let reading = ofWord;
+      for (const [token] of word.matchAll(/[\0()]/g)) {
+        if (token !== '\0') {
+          reading = hasCalls && token === '(' ? 'call' : ofWord;
+          continue;
+        }
+        at = line.indexOf('\0', at + 1);
+        while ((quotes[quotesBefore] ?? at) < at) quotesBefore++;
+        const quote = quotesBefore % 2 === 0 ? '' : line.charAt(quotes[quotesBefore - 1] ?? 0);
+        places[quote + reading] ??= placeOf(quote, reading);
+        assign(start + at + 1, places[quote + reading] as Place);
+      }
+    }
+    assign(end, COMMENT);
+    first = text.indexOf('\0', end);
+  }
+}
+
+export const haproxy: Grammar = { harmless: WORD_OR_ADDRESS, lex };
+
+/** Finds the start of a value that HAProxy drops or takes for a comment, if the text before it matches `start`. */
+function dropped(start: RegExp, syntax: RegExp): Test {
+  return ({ text, before }) => (start.test(before) ? syntax.exec(text)?.[0] : undefined);
+}
+const START_OF_LINE = dropped(/^[ \t\0]*$/, /^[ \t#]/);
+
+export const haproxyMap: Grammar = {
+  harmless: WORD_OR_ADDRESS,
+  lex: patternLexer(
+    {
+      name: "in a map's value",
+      refuses: [...ONE_LINE, dropped(/^\s*\S+[ \t][ \t\0]*$/, /^[ \t]/), lastSpace(/^[ \t\0]*$/)],
+    },
+    /^[ \t]*(?:(#.*)|(\S+))/gm,
+    COMMENT,
+    { name: "in a map's key", refuses: [/[ \t]/, ...ONE_LINE, START_OF_LINE], takesStatements: true },
+  ),
+};
+
+const PATTERN: Place = {
+  name: 'in a list of patterns',
+  refuses: [...ONE_LINE, START_OF_LINE],
+  takesStatements: true,
+};
+export const haproxyList: Grammar = {
+  harmless: WORD_OR_ADDRESS,
+  lex: (text, assign) => assign(text.length, PATTERN),
+};

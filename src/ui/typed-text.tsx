@@ -1,0 +1,35 @@
+// Protects what the user has typed but not saved. It may be a secret, so it is only kept in memory.
+
+import { type Signal, signal } from '@preact/signals';
+import { useLayoutEffect, useMemo } from 'preact/hooks';
+import { session } from './state.js';
+
+/** Marks its place in the page as having typed text, for as long as it is rendered. */
+export function TypedText() {
+  return <span hidden data-typed />;
+}
+
+export function hasTypedText(scope: ParentNode = document): boolean {
+  return scope.querySelector('[data-typed]') !== null;
+}
+
+/** Asks the user if there is typed text. Returns whether the scope may be closed. */
+export function mayDiscard(scope: ParentNode = document): boolean {
+  return !hasTypedText(scope) || confirm('Discard what you have typed?');
+}
+
+/** The state of the forms that an expired session has closed. Another user gets a newly loaded page. */
+const suspended = new Map<string, Signal<unknown>>();
+
+/** Like `useSignal`, but if the session expires, the next component with this `id` continues with the value. */
+export function useDraft<Value>(id: string, initial: Value): Signal<Value> {
+  const draft = useMemo(() => (suspended.get(id) as Signal<Value> | undefined) ?? signal(initial), []);
+  useLayoutEffect(() => {
+    suspended.delete(id);
+    return () => {
+      const current = session.peek();
+      if (current?.isAuthEnabled && current.user === undefined) suspended.set(id, draft);
+    };
+  }, [id]);
+  return draft;
+}

@@ -1,0 +1,18 @@
+import type { Target } from '../targets.js';
+
+/** What a command that waits was asked to prove. */
+export interface Question {
+  /** The target whose keys the command writes. Without one, the command judges all targets. */
+  readonly target?: Target;
+  /** The key that the command writes, without the target's prefix. */
+  readonly key?: string;
+  /** Whether a key gets another value, so that the answer comes from a new attempt. */
+  readonly isChange: boolean;
+  readonly isStrict: boolean;
+  readonly isDrain: boolean;
+  /** Whether the command has `--check=false`. */
+  readonly isForced?: boolean;
+  readonly removesLastServer?: boolean;
+}
+
+export const covers = (question: Question, target: Target): boolean => (question.target ?? target) === target;

@@ -1,0 +1,19 @@
+import { describe, test } from 'vitest';
+import { expectServerToStayRemoved, rebuildIn, restartIn } from '../../e2e/operations/emergency-edit.js';
+import { LAN_TEST_TIMEOUT_MS } from '../../e2e/operations/lan.js';
+import { canEnterMachine } from '../../support/new-machine.js';
+import { peer } from '../../support/peers.js';
+
+describe.skipIf(!canEnterMachine() || peer('nginx') === undefined)(
+  'docs/how-to/recover.md: a server that was removed by hand stays removed',
+  { timeout: LAN_TEST_TIMEOUT_MS },
+  () => {
+    test.each(['abc', 'acb', 'bac', 'bca', 'cab', 'cba'])('when the members start in the order %s', (order) =>
+      expectServerToStayRemoved(restartIn(order.split('')), '--check'),
+    );
+
+    test.each(['bc', 'cb'])('when the cluster is rebuilt in the order %s', (order) =>
+      expectServerToStayRemoved(rebuildIn(order.split(''))),
+    );
+  },
+);

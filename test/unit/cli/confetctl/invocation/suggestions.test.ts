@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import type { Invocation } from '../../../../../src/cli/confetctl/invocation/command.js';
+import { GLOBAL_FLAGS } from '../../../../../src/cli/confetctl/invocation/globals.js';
+import { stepLines, storeConnection } from '../../../../../src/cli/confetctl/invocation/suggestions.js';
+import { parseFlags, resolveSettings } from '../../../../../src/lib/flags/index.js';
+
+test.each([
+  ['al:pw', { command: 'retry' }, 'Do it (as root, or a user who may write all keys of the file or hook):'],
+  ['al', { command: 'retry', hosts: 'a' }, 'Do it (as root, or a user whose role allows it):'],
+  ['al', { command: 'rollout resume' }, 'Do it (as root, or a user whose role allows it):'],
+  ['al', { command: 'rollback' }, 'Do it:'],
+  ['al', {}, 'Do it.'],
+  ['root:pw', { command: 'retry' }, 'Do it:'],
+  ['', { command: 'retry' }, 'Do it:'],
+])('for the user "%s", the step %o says who may take it', (user, step, expected) => {
+  const { values } = resolveSettings(GLOBAL_FLAGS, parseFlags(GLOBAL_FLAGS, []));
+  const connection = storeConnection({
+    globals: { ...values, user },
+    deps: { env: {} } as Invocation['deps'],
+  });
+  expect(stepLines([{ text: 'Do it', ...step }], connection, '')[0]).toBe(expected);
+});

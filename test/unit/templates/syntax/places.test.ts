@@ -1,0 +1,143 @@
+import { describe, expect, test } from 'vitest';
+import type { Syntax } from '../../../../src/lib/syntax/index.js';
+import { outcome, REFUSED } from './support.js';
+
+/** A template with one tag, the values that it prints unchanged, and those that it refuses. */
+type Row = readonly [Syntax, template: string, passes: readonly string[], refused: readonly string[]];
+
+const ROWS: readonly Row[] = [
+  [
+    'nginx',
+    'a {{V}};',
+    ['1m', 'a b', 'a\nb', String.raw`\.(css|js)$`, 'a#b', 'a"b', '[::1]', ''],
+    ['1m; b', 'a {', '"a"', 'a #b', '}', '$host', 'a\\', 'a\\n', 'a\x01'],
+  ],
+  ['nginx', 'a x={{V}};', ['1', ' b'], ['1 down']],
+  ['nginx', 'a "{{V}}";', ['a;b {', String.raw`\d{4}`, "it's"], ['a"', '$a', 'a\\', 'a\nb']],
+  ['nginx', "a '{{V}}';", ['a"'], ["a'"]],
+  ['nginx', '# {{V}}\na;', ['a; "'], ['a\nb']],
+  ['nginx', 'a_by_lua_block { x("{{V}}") } b;', ['$a }'], ['"', '\\']],
+  ['nginx', 'a_by_lua_block { x({{V}}) }', ['12'], ['f()', 'a b']],
+  ['nginx', 'a_by_lua_block { x([[{{V}}]]) }', ['"'], [']]']],
+  ['nginx', 'a_by_lua_block { x("}") } b {{V}};', ['(a)'], ['a;']],
+  ['haproxy', 'server a {{V}} check', ['a b', 'a;{', '$a', '5%'], ['a\nb', '"', "'", 'a#', 'a\\']],
+  ['haproxy', 'a "{{V}}"', ["a #'"], ['"', '$a', '\\n']],
+  ['haproxy', "a '{{V}}'", ['"$a\\'], ["'"]],
+  ['haproxy', 'http-request set-header A {{V}}', ['a!'], ['%[src]']],
+  ['haproxy', 'http-request deny if { path {{V}} }', ['/a%20b'], ['#']],
+  ['haproxy', 'http-request set-var(txn.a) str({{V}})', ['a!'], ['a),lower(']],
+  ['haproxy-map', '{{V}} b', ['a#'], ['a b', '#a']],
+  ['haproxy-map', 'a {{V}}', ['b #"c'], ['b\nc d', ' b']],
+  ['haproxy-list', '/{{V}}', ['a b#'], ['a\nb']],
+  ['json', '{"a": "{{V}}"}', ["a: 'b'"], ['"', '\\', '\t', 'a\nb']],
+  ['json', '{"a": {{V}}}', ['1', '-1.5', 'null', '{"b":\n1}', '"a"'], ['a', '007', '1, "b": 2', '10.0.0.1']],
+  ['json', '[{{V}}]', ['1, 2', '"a", "b"'], ['1], [2']],
+  [
+    'yaml',
+    'a: {{V}}',
+    ['a#b', 'a b', 'http://a', '-1', 'a,[b]', "['a', 'b']", ''],
+    ['a #b', 'a: b', 'a:', '*a', '"a"', '- a', '[::1]:80', 'a\nb', 'a '],
+  ],
+  ['yaml', '- host:{{V}}', ['80'], ['', ' a']],
+  ['yaml', 'a: [b, {{V}}]', ['a b'], ['a,b', 'a]', '{a']],
+  ['yaml', '{"a":{{V}}}', ['1'], ['"a']],
+  ['yaml', 'a: "{{V}}"', ["a #'"], ['"', '\\']],
+  ['yaml', "a: '{{V}}'", ['"\\'], ["'"]],
+  ['yaml', 'a: it\'s\n  "{{V}}"', ['"'], ['a: b']],
+  ['yaml', 'a: |\n  {{V}}\nb: 1', ['a: "b #c'], ['a\nb', 'a\n  b', ' a']],
+  ['yaml', 'a: |\n  x\nb: x{{V}}', ['"'], ['a #b']],
+  ['toml', 'a = "{{V}}"', ["a #'"], ['"', '\\']],
+  ['toml', "a = '''{{V}}'''", ['a\n"b\\'], ["'"]],
+  ['toml', 'a = {{V}}', ['1.5', '2027-01-05', "['a']", '"a"'], ['a', '1 #', '1\nb = 2']],
+  ['toml', '[a.{{V}}]', ['b-c'], ['b.c', 'b]']],
+  ['xml', '<a>{{V}}</a>', ['"a"\nb >'], ['<', '&amp;', ']]>']],
+  ['xml', '<a b="{{V}}"/>', ["'>"], ['"', '<', '\t']],
+  ['xml', '<!-- {{V}} -->', ['<&'], ['-->']],
+  ['xml', '<a><![CDATA[{{V}}]]></a>', ['<&'], [']]>']],
+  ['shell', 'A={{V}}', ['a@b%+=:,./_-'], ['a;b', 'a b', '$a', '~', '*', 'a\nb']],
+  ['shell', 'run {{V}}', ['a b'], ['a|b']],
+  ['shell', 'A="{{V}}"', ["a; '\n\\d"], ['"', '$a', '`', 'a\\']],
+  ['shell', "A='{{V}}'", ['"$a\\'], ["'"]],
+  ['shell', 'A="$(run {{V}})"', ['a'], ['a;b']],
+  ['shell', 'cat <<END\n{{V}}\nEND\n', ['a; "b"\nc'], ['END', 'a\nEND\nb', '$a']],
+  ['properties', 'a={{V}}', ['a=b #c'], ['a\\b', ' a', 'a\nb']],
+  ['properties', '{{V}}=b', ['a.b'], ['a b', 'a:b', '#a']],
+  ['lines', 'a {{V}}', ['"; $a {\\'], ['a\nb', 'a\rb']],
+  ['none', 'a {{V}}', ['";\n\0'], []],
+];
+
+/** A template, a value, and the text with `escape`. */
+const ESCAPED: readonly (readonly [Syntax, string, string, string])[] = [
+  ['nginx', 'a {{escape V}};', '1m', 'a 1m;'],
+  ['nginx', 'a {{escape V}};', 'a; "b"\n.', String.raw`a "a; \"b\"\n.";`],
+  ['nginx', 'a {{escape V}};', '', 'a "";'],
+  ['nginx', "a '{{escape V}}';", "it's", String.raw`a 'it\'s';`],
+  ['nginx', 'a {{escape V}};', '$host', REFUSED],
+  ['nginx', 'a x={{escape V}};', 'a;', REFUSED],
+  ['nginx', 'add_header A {{escape V}};', 'a\r\nB: c', REFUSED],
+  ['haproxy', 'a {{escape V}}', "a #'", String.raw`a a\ \#\'`],
+  [
+    'haproxy',
+    'http-request set-header A "{{escape V}}"',
+    '$5%',
+    String.raw`http-request set-header A "\$5%%"`,
+  ],
+  ['json', '[{{escape V}}]', '1', '["1"]'],
+  ['json', '["{{escape V}}"]', 'say "hi"', String.raw`["say \"hi\""]`],
+  ['yaml', 'a: {{escape V}}', '0123', 'a: "0123"'],
+  ['yaml', "a: '{{escape V}}'", "it's", "a: 'it''s'"],
+  ['yaml', 'a: |\n  {{escape V}}', 'a\n b', 'a: |\n  a\n   b'],
+  ['yaml', 'a: x{{escape V}}', ' #', REFUSED],
+  ['toml', '{{escape V}} = {{escape V}}', 'a.b', '"a.b" = "a.b"'],
+  ['xml', '<a b="{{escape V}}">{{escape V}}</a>', '<"', '<a b="&lt;&#34;">&lt;"</a>'],
+  ['shell', 'A={{escape V}}', "a;'", String.raw`A='a;'\'''`],
+  ['shell', 'A="{{escape V}}"', '$a', String.raw`A="\$a"`],
+  ['properties', '{{escape V}}={{escape V}}', ' a=\\é', String.raw`\ a\=\\\u00e9=\ a=\\\u00e9`],
+  ['lines', 'a {{escape V}}', '"', 'a "'],
+  ['lines', 'a {{escape V}}', 'a\nb', REFUSED],
+  // An encoder counts only where it suits the place.
+  ['nginx', 'a {{quote V}};', 'a;"', String.raw`a "a;\"";`],
+  ['nginx', 'a "{{quote V}}";', 'a;', REFUSED],
+  ['nginx', 'a {{quote V}};', '$a', REFUSED],
+  ['shell', 'A={{quote V}}', '$a', REFUSED],
+  ['shell', 'A={{shquote V}}', '$a', "A='$a'"],
+  ['haproxy', 'http-request set-header A {{shquote V}}', '%a', REFUSED],
+  [
+    'haproxy',
+    'http-request set-header A {{shquote (replace V "%" "%%" -1)}}',
+    '%a',
+    "http-request set-header A '%%a'",
+  ],
+  ['yaml', 'a: {{toJson V}}', 'a #b', 'a: "a #b"'],
+  ['yaml', 'a: {{toYaml (dict "b" V)}}', '1', REFUSED],
+  ['yaml', 'a:{{nindent 2 (toYaml (dict "b" V "c" 1))}}', 'x', 'a:\n  b: x\n  c: 1'],
+  ['yaml', 'a: |\n{{indent 2 V}}', 'a\n b', 'a: |\n  a\n   b'],
+  ['xml', '<a>{{html V}}</a>', '<', '<a>&lt;</a>'],
+  ['json', '[{{squote V}}]', 'a', REFUSED],
+];
+
+describe.each(['go', 'handlebars'] as const)('%s', (language) => {
+  // Handlebars would read three closing braces as one token.
+  const adapt = (template: string): string => template.replace('}}}', '}}{{print "}"}}');
+
+  test.each(ROWS)('%s: %j', async (syntax, template, passes, refused) => {
+    for (const value of passes)
+      expect(await outcome(language, syntax, adapt(template), value)).toBe(
+        template.replace('{{V}}', () => value),
+      );
+    for (const value of refused)
+      expect(await outcome(language, syntax, adapt(template), value), value).toBe(REFUSED);
+  });
+
+  test.each(ESCAPED)('%s: %j with %j', async (syntax, template, value, expected) => {
+    expect(await outcome(language, syntax, template, value)).toBe(expected);
+  });
+
+  test("values that touch can't form syntax together", async () => {
+    const keys = { '/w': '{a}' };
+    expect(await outcome(language, 'nginx', 'a "{{V}}{{getv "/w"}}";', '$', { keys })).toBe(REFUSED);
+    expect(await outcome(language, 'yaml', 'a: x{{V}}{{getv "/w"}}', ' ', { keys: { '/w': '#' } })).toBe(
+      REFUSED,
+    );
+  });
+});
