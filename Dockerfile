@@ -1,10 +1,10 @@
 # docker build -t confetd . && docker run -v confetd:/var/lib/confetd confetd
 # See docs/how-to/containers.md. The image is for the architecture of the machine that builds it.
-FROM node:24-bookworm AS build
+FROM node:26-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends patchelf
 WORKDIR /confetd
 COPY package.json package-lock.json ./
-RUN npm ci
+RUN npm ci --ignore-scripts
 COPY . .
 RUN npm run executable && packaging/executable/portable out/confetd /portable
 

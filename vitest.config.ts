@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { defineConfig } from 'vitest/config';
 
-// Node.js 20 reads these certificates at every start, which takes longer than starting without them. Only npm needs them.
+// Reading these certificates would slow down each process. Only npm needs them.
 process.env.TEST_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
 
@@ -18,7 +18,7 @@ process.env.TEST_WORKERS ??= String(availableParallelism() + 1);
 const SLOW_UNIT = 'test/unit/**/*.slow.test.ts';
 const ALONE = 'test/{e2e,compat}/**/*.alone.*test.ts';
 
-/** The patterns of --exclude, which Vitest 4.1 doesn't apply to a project that has an `exclude` of its own. */
+/** The patterns of --exclude, which Vitest doesn't apply to a project that has an `exclude` of its own. */
 const { exclude: excluded = [] } = parseArgs({
   options: { exclude: { type: 'string', multiple: true } },
   strict: false,
@@ -41,7 +41,7 @@ export default defineConfig({
     expect: { poll: { timeout: 30_000 } },
     pool: 'forks',
     // Keeps the compiled modules for the next run.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     // Many tests make much garbage.
     execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
     setupFiles: ['test/support/runner/before-file.ts'],

@@ -28,7 +28,7 @@ tests() {
   local name=$1
   shift
   # For the command that repeats a failed file.
-  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|NPM_NODE|TIMING)=/p' | sort >"$REPORTS/$name.env"
+  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|OLDEST_NODE|TIMING)=/p' | sort >"$REPORTS/$name.env"
   [ "$(command -v node)" = "$MACHINE_NODE" ] || echo "PATH=$(dirname "$(command -v node)"):\$PATH" >>"$REPORTS/$name.env"
   step "$name" npx vitest run --outputFile.json="$REPORTS/$name.json" "$@"
 }
@@ -38,14 +38,10 @@ build() {
   step build npm run --silent build
 }
 
-# with_executable COMMAND…: runs the command on the Node.js of out/confetd, and has its tests start that executable. Tests
-# that need the npm package start it with this machine's Node.js.
+# with_executable COMMAND…: has the command's tests start out/confetd instead of the npm package.
 with_executable() {
   ln -sf confetd out/confetctl
-  # Unlike the copy in the cache, which is in root's home directory, every account can run this one.
-  local runtime
-  runtime=$PWD/packaging/runtime/node_modules/node-linux-$(node -p process.arch)/bin
-  TEST_EXECUTABLE=$PWD/out/confetd TEST_NPM_NODE=$MACHINE_NODE PATH=$runtime:$PATH "$@"
+  TEST_EXECUTABLE=$PWD/out/confetd "$@"
 }
 
 # Debian's packages that the unit tests use.
@@ -93,8 +89,8 @@ install_etcd() {
 }
 
 install_nodes() {
-  TEST_NODES=$(test/support/peers/nodes.sh)
-  export TEST_NODES
+  NODES=$(test/support/peers/nodes.sh)
+  export TEST_OLDEST_NODE=$NODES/oldest/bin/node
 }
 
 # Installs the programs that all tests use. Needs Go and micromamba.

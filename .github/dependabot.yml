@@ -18,9 +18,6 @@ updates:
       # The types are those of the oldest supported Node.js.
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']
-      # Version 2 needs Node.js 22: see docs/decisions/0002.
-      - dependency-name: '@photostructure/sqlite'
-        update-types: ['version-update:semver-major']
 
   # The Node.js in the executable, and with it OpenSSL and SQLite. `npm audit` doesn't know their advisories.
   - package-ecosystem: npm

@@ -197,7 +197,7 @@ async function main(args: readonly string[]): Promise<void> {
   }
 }
 
-// Node.js 20 would read these certificates at each start, which takes it 55 ms, and no program here needs them.
+// Node.js would read these certificates, which takes time, and no program here needs them.
 delete process.env.NODE_EXTRA_CA_CERTS;
 // A daemon that is killed leaves its socket behind.
 process.env.CONFETD_RUNTIME_DIR = await makeDirectory('sockets');

@@ -1,5 +1,6 @@
 // Loaded before the benchmark.
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
+import { load, resolve } from './typescript.mjs';
 
 process.setSourceMapsEnabled(true);
-register('./typescript.mjs', import.meta.url);
+registerHooks({ resolve, load });

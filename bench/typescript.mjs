@@ -15,7 +15,7 @@ export function load(url, context, next) {
   const path = url.startsWith('file:') ? fileURLToPath(url) : '';
   if (!path.endsWith('.ts')) return next(url, context);
   const { code, map, errors } = transformSync(path, readFileSync(path, 'utf8'), {
-    target: 'node20',
+    target: 'node26',
     sourcemap: true,
   });
   if (errors.length > 0) throw errors[0];

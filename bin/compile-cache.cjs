@@ -27,7 +27,4 @@ function privateDirectory() {
 }
 
 const directory = privateDirectory();
-if (directory !== undefined) {
-  if (enableCompileCache === undefined) require('./compile-cache-node20.cjs').enable(directory);
-  else enableCompileCache(directory);
-}
+if (directory !== undefined) enableCompileCache(directory);

@@ -70,10 +70,8 @@ jobs:
     timeout-minutes: ${{ matrix.script == 'run' && 120 || 360 }}
     # The tests use the services of Debian 12. They create namespaces and boot systemd, which needs a privileged
     # container, and mount overlays, which can't be stacked on the container's own.
-    # The image's Node.js runs the README's commands and the npm package. The scripts install Node.js 26, on which
-    # .ci/run runs all other tests, with the executable: see "Tests" in docs/CONTRIBUTING.md.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /tmp --volume /cache
       env:
         XDG_CACHE_HOME: /cache

@@ -14,7 +14,7 @@ jobs:
     permissions:
       contents: read
     # The oldest Debian that the package supports.
-    container: node:20-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v4
         with:

@@ -45,7 +45,7 @@ export class PacedPuts {
 
   async #run(): Promise<void> {
     const began = performance.now();
-    for (let sequence = 0; !this.#stopped && this.#failure === undefined; ) {
+    for (let sequence = 0; !this.#stopped && this.#failure === undefined;) {
       const due = ((performance.now() - began) / 1000) * this.#perSecond;
       // After a stall of this process, don't make up for all missed calls at once.
       for (let burst = 0; sequence < due; sequence++) if (burst++ < 20) this.#put(sequence);

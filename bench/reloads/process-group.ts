@@ -78,7 +78,7 @@ export function processorMs(pids: readonly (number | undefined)[]): number {
 
 /** Waits until these processes and their descendants no longer use the processor. */
 export async function untilIdle(pids: readonly (number | undefined)[]): Promise<void> {
-  for (const deadline = performance.now() + IDLE.timeoutMs; performance.now() < deadline; ) {
+  for (const deadline = performance.now() + IDLE.timeoutMs; performance.now() < deadline;) {
     const before = processorMs(pids);
     await sleep(IDLE.forMs);
     if (Math.abs(processorMs(pids) - before) <= IDLE.usedMs) return;

@@ -35,7 +35,7 @@ async function startReference(
   let newest = '';
   const nextList = async (): Promise<string> => {
     // The script also repeats a list that hasn't changed.
-    for (const previous = newest; newest === previous; ) newest = String((await lines.next()).value);
+    for (const previous = newest; newest === previous;) newest = String((await lines.next()).value);
     return newest;
   };
   const writeAndCheck = async (list: string): Promise<void> => {

@@ -50,7 +50,7 @@ export class ReadLoops {
     this.#loops.add(loop);
     /** Undefined while the store isn't connected. */
     let description: string | undefined;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const requests = this.#requests.count;
       try {
         const result = await reader.read();

@@ -1,16 +1,9 @@
-/** Like `Map.groupBy`, which Node.js 20 lacks. The groups, and the items of each, keep their order. */
+/** `Map.groupBy`, with a type which says that no group is empty. */
 export function groupBy<Item, Key>(
   items: Iterable<Item>,
   keyOf: (item: Item) => Key,
 ): ReadonlyMap<Key, readonly [Item, ...Item[]]> {
-  const groups = new Map<Key, [Item, ...Item[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
+  return Map.groupBy(items, keyOf) as Map<Key, [Item, ...Item[]]>;
 }
 
 /** The groups of {@link groupBy}, without their keys. */

@@ -62,8 +62,3 @@ export function loadPackage<Name extends keyof LazyPackages>(name: Name): LazyPa
   if (!import.meta.filename.endsWith('.cjs')) return createRequire(import.meta.url)(name);
   return require(`./package-${name.split('/')[0]}.cjs`);
 }
-
-declare module 'node:sea' {
-  /** Since Node.js 22.20, so the types for version 20 lack it. */
-  function getAssetKeys(): string[];
-}

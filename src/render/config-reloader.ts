@@ -101,7 +101,7 @@ export class ConfigReloader {
    */
   async catchUpWithDisk(signal: AbortSignal): Promise<number | undefined> {
     const { confdir, watchFiles, clock } = this.#deps;
-    for (let previous = ''; !signal.aborted && !this.#deps.closing.aborted; ) {
+    for (let previous = ''; !signal.aborted && !this.#deps.closing.aborted;) {
       const onDisk = watchFiles ? await confdir.digest() : undefined;
       await unlessAborted(this.#loadMutex.idle(), signal);
       if (signal.aborted) break;

@@ -39,7 +39,7 @@ export async function listDirectory(
   from = range.key,
 ): Promise<TreePage> {
   const entries: TreeEntry[] = [];
-  for (let next = from; entries.length <= PAGE_SIZE; ) {
+  for (let next = from; entries.length <= PAGE_SIZE;) {
     const { pairs, hasMore } = await readRange({ key: next, end: range.end }, LIST_BATCH_SIZE, true);
     for (const { key } of pairs) {
       const slash = key.indexOf('/', directory.length);
@@ -146,7 +146,7 @@ async function* scanRanges(
 ): AsyncGenerator<readonly KeyValue[], void> {
   let limit = keysOnly ? SEARCH_BATCH_SIZE : PAGE_SIZE;
   for (const { key, end } of ranges) {
-    for (let next = key, hasMore = true; hasMore; ) {
+    for (let next = key, hasMore = true; hasMore;) {
       const batch = await readRange({ key: next, end }, end === '' ? 1 : limit, keysOnly);
       yield batch.pairs;
       const last = batch.pairs.at(-1)?.key;

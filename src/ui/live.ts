@@ -69,7 +69,7 @@ export async function loadOlderChanges(): Promise<boolean> {
  * failure.
  */
 export async function maintainConnection(): Promise<never> {
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     const attempt = new AbortController();
     abortAttempt = () => attempt.abort();
     try {
@@ -209,7 +209,7 @@ class LiveConnection {
 
   /** Applies the changes after a revision: from a watch, or by reading again while this tab must do without one. */
   async #follow(access: Access, loadedRevision: number): Promise<void> {
-    for (let revision = loadedRevision; ; ) {
+    for (let revision = loadedRevision; ;) {
       const toggled = new AbortController();
       const signal = AbortSignal.any([this.#signal, toggled.signal]);
       if (SHARES_CONNECTIONS)

@@ -48,7 +48,7 @@ export async function save(writes: readonly KeyWrite[], options: SaveOptions): P
     if (!isUnanswered(error)) throw error;
   }
   options.onUnknown();
-  for (let answers = 0; ; ) {
+  for (let answers = 0; ;) {
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     if (options.signal.aborted) return undefined;
     try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Disk, type DiskFile, readFile } from '../../src/lib/io/disk.js';
 import { Prng } from '../../src/store/raft/prng.js';
@@ -225,7 +225,7 @@ describe('SimDisk', () => {
       return (await readFile(disk, '/d/f')).toString('hex');
     };
     await fc.assert(
-      fc.asyncProperty(fc.nat(), async (seed) => {
+      fc.property(fc.nat(), async (seed) => {
         expect(await run(seed)).toBe(await run(seed));
       }),
       { numRuns: 20 },

@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process';
-import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { NIGHTLY, SEED } from '../support/nightly.js';
@@ -34,8 +33,7 @@ const TIMEOUT_MS = 3 * 3_600_000;
 const run = promisify(execFile);
 const ROOT = new URL('../../', import.meta.url).pathname;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
-/** The newest Node.js with a larger young generation needs 40% less time than Node.js 20, for the same traces. */
-const NODE = process.env.TEST_NODES?.split(delimiter).at(-1) || process.execPath;
+/** A larger young generation saves time, for the same traces. */
 const NODE_FLAGS = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
 
 async function compile(): Promise<void> {
@@ -45,7 +43,7 @@ async function compile(): Promise<void> {
 /** Runs the simulator like `npm run sim`, on all cores. The output contains the lines of failing seeds. */
 async function simulate(...args: readonly string[]): Promise<{ output: string; failed: boolean }> {
   try {
-    const { stdout } = await run(NODE, [...NODE_FLAGS, 'dist/.sim/main.js', ...args], {
+    const { stdout } = await run(process.execPath, [...NODE_FLAGS, 'dist/.sim/main.js', ...args], {
       cwd: ROOT,
       maxBuffer: MAX_OUTPUT_BYTES,
     });

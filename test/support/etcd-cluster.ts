@@ -108,7 +108,7 @@ export class EtcdMember {
   }
 
   async healthy(): Promise<void> {
-    for (const until = Date.now() + 60_000; Date.now() < until; ) {
+    for (const until = Date.now() + 60_000; Date.now() < until;) {
       const healthy = await fetch(`http://${this.endpoint}/health`, { signal: AbortSignal.timeout(1_000) })
         .then(async (response) => response.ok && (await response.text()).includes('"true"'))
         .catch(() => false);

@@ -60,7 +60,7 @@ export class FaultyDisk {
   recorded(): DiskOperation[] {
     const trace = readFileSync(join(this.#control, 'trace'));
     const operations: DiskOperation[] = [];
-    for (let at = 0; at < trace.length; ) {
+    for (let at = 0; at < trace.length;) {
       const dataAt = trace.indexOf('\n', at) + 1;
       const [kind = '', offset, length, ...path] = trace.toString('utf8', at, dataAt - 1).split(' ');
       at = dataAt + Number(length);

@@ -15,7 +15,7 @@ import {
   withArguments,
   writeFiles,
 } from './daemon.js';
-import { CONFETCTL, CONFETD, type CommandLine, NPM_NODE } from './programs.js';
+import { CONFETCTL, CONFETD, type CommandLine } from './programs.js';
 
 const ARCHIVES = 'test/support/fixtures/versions';
 
@@ -237,7 +237,7 @@ async function saveCluster(build: Build): Promise<string> {
 
 /** Has the build in `directory` write the archives `NAME*.tar.br`. Fails rather than replace one. */
 export async function saveVersion(directory: string, name: string): Promise<void> {
-  const program = (file: string): CommandLine => [NPM_NODE, resolve(directory, 'bin', file)];
+  const program = (file: string): CommandLine => [process.execPath, resolve(directory, 'bin', file)];
   const build = { confetd: program('confetd.cjs'), confetctl: program('confetctl.cjs') };
   const cwds = {
     single: await saveSingle(build),

@@ -158,7 +158,7 @@ const ENVIRONMENT = section(
     ['NODE_EXTRA_CA_CERTS', 'additional CAs for connections without a configured CA'],
     [
       'SSL_CERT_FILE, SSL_CERT_DIR',
-      "the host's CAs, by default in /etc/ssl/certs, which are read once. Without a configured CA, they verify endpoints, backends and webhooks, but never peers or clients. The npm package needs Node.js 22.15 for this",
+      "the host's CAs, by default in /etc/ssl/certs, which are read once. Without a configured CA, they verify endpoints, backends and webhooks, but never peers or clients",
     ],
     [
       'UV_THREADPOOL_SIZE',

@@ -250,7 +250,7 @@ class FeedSubscription implements FeedSink {
       ...slashlessRanges(this.#subtrees),
     ].entries()) {
       if (index % RANGES_PER_ITERATION === RANGES_PER_ITERATION - 1) await clock.yield();
-      for (let { key } = range; ; ) {
+      for (let { key } = range; ;) {
         if (this.#closed) return;
         const page = await this.#feed.page({ key, end: range.end }, revision, limit);
         // All later pages are read at the revision of the first one.

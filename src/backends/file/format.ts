@@ -64,7 +64,7 @@ function nestedForm(keys: ReadonlyMap<string, string>): Collection {
 
   /** The entries of the sorted keys from `start` up to `end`, whose first `offset` characters name their directory. */
   function* entriesOf(start: number, end: number, offset: number): Generator<Entry, void> {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const first = at++;
       const key = sorted[first] ?? '';
       const path = key.slice(0, key.indexOf('/', offset) + 1);

@@ -112,7 +112,7 @@ export class VaultSession {
     const { timing } = this.#spec;
     let renewed = { tokenCount: 0, ttlMs: 0 };
     await this.#tokenChanges.after(0, signal);
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const tokenCount = this.#tokenChanges.count;
       let delayMs: number;
       try {

@@ -1,9 +1,8 @@
 import * as v from 'valibot';
 import {
   isRecord,
-  parseJson,
+  parseWithLongIntegers,
   stringifyWithLongIntegers,
-  withLongIntegers,
   withoutUserinfo,
 } from '../../lib/text/index.js';
 import { isWithin } from '../denials.js';
@@ -374,8 +373,7 @@ function errorsOf(results: SubtreeResults): readonly SubtreeError[] {
 
 /** Returns the fields of a secret, in which long whole numbers keep their digits. */
 function parseSecret(mount: Mount, { text }: NodeResponse): Readonly<Record<string, unknown>> | undefined {
-  const parsed = parseJson(text);
-  const body = parsed === undefined ? undefined : withLongIntegers(text, parsed);
+  const body = parseWithLongIntegers(text);
   if (mount.version === 2 && mount.isRaw !== true)
     return v.is(KV2_READ_RESPONSE, body) ? body.data.data : undefined;
   return v.is(READ_RESPONSE, body) ? body.data : undefined;

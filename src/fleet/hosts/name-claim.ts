@@ -79,7 +79,7 @@ export class NameClaim {
   /** Holds a name until the signal aborts. Never rejects. */
   async run(listener: NameClaimListener, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#deps;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const startMs = clock.monotonicMs();
       const before = this.#name;
       let isRejected = false;

@@ -191,7 +191,7 @@ export class HostReporter {
     const { clock, random } = this.#deps;
     const refreshMs = Math.min(REFRESH_MS, this.#options.ttlMs / 3);
     let refreshAtMs = clock.monotonicMs() + refreshMs;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const wakeAtMs = Math.min(refreshAtMs, this.#pollAtMs - COALESCE_MS);
       await sleep(clock, wakeAtMs - clock.monotonicMs(), this.#changed.signal);
       if (wakeAtMs < refreshAtMs) this.changed();

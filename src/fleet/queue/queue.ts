@@ -88,7 +88,7 @@ class QueueEntry {
 
   async run(): Promise<Slot | undefined> {
     const { clock, random } = this.#deps;
-    for (let failures = 0; this.#isWanted; ) {
+    for (let failures = 0; this.#isWanted;) {
       try {
         const slot = await this.#step();
         if (slot !== undefined && this.#isWanted) return slot;

@@ -22,7 +22,7 @@ interface HealthOptions {
 export async function watchHealth(options: HealthOptions, signal: AbortSignal): Promise<void> {
   const { check, intervalMs, clock, onChange } = options;
   let lastReported: string | undefined = '';
-  for (let failures = 0; !signal.aborted; ) {
+  for (let failures = 0; !signal.aborted;) {
     const startMs = clock.monotonicMs();
     const error = await check();
     if (signal.aborted) return;

@@ -106,7 +106,7 @@ export class Registration {
 
   async #run(): Promise<void> {
     const { random } = this.#deps;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const isWanted = this.#isWanted;
       let delayMs: number;
       try {

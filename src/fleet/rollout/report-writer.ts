@@ -69,7 +69,7 @@ export class ReportWriter {
 
   async #run(): Promise<void> {
     const { api, clock, random, log } = this.#deps;
-    for (let failures = 0; this.#report !== undefined; ) {
+    for (let failures = 0; this.#report !== undefined;) {
       const [report, isLast] = [this.#report, this.#isClosed];
       this.#backoff = new AbortController();
       const isWritten = await this.#attempt(report).catch((error: unknown) => {

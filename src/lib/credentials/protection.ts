@@ -47,7 +47,7 @@ function protectionOf(credentials: readonly Credential[], passed: readonly strin
 
 /** Masking an ordinary word everywhere would garble messages, and show which word the password is. */
 function patternOf(name: string, secret: string): string {
-  const literal = secret.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  const literal = RegExp.escape(secret);
   if (secret.length >= LONG_LENGTH) return literal;
   const word = `${literal}(?![A-Za-z0-9])`;
   if (!ORDINARY.test(secret)) return `(?<![A-Za-z0-9])${word}`;

@@ -45,7 +45,7 @@ class NodeFile implements DiskFile {
   }
 
   writeBlocking(position: number, data: Buffer): void {
-    for (let written = 0; written < data.length; ) {
+    for (let written = 0; written < data.length;) {
       written += writeSync(this.#handle.fd, data, written, data.length - written, position + written);
     }
   }
@@ -145,7 +145,7 @@ async function* streamFile(path: string): AsyncGenerator<Buffer, void, undefined
   const file = (aligned && (await openDirect(path))) ?? (await open(path, 'r'));
   try {
     const buffer = aligned ?? Buffer.allocUnsafe(READ_BYTES);
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const { bytesRead } = await file.read(buffer, 0, READ_BYTES, at);
       if (bytesRead > 0) yield buffer.subarray(0, bytesRead);
       at += bytesRead;

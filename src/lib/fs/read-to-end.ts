@@ -7,7 +7,7 @@ const readInPool = promisify(read);
 /** Reads the rest of an open file without relying on its size, which files in /proc lack. Fails beyond `maxBytes`. */
 export async function readToEnd(file: number, maxBytes: number, signal?: AbortSignal): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  for (let length = 0; length <= maxBytes; ) {
+  for (let length = 0; length <= maxBytes;) {
     signal?.throwIfAborted();
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     const { bytesRead } = await readInPool(file, chunk, 0, CHUNK_BYTES, null);

@@ -23,7 +23,7 @@ export interface ExecOptions {
  * Replaces this process with a program, which is searched for in PATH, as `exec` does in a shell. Output that is still
  * buffered is lost. Returns only if the program can't be run, with the error.
  *
- * `process.execve` is no alternative: Node.js 20 lacks it, and in 22 and 24 a failure aborts the process.
+ * `process.execve` is no alternative: it is experimental, searches no PATH, and keeps only the standard streams.
  */
 export function exec(command: readonly string[], options: ExecOptions = {}): unknown {
   try {

@@ -126,9 +126,9 @@ export async function netlinkDump(
   const fd = openSocket(protocol);
   try {
     sendRequest(fd, type, NLM_F_REQUEST | NLM_F_DUMP, payload);
-    for (const buffer = Buffer.alloc(DUMP_BYTES); ; ) {
+    for (const buffer = Buffer.alloc(DUMP_BYTES); ;) {
       await setImmediate();
-      for (let rest = receive(fd, buffer); rest.length > 0; ) {
+      for (let rest = receive(fd, buffer); rest.length > 0;) {
         const [bytes, received] = [nlmsghdr.read(rest, 'nlmsg_len'), nlmsghdr.read(rest, 'nlmsg_type')];
         const body = rest.subarray(nlmsghdr.type.size, bytes);
         if (received === NLMSG_DONE || received === NLMSG_ERROR) {

@@ -19,25 +19,19 @@ const NO_CERTIFICATE = {};
 
 /**
  * Returns the option of `tls.connect` with which a client trusts the host's CAs, beside those of Node.js and
- * NODE_EXTRA_CA_CERTS. The option includes the client's certificate. The result is empty if a CA is given, if nothing is
- * verified, or if this Node.js can't list the host's CAs. Node.js reads them once, at the first call.
+ * NODE_EXTRA_CA_CERTS. The option includes the client's certificate. The result is empty if a CA is given, or if nothing is
+ * verified. Node.js reads the host's CAs once, at the first call.
  */
 export function hostCaOption({ ca, cert, key, skipVerify }: ClientSettings = {}): {
   readonly secureContext?: SecureContext;
 } {
-  const { getCACertificates: list } = tls;
-  if (ca !== undefined || skipVerify === true || list === undefined) return {};
+  if (ca !== undefined || skipVerify === true) return {};
   const identity = cert ?? NO_CERTIFICATE;
   let secureContext = contexts.get(identity);
   if (secureContext === undefined) {
-    const trusted = new Set([...list('default'), ...list('system')]);
+    const trusted = new Set([...tls.getCACertificates('default'), ...tls.getCACertificates('system')]);
     secureContext = tls.createSecureContext({ ca: [...trusted], cert, key });
     contexts.set(identity, secureContext);
   }
   return { secureContext };
-}
-
-declare module 'tls' {
-  /** Since Node.js 22.15, so the types for version 20 lack it. */
-  export const getCACertificates: ((type: 'default' | 'system') => string[]) | undefined;
 }

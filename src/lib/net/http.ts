@@ -166,7 +166,7 @@ export class HttpTransport {
     const onClose = (): void => {
       if (isIdle()) this.#idleDisconnects++;
     };
-    // From version 22 on, Node.js emits only `close` for an idle connection that the server has ended.
+    // Node.js emits only `close` for an idle connection that the server has ended.
     for (const event of ['end', 'error', 'close']) socket.prependListener(event, onClose);
     // An idle connection that times out is closed by the agent, which says nothing about the server.
     socket.prependListener('timeout', () => {

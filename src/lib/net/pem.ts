@@ -44,7 +44,7 @@ function keyIn({ name, pem }: PemFile): KeyObject {
   }
 }
 
-/** The names in subjectAltName. Node.js 22 and later throw if they are malformed. */
+/** The names in subjectAltName. Node.js throws if they are malformed. */
 export function alternativeNames(certificate: X509Certificate): string | undefined {
   try {
     return certificate.subjectAltName;

@@ -1,4 +1,4 @@
-import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, webcrypto } from 'node:crypto';
+import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Extension } from '@peculiar/x509';
 
@@ -28,7 +28,7 @@ export async function createCertificate(options: CertificateOptions): Promise<st
   // Loaded only when needed, because it takes a tenth of a second. The library needs the polyfill.
   await import('reflect-metadata');
   const x509 = await import('@peculiar/x509');
-  const { subtle } = webcrypto;
+  const { subtle } = crypto;
   const verifier = (key: KeyObject) =>
     subtle.importKey('spki', key.export({ type: 'spki', format: 'der' }), CURVE, true, ['verify']);
   const publicKey = await verifier(options.publicKey);

@@ -26,7 +26,7 @@ export class NodeClock implements Clock {
           ? setTimeout(() => arm(leftMs - MAX_DELAY_MS), MAX_DELAY_MS)
           : setTimeout(task, leftMs);
     };
-    // Node 24 prints a warning for a negative delay.
+    // Node.js prints a warning for a negative delay.
     arm(Math.max(0, delayMs));
     return { cancel: () => clearTimeout(timer) };
   }

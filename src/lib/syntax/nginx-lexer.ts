@@ -43,7 +43,7 @@ export function embeddedLanguage(directive: string): string | undefined {
 
 /** Yields the strings, comments and braces of a block of Lua. The last token closes the block, or is invalid. */
 export function* luaTokens(text: string, from: number): Generator<NginxToken> {
-  for (let depth = 1, end = from; depth > 0; ) {
+  for (let depth = 1, end = from; depth > 0;) {
     LUA_TOKEN.lastIndex = end;
     const match = LUA_TOKEN.exec(text);
     const [token = '', level] = match ?? [];

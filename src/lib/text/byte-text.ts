@@ -46,7 +46,7 @@ export function byteText(bytes: Uint8Array | readonly number[]): string {
   if (!text.includes('\ufffd') || isUtf8(buffer)) return text;
   let result = '';
   let validFrom = 0;
-  for (let at = 0; at < buffer.length; ) {
+  for (let at = 0; at < buffer.length;) {
     const size = characterSize(buffer, at);
     if (size === 0) {
       result += buffer.toString('utf8', validFrom, at) + String.fromCharCode(0xdc00 + (buffer[at] as number));

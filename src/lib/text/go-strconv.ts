@@ -67,7 +67,7 @@ export function unquote(literal: string): string | undefined {
   if (!inner.includes('\\')) return inner;
   let text = '';
   let bytes: number[] = [];
-  for (let at = 0; at < inner.length; ) {
+  for (let at = 0; at < inner.length;) {
     const char = readChar(inner, at, '"');
     if (char === undefined) return undefined;
     at = char.end;

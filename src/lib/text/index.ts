@@ -30,8 +30,8 @@ export {
   MAX_INTEGER_DIGITS,
   parseJson,
   parseLongInteger,
+  parseWithLongIntegers,
   stringifyWithLongIntegers,
-  withLongIntegers,
 } from './json.js';
 export { findJsonSyntaxError, jsonKind, locateJsonSyntaxError } from './json-syntax-error.js';
 export { lastLinesOf } from './last-lines.js';

@@ -1,7 +1,10 @@
+/** `source` is the JSON text of a value that is neither an object nor an array. */
+type Reviver = (name: string, value: unknown, context?: { readonly source?: string }) => unknown;
+
 /** Parses JSON; returns undefined if the text is invalid. */
-export function parseJson(text: string): unknown {
+export function parseJson(text: string, reviver?: Reviver): unknown {
   try {
-    return JSON.parse(text);
+    return JSON.parse(text, reviver);
   } catch {
     return undefined;
   }
@@ -28,31 +31,12 @@ export function parseLongInteger(text: string): bigint | undefined {
   return text.startsWith('-') ? -BigInt(digits) : BigInt(digits);
 }
 
-/**
- * Takes valid JSON and its parsed value, and replaces the whole numbers beyond 2^53 with exact bigints. A reviver could
- * do that only from Node.js 21 on, where it gets a number's text.
- * @throws {RangeError} If the nesting overflows the call stack.
- */
-export function withLongIntegers(text: string, parsed: unknown): unknown {
-  if (!/\d{16}/.test(text)) return parsed;
-  let isInString = false;
-  const quoted = text.replace(/\\.|"|-?\d[\d.eE+-]{15,}/g, (token) => {
-    if (token === '"') isInString = !isInString;
-    return isInString || token === '"' ? token : `"${token}"`;
-  });
-  return quoted === text ? parsed : restoreDigits(parsed, JSON.parse(quoted));
+/** Like {@link parseJson}, but whole numbers beyond 2^53 become exact bigints. */
+export function parseWithLongIntegers(text: string): unknown {
+  return parseJson(text, (_name, value, { source = '' } = {}) => parseLongInteger(source) ?? value);
 }
 
-/** Changes `parsed` in place. `written` has the same structure, but long numbers as text. */
-function restoreDigits(parsed: unknown, written: unknown): unknown {
-  if (typeof parsed === 'number' && typeof written === 'string') return parseLongInteger(written) ?? parsed;
-  if (typeof parsed !== 'object' || parsed === null) return parsed;
-  for (const [name, item] of Object.entries(parsed))
-    Reflect.set(parsed, name, restoreDigits(item, Reflect.get(written as object, name)));
-  return parsed;
-}
-
-/** Like JSON.stringify, for a result of {@link withLongIntegers}. */
+/** Like JSON.stringify, for a result of {@link parseWithLongIntegers}. */
 export function stringifyWithLongIntegers(value: unknown): string {
   if (typeof value === 'bigint') return String(value);
   if (Array.isArray(value)) return `[${value.map(stringifyWithLongIntegers).join(',')}]`;

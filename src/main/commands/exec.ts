@@ -1,4 +1,4 @@
-import module from 'node:module';
+import { flushCompileCache } from 'node:module';
 import { uninheritedNames } from '../../lib/credentials/index.js';
 import { messageOf, restoreVariables, systemCode } from '../../lib/index.js';
 import { exec } from '../../lib/linux/index.js';
@@ -16,8 +16,8 @@ export function execAtExit(command: readonly string[], renderExitCode: number): 
       writeStderr(`confetd: ${command[0]} was not started, because of the errors above\n`);
       return;
     }
-    // Node.js 22 and later would write the cache only after this listener.
-    (module as { flushCompileCache?: () => void }).flushCompileCache?.();
+    // Node.js would write the cache only after this listener.
+    flushCompileCache();
     restoreVariables(process.env);
     for (const name of uninheritedNames()) delete process.env[name];
     const error = exec(command);

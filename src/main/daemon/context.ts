@@ -85,7 +85,7 @@ export async function createContext(given: Config): Promise<DaemonContext> {
 
 /** A daemon waits for DNS as it waits for its store: until it is stopped. */
 async function untilSrvNodes(flags: DaemonFlags, log: Log, clock: Clock): Promise<DaemonFlags> {
-  for (let reported = ''; ; ) {
+  for (let reported = ''; ;) {
     try {
       return await withSrvNodes(flags, reported === '' ? log : silentLog);
     } catch (error) {

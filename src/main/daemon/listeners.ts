@@ -146,6 +146,5 @@ export function createExposure(flags: DaemonFlags, isAuthEnabled = () => false):
     requiresClientCertificate: flags['trusted-ca-file'] !== '',
     requiresPeerCertificate: requiresPeerCertificate(flags),
     isAuthEnabled,
-    nghttp2: process.versions.nghttp2 ?? '',
   });
 }

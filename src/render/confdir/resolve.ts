@@ -58,7 +58,7 @@ export async function resolveConfiguration(
   const previousResources = [...previousVersions.values()].flatMap(({ resources }) => resources);
   // Each iteration restores at least one previous version, which may take a destination back from another file, or
   // contradict its settings.
-  for (let unchecked: readonly ConfdFile[] = files; unchecked.length > 0; ) {
+  for (let unchecked: readonly ConfdFile[] = files; unchecked.length > 0;) {
     const restored = new Set<ConfdFile>();
     const settingConflicts = findSettingConflicts(resourcesInEffect(), previousResources);
     for (const version of unchecked) {

@@ -372,7 +372,7 @@ function contentOf(file: number, { size }: Stats, path: string): Buffer {
 }
 
 function replaceContent(file: number, content: Buffer): void {
-  for (let at = 0; at < content.length; ) at += writeSync(file, content, at, content.length - at, at);
+  for (let at = 0; at < content.length;) at += writeSync(file, content, at, content.length - at, at);
   ftruncateSync(file, content.length);
 }
 

@@ -149,7 +149,7 @@ export class FileGate {
   async #hold(): Promise<void> {
     this.#state = { is: 'AwaitingFiles' };
     this.#deps.onChange();
-    for (let polls = 0; !this.#closing.signal.aborted; ) {
+    for (let polls = 0; !this.#closing.signal.aborted;) {
       this.#wakeUp = new AbortController();
       const applied = await (this.hosts === undefined ? this.#examine() : this.#examineAllHosts(this.hosts));
       if (this.#closing.signal.aborted) return;

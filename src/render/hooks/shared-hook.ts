@@ -115,7 +115,7 @@ export class SharedHook {
     const request = { after, failures, limitMs: timeoutMs + LOCK_MARGIN_MS };
     if (this.#state === 'idle') this.#state = 'awaitingLock';
     try {
-      for (let knownHolder: string | undefined; this.#state === 'awaitingLock'; ) {
+      for (let knownHolder: string | undefined; this.#state === 'awaitingLock';) {
         const lock = await this.#coordinator.lock(this.#id, { ...request, knownHolder });
         if (lock.status !== 'held') return lock.status === 'acquired';
         knownHolder = lock.host;

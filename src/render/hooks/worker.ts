@@ -434,7 +434,7 @@ export class HookWorker {
 
   async #main(): Promise<void> {
     const { clock, log } = this.#deps;
-    for (let errors = 0; !this.#closing.signal.aborted; ) {
+    for (let errors = 0; !this.#closing.signal.aborted;) {
       this.#wakeUp = new AbortController();
       try {
         await this.#step();

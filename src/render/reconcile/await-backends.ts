@@ -29,7 +29,7 @@ export async function awaitBackends(
   { controller, clock, stopping }: Deps,
 ): Promise<readonly Awaited[]> {
   let open = files;
-  for (let pauseMs = POLL_MS; ; ) {
+  for (let pauseMs = POLL_MS; ;) {
     const awaited = open.flatMap((file) => {
       const warning =
         controller.groupOf(file)?.health?.unprovenBackends && controller.assess(file, question).awaited;

@@ -21,14 +21,14 @@ const LINGER_MS = 1_000;
 const STREAM_BYTES = 4 * 1024;
 
 /**
- * The streams that a client may cancel on one connection. After 1,000 at once or 33 a second, nghttp2 sends GOAWAY with
- * an error, on which Node's client drops all its other calls; Node.js 20 has no option for that. It stops counting after
- * a graceful GOAWAY, so one is sent earlier: open calls continue, and the client connects again for new ones.
+ * The streams that a client may cancel on one connection. Beyond that, it gets a graceful GOAWAY: open calls continue,
+ * and the client connects again for new ones. At its own limit, nghttp2 would send GOAWAY with an error, on which Node's
+ * client drops all its other calls.
  */
 const CANCELLATIONS: Rate = { burst: 500, perSecond: 30 };
 
 /**
- * nghttp2's own limit, which Node.js 20 ignores. It also counts cancellations that arrive after their response, and for
+ * nghttp2's own limit. It also counts cancellations that arrive after their response, and for
  * which Node.js has no event. So a client must be able to cancel all its streams at once.
  */
 const RESET_LIMITS = { streamResetBurst: 100_000, streamResetRate: 10_000 };
@@ -112,7 +112,7 @@ export class Http2Connection implements StreamOwner {
     const session = this.#session;
     if (session.destroyed) return;
     const onAnswer = (error: Error | null) => error ?? onAck();
-    // Node.js 20 to 26 sends no PING after a graceful GOAWAY. An empty SETTINGS frame must be acknowledged too.
+    // Node.js sends no PING after a graceful GOAWAY. An empty SETTINGS frame must be acknowledged too.
     if (session.closed) session.settings({}, onAnswer);
     else session.ping(onAnswer);
   }

@@ -103,7 +103,7 @@ export class JsonStream implements StreamCall<unknown> {
   }
 
   /**
-   * Schedules the next message, or else the end. Each needs an iteration of the event loop to itself: Node.js 24 joins
+   * Schedules the next message, or else the end. Each needs an iteration of the event loop to itself: Node.js joins
    * the writes of one tick into one HTTP chunk.
    */
   #schedule(): void {

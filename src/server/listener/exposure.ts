@@ -16,9 +16,6 @@ type Service = keyof typeof RISKS;
 const LOOPBACK_HINT = ', or listen on this machine only: --listen-client-urls http://127.0.0.1:2379';
 const FIREWALL_HINT = 'if a firewall protects this port, --insecure-listen ends this warning';
 
-/** Earlier versions of Node's HTTP/2 library abort the process after certain malformed input (CVE-2026-27135). */
-const FIXED_NGHTTP2 = '1.68.1';
-
 interface ExposedPort {
   readonly service: Service;
   readonly address: string;
@@ -33,8 +30,6 @@ export interface ExposureOptions {
   /** Whether https:// peer ports require a client certificate. */
   readonly requiresPeerCertificate: boolean;
   readonly isAuthEnabled: () => boolean;
-  /** The version of Node's HTTP/2 library. */
-  readonly nghttp2: string;
 }
 
 /** The ports of this daemon that other machines can reach, and whether they are protected. */
@@ -55,10 +50,6 @@ export class Exposure {
   /** Returns a warning, with a remedy, for each group of unprotected ports; none with --insecure-listen. */
   readonly warnings = (): string[] => {
     if (this.#options.insecureListen) return [];
-    return [...this.#accessWarnings(), ...this.#crashWarnings()];
-  };
-
-  #accessWarnings(): string[] {
     const services = Object.keys(RISKS) as Service[];
     return services.flatMap((service) => {
       const ports = this.#ports.filter((port) => port.service === service);
@@ -76,17 +67,7 @@ export class Exposure {
         ),
       ];
     });
-  }
-
-  /** All recorded ports speak HTTP/2, so their clients can crash a Node.js with an old nghttp2. */
-  #crashWarnings(): string[] {
-    const { nghttp2 } = this.#options;
-    if (nghttp2.localeCompare(FIXED_NGHTTP2, 'en', { numeric: true }) >= 0) return [];
-    return formatWarning(
-      this.#ports,
-      `whoever connects can crash this daemon, because its Node.js has nghttp2 ${nghttp2} (CVE-2026-27135): use the executable, the Debian package, or a Node.js with nghttp2 ${FIXED_NGHTTP2} or newer, such as 22.24`,
-    );
-  }
+  };
 
   #authenticates({ service, encrypted }: ExposedPort): boolean {
     if (service === 'peers') return encrypted && this.#options.requiresPeerCertificate;

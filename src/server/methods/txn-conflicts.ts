@@ -72,7 +72,7 @@ function checkDeletions(deletions: readonly Deletion[], ownerOfPut: ReadonlyMap<
   const checkedUntil = new Uint32Array(keys.length);
   for (const { start, end, owner } of deletions.toSorted((a, b) => a.owner - b.owner)) {
     const to = countBelow(keys, end);
-    for (let at = countBelow(keys, start); at < to; ) {
+    for (let at = countBelow(keys, start); at < to;) {
       const next = checkedUntil[at] as number;
       if (next === 0 && owner < (ownerOfPut.get(keys[at] as ByteString) as number))
         throw etcdError('duplicateKey');

@@ -30,7 +30,7 @@ export async function readForm({ verb, query, headers, body }: HttpRequest): Pro
 
 function addFields(form: Map<string, Buffer>, bytes: Buffer): void {
   let fields = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (++fields > MAX_FIELDS) throw new KeyRequestError(210, `there are more than ${MAX_FIELDS} fields`);
     const found = bytes.indexOf(AMPERSAND, at);
     const end = found === -1 ? bytes.length : found;

@@ -184,7 +184,7 @@ async function readEntries(
 ): Promise<readonly LogEntry[]> {
   const size = await files.size(path);
   const chunks: (readonly LogEntry[])[] = [];
-  for (let position = Math.max(0, size - HISTORY_BYTES); position < size; ) {
+  for (let position = Math.max(0, size - HISTORY_BYTES); position < size;) {
     const { text, end } = await files.lines(path, position);
     if (end <= position) break;
     chunks.push(findEntries(text, proof));

@@ -34,7 +34,7 @@ export class KeyPermissions {
  * Whether all keys of a lease are granted. Checks one key per interval, because a lease may have a hundred thousand.
  */
 function coversLease(granted: Intervals, { next }: LeaseAccess): boolean {
-  for (let from = ''; from !== INFINITY; ) {
+  for (let from = ''; from !== INFINITY;) {
     const key = next(from);
     if (key === undefined) return true;
     const end = granted.endOfIntervalAt(key);

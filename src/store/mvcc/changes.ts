@@ -142,7 +142,7 @@ function* scanRange({ rows, compacted }: ChangesSource, query: ChangesQuery): Ge
   const { start, end } = latestBounds(query.key, query.end);
   const from = eventKey(compacted + 1, 0);
   const runs = new Map<ByteString, Run>();
-  for (let to = eventKey(query.before.revision, query.before.sub); from < to; ) {
+  for (let to = eventKey(query.before.revision, query.before.sub); from < to;) {
     const events = rows.range('events', { start: from, end: to, limit: EVENT_ROWS, reverse: true });
     for (const { key: rowKey, value: row } of events) {
       const { type, key, previous } = decodeEvent(row);

@@ -46,7 +46,7 @@ export function tableRows(tables: TableAccess, name: TableName): RowAccess {
  * Iterates over a range in chunks of up to `range.limit` rows. Chunks are read lazily, so rows may change between them.
  */
 export function* scanChunks(rows: Pick<RowReads, 'chunk'>, range: RowRange): Generator<Chunk, void> {
-  for (let start: ByteString | undefined = range.start; start !== undefined; ) {
+  for (let start: ByteString | undefined = range.start; start !== undefined;) {
     const chunk: Chunk = rows.chunk({ ...range, start });
     yield chunk;
     start = chunk.resumeAfter === undefined ? undefined : `${chunk.resumeAfter}\0`;

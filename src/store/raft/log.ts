@@ -201,7 +201,7 @@ export class RaftLog {
 
   /** Indexes of the configuration changes that haven't been applied. Reads all unapplied entries, so use it rarely. */
   *unappliedConfChanges(pageBytes: number): Generator<number> {
-    for (let next = this.#applied + 1; next <= this.lastIndex; ) {
+    for (let next = this.#applied + 1; next <= this.lastIndex;) {
       const page = this.entriesFrom(next, pageBytes);
       assert(typeof page !== 'string' && page.length > 0, `entry ${next} isn't in memory`);
       for (const { type, index } of page) if (type === EntryType.CONF_CHANGE) yield index;

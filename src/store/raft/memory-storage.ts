@@ -112,7 +112,7 @@ export class MemoryStorage {
   trim(index: number, maxBytes: number): void {
     const last = Math.min(index, this.lastIndex());
     let to = this.#baseIndex;
-    for (let bytes = this.#bytes; bytes > maxBytes && to < last; ) {
+    for (let bytes = this.#bytes; bytes > maxBytes && to < last;) {
       to++;
       bytes -= memoryBytes(this.#at(to) as Entry);
     }

@@ -206,7 +206,7 @@ async function* scanTable(
   from: ByteString = '',
 ): AsyncGenerator<readonly Row[], void, undefined> {
   let limit = INITIAL_BATCH_ROWS;
-  for (let start = from; ; ) {
+  for (let start = from; ;) {
     check();
     const rows = state.range(table, { start, end: undefined, limit });
     const last = rows.at(-1);

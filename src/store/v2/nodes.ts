@@ -67,7 +67,7 @@ export function pathError(view: Pick<ReadView, 'revision'>, code: V2ErrorCode, p
 /** The first key below a directory that is the path of a node. */
 function* firstBelow(view: ReadView, directory: ByteString): Sliced<KeyValue | undefined> {
   const end = subtreeEnd(directory);
-  for (let start = subtreePrefix(directory); ; ) {
+  for (let start = subtreePrefix(directory); ;) {
     const query = rangeQuery({ key: start, end }, { limit: 1, keysOnly: true, skipCount: true });
     const [kv] = (yield* view.range(query)).kvs;
     if (kv === undefined) return undefined;

@@ -55,7 +55,7 @@ export function isZero(buffer: Buffer, start = 0, end = buffer.length): boolean 
  * the write, and truncating the log there could lose acknowledged entries.
  */
 export function looksTorn(bytes: Buffer, offset: number): boolean {
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const end = Math.min(bytes.length, start + SECTOR_BYTES - ((offset + start) % SECTOR_BYTES));
     if (isZero(bytes, start, end)) return true;
     start = end;

@@ -83,7 +83,7 @@ function readingAfter(words: readonly string[]): Reading {
 
 function lex(text: string, assign: Assign): void {
   const places: Record<string, Place> = {};
-  for (let first = text.indexOf('\0'); first >= 0; ) {
+  for (let first = text.indexOf('\0'); first >= 0;) {
     const start = text.lastIndexOf('\n', first) + 1;
     const end = text.indexOf('\n', first) + 1 || text.length + 1;
     const line = text.slice(start, end - 1);

@@ -83,7 +83,7 @@ function placeOf(token: string): Place {
 function lex(text: string, assign: Assign): void {
   const open: string[] = [];
   const documents: RegExpExecArray[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const isQuoted = open.at(-1) === '"';
     const pattern = isQuoted ? QUOTED_TOKEN : TOKEN;
     pattern.lastIndex = at;

@@ -126,7 +126,7 @@ function lex(text: string, assign: Assign): void {
   let node: number | undefined;
   /** Whether the last token was a scalar without quotes, which a line that is indented further continues. */
   let isOpen = false;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const space = matchAt(SPACE, text, at);
     const lastBreak = space.lastIndexOf('\n');
     if (lastBreak >= 0) [lineStart, node] = [at + lastBreak + 1, undefined];

@@ -15,7 +15,7 @@ type CommonAffixes = readonly [start: number, end: number];
  */
 export function findUnchangedParts(lines: readonly DiffLine[]): ReadonlyMap<number, CommonAffixes> {
   const parts = new Map<number, CommonAffixes>();
-  for (let index = 0; index < lines.length; ) {
+  for (let index = 0; index < lines.length;) {
     const first = index;
     while (lines[index]?.tag === 'del') index++;
     const count = index - first;

@@ -26,7 +26,7 @@ class Writer {
 
   /** Resolves after `count` more puts have been acknowledged. */
   async waitForWrites(count: number): Promise<void> {
-    for (const until = this.written + count; this.written < until; ) {
+    for (const until = this.written + count; this.written < until;) {
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
@@ -97,7 +97,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     const pairs = (key: fc.Arbitrary<Buffer>) =>
       fc.array(fc.tuple(key, bytes), { minLength: 1, maxLength: 3 });
     const keySets = fc.oneof(pairs(path), pairs(bytes.filter(({ length }) => length > 0)));
-    const property = fc.asyncProperty(keySets, fc.constantFrom('simple', 'json'), async (keys, format) => {
+    const property = fc.property(keySets, fc.constantFrom('simple', 'json'), async (keys, format) => {
       await client.deleteRange(ALL);
       for (const [key, value] of keys) await client.put({ key, value });
       const [before, revision] = [await stored('hex'), await client.newestRevision()];

@@ -52,7 +52,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))(
       // With a single endpoint, the same member serves both clients. move-leader needs it to be the leader.
       endpoints = await leader();
       // etcd rejects a new member until its members have been connected for five seconds.
-      for (const until = Date.now() + 20_000; Date.now() < until; ) {
+      for (const until = Date.now() + 20_000; Date.now() < until;) {
         const run = await etcdctl('member', 'add', 'probe', '--peer-urls=http://127.0.0.1:9', '--learner');
         if (run.exitCode === 0) break;
         await new Promise((resolve) => setTimeout(resolve, 200));

@@ -4,7 +4,6 @@ import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } fr
 import { startEtcd } from '../../support/etcd.js';
 import { EXPOSED_PORT } from '../../support/messages.js';
 import { peer } from '../../support/peers.js';
-import { CONFETD, hasOldNghttp2 } from '../../support/programs.js';
 import { Certificates } from '../../unit/server/certificates.js';
 
 /** A common way to start etcd. DIR, CLIENT, PEER and METRICS are placeholders for a directory and free ports. */
@@ -15,8 +14,6 @@ interface Deployment {
   /** The warnings that confetd must log. */
   readonly warnings?: readonly RegExp[];
 }
-
-const OLD_NGHTTP2 = hasOldNghttp2(CONFETD) ? [/whoever connects can crash this daemon/] : [];
 
 /** Debian's unit, which adds the lines of /etc/default/etcd. */
 const DEBIAN = 'DAEMON_ARGS=\nETCD_NAME=HOST\nETCD_DATA_DIR=DIR/default';
@@ -58,7 +55,6 @@ ETCD_UNSUPPORTED_ARCH=arm64`,
     warnings: [
       new RegExp(String.raw`^0\.0\.0\.0:\d+: ${EXPOSED_PORT}`),
       new RegExp(String.raw`^0\.0\.0\.0:\d+: ${EXPOSED_PORT}`),
-      ...OLD_NGHTTP2,
     ],
   },
   "the unit in etcd's repository": {

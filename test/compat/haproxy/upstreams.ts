@@ -118,6 +118,7 @@ export class Upstreams {
 
 /** Node's servers read from the descriptor of a socket, and would miss the bytes that were put back. */
 function wrap(socket: Socket): Duplex {
+  // @ts-expect-error Node.js accepts a pair of its own streams, but its types list only web streams.
   return Duplex.from({ readable: socket, writable: socket }).on('error', () => {});
 }
 

@@ -70,7 +70,7 @@ export class Connection {
     this.#decoder = new HeaderDecoder(headerTableSize);
     this.socket = net.connect(port, '127.0.0.1');
     this.socket.setNoDelay(true);
-    this.socket.on('data', (chunk) => this.#onData(chunk));
+    this.socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     this.socket.on('error', () => {});
     this.socket.on('close', () => {
       this.closed = true;

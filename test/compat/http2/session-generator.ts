@@ -84,7 +84,7 @@ export class SessionGenerator extends Prng {
   split(bytes: Buffer): Buffer[] {
     const maxLength = this.pick([1, 10, 100, 1_000, bytes.length, bytes.length]);
     const pieces: Buffer[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const to = at + 1 + this.below(Math.max(1, maxLength));
       pieces.push(bytes.subarray(at, to));
       at = to;

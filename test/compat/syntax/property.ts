@@ -1,5 +1,5 @@
 // Gives random values to a real reader through templates. Each value must arrive intact, or be refused.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Syntax } from '../../../src/lib/syntax/index.js';
 import { repeats, SEED } from '../../support/nightly.js';
@@ -138,7 +138,7 @@ async function* rendered(
   { template, encoders = [], cannotHold, limit, never }: Case,
   seed: number,
 ) {
-  const pairs = [...KNOWN, ...fc.sample(fc.tuple(anyValue, anyValue), { seed, numRuns: COUNT })].map(
+  const pairs = [...KNOWN, ...(await fc.sample(fc.tuple(anyValue, anyValue), { seed, numRuns: COUNT }))].map(
     ([v, w]): Pair => [v, template.includes('@W') ? w : v],
   );
   const has = (pair: Pair, pattern?: RegExp): boolean =>

@@ -13,7 +13,7 @@ describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
   beforeEach(async () => {
     server = createServer((socket) => {
       socket.on('error', () => {});
-      socket.on('data', (bytes) => socket.write(Buffer.from(bytes.map((byte) => byte + 1))));
+      socket.on('data', (bytes: Buffer) => socket.write(Buffer.from(bytes.map((byte) => byte + 1))));
     }).listen(0, '127.0.0.1');
     await once(server, 'listening');
     network = new PeerNetwork(() => new Map([[process.pid, 'a']]));

@@ -70,7 +70,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
 
     /** Collects the values under /app by long-polling etcd's v2 API. */
     async function poll(seen: Set<string>, stop: AbortSignal): Promise<void> {
-      for (let index = 1; !stop.aborted; ) {
+      for (let index = 1; !stop.aborted;) {
         try {
           const target = `/v2/keys/app?wait=true&recursive=true&waitIndex=${index}`;
           const { node } = (await (

@@ -1,17 +1,13 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { scratch } from '../../support/daemon.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { NPM_NODE } from '../../support/programs.js';
 
-const OTHERS = (process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean);
-/** The oldest supported version has its own compile cache: bin/compile-cache-node20.cjs. */
-const NODES = [NPM_NODE, ...(NIGHTLY ? OTHERS : OTHERS.slice(0, 1))];
+const NODES = [process.execPath, process.env.TEST_OLDEST_NODE ?? []].flat();
 const CONFETCTL = join(import.meta.dirname, '../../../bin/confetctl.cjs');
 
-async function version(cache: string, node = NPM_NODE): Promise<void> {
+async function version(cache: string, node = process.execPath): Promise<void> {
   const { code, stdout, stderr } = await run(node, [CONFETCTL, 'version'], {
     env: { XDG_CACHE_HOME: cache },
   });

@@ -67,7 +67,7 @@ async function startStore(): Promise<Daemon> {
 }
 
 const UNNEEDED_BY_RENDERER =
-  /^(store|server|fleet|cli\/confetctl)\/|^client\/client|^node:(tls|https?|http2|sqlite|zlib)$|\/node_modules\/(@grpc|@photostructure|diff|execa|handlebars|pino|prom-client|re2js|yaml)\//;
+  /^(store|server|fleet|cli\/confetctl)\/|^client\/client|^node:(tls|https?|http2|sqlite|zlib)$|\/node_modules\/(@grpc|diff|execa|handlebars|pino|prom-client|re2js|yaml)\//;
 const UNNEEDED_BY_MAIN =
   /^render\/(template\/engines|engine\/controller)\/|^cli\/confetctl\/|\/node_modules\/(chokidar|execa|handlebars)\//;
 
@@ -92,9 +92,7 @@ test('a proxy loads no member', async () => {
     cluster,
     ...(await freeUrls()),
   ]);
-  expect(
-    loaded('main', /^store\/(raft|mvcc\/backend)\/|^node:sqlite$|\/node_modules\/@photostructure\//),
-  ).toEqual([]);
+  expect(loaded('main', /^store\/(raft|mvcc\/backend)\/|^node:sqlite$/)).toEqual([]);
   expect(loaded('renderer', UNNEEDED_BY_RENDERER)).toEqual([]);
 });
 
@@ -102,7 +100,7 @@ test('a host that only renders loads no store, and has one connection to its clu
   const store = await startStore();
   const { daemon, loaded } = await startRecorded(['--backend', 'etcdv3', '--node', store.url, '--watch']);
   const unneeded =
-    /^store\/|^server\/(grpc|http2|methods|proxy)\/|^node:sqlite$|\/node_modules\/(@photostructure|koffi|pino|prom-client)\//;
+    /^store\/|^server\/(grpc|http2|methods|proxy)\/|^node:sqlite$|\/node_modules\/(koffi|pino|prom-client)\//;
   expect(loaded('main', unneeded)).toEqual([]);
   expect(loaded('main', /^render\/(template\/engines|engine\/controller)\//)).toEqual([]);
   expect(loaded('renderer', UNNEEDED_BY_RENDERER)).toEqual([]);

@@ -21,7 +21,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
-import { CONFETD, fileOf, NPM_CONFETD, NPM_NODE } from '../../support/programs.js';
+import { CONFETD, fileOf, NPM_CONFETD } from '../../support/programs.js';
 
 const hasContainers = canRunContainers();
 const ONE_SHOT = ['env', '--onetime', '--confdir', '.'];
@@ -151,7 +151,7 @@ describe.skipIf(!hasContainers)('with a read-only root', () => {
 // The executable needs /proc for its addon.
 describe.skipIf(!hasContainers)('the npm package without /proc', () => {
   // As after `#!/usr/bin/env node`, which leaves Node.js without the path of its own file.
-  const path = `PATH=${dirname(NPM_NODE)}:$PATH`;
+  const path = `PATH=${dirname(process.execPath)}:$PATH`;
   const program = inContainer(['node', fileOf(NPM_CONFETD)], `${WITHOUT_PROC}\n${path}`);
 
   test.each([

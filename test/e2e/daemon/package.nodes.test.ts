@@ -1,17 +1,17 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
-import { basename, delimiter, join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { NPM_NODE, NPM_PATH } from '../../support/programs.js';
+import { NPM_PATH } from '../../support/programs.js';
 import { fencesOf } from '../docs/resource-page.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 /** Absent from a clean checkout. Packing must build whatever it needs. */
 const GENERATED = ['.git', 'node_modules', 'dist', 'out'];
 
-/** CI adds the oldest and the newest versions of Node that confetd supports. */
-const NODES = [NPM_NODE, ...(process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean)];
+/** CI adds the oldest version that confetd supports. */
+const NODES = [process.execPath, process.env.TEST_OLDEST_NODE ?? []].flat();
 
 async function npm(args: readonly string[], cwd: string): Promise<Result> {
   const env = { PATH: NPM_PATH, NODE_EXTRA_CA_CERTS: process.env.TEST_CA_CERTS ?? '' };
@@ -84,13 +84,18 @@ describe('the npm package built from a clean checkout', () => {
   });
 
   test('finds its service recipes', async () => {
-    const { stdout } = await run(NPM_NODE, [join(installed, 'bin/confetctl.cjs'), 'service', 'list']);
+    const { stdout } = await run(process.execPath, [join(installed, 'bin/confetctl.cjs'), 'service', 'list']);
     expect(stdout).toMatch(/^nginx /m);
   });
 
   test('contains the schema and the starter files', async () => {
     const directory = scratch();
-    const { code } = await run(NPM_NODE, [join(installed, 'bin/confetd.cjs'), 'init', 'hook', directory]);
+    const { code } = await run(process.execPath, [
+      join(installed, 'bin/confetd.cjs'),
+      'init',
+      'hook',
+      directory,
+    ]);
     expect([code, readdirSync(directory).sort()]).toEqual([
       0,
       ['conf.d', 'conf.d.schema.json', 'local.yaml', 'on-change.sh'],
@@ -155,7 +160,7 @@ describe('the npm package built from a clean checkout', () => {
       ({ info }) => info !== '',
     );
     const cwd = project(Object.fromEntries(blocks.map(({ info, text }) => [info, text])));
-    const { code, stdout } = await run(NPM_NODE, ['--test-reporter=tap', 'templates.test.mjs'], {
+    const { code, stdout } = await run(process.execPath, ['--test-reporter=tap', 'templates.test.mjs'], {
       cwd,
     });
     expect([code, stdout]).toEqual([0, expect.stringContaining('# pass 3')]);
@@ -174,7 +179,7 @@ test('a project that depends on the git repository gets the programs and the lib
   const cwd = scratch();
   writeFiles(cwd, { 'package.json': '{}' });
   await npm(['install', `git+file://${repository}`], cwd);
-  await expectPutToRender(NPM_NODE, join(cwd, 'node_modules/confetd'));
+  await expectPutToRender(process.execPath, join(cwd, 'node_modules/confetd'));
   const script = `require('confetd').render({ text: '{{a}}', keys: { a: 1 } }).then(console.log)`;
-  expect(await run(NPM_NODE, ['--eval', script], { cwd })).toMatchObject({ code: 0, stdout: '1\n' });
+  expect(await run(process.execPath, ['--eval', script], { cwd })).toMatchObject({ code: 0, stdout: '1\n' });
 }, 600_000);

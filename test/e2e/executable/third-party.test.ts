@@ -28,7 +28,6 @@ test(
         Object.entries(versions).map(([name, version]) => expect.objectContaining({ name, version })),
       ),
     );
-    expect(components.map(({ name }) => name)).not.toContain('@photostructure/sqlite');
 
     const notices = readFileSync(`${executable}.notices`, 'utf8');
     const unlisted = components.filter(

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { EXECUTABLE, NPM_NODE } from '../../support/programs.js';
+import { EXECUTABLE } from '../../support/programs.js';
 
 const [program, entry] = EXECUTABLE
   ? [EXECUTABLE, '__account-helper']
-  : [NPM_NODE, 'dist/main/account-helper.cjs'];
+  : [process.execPath, 'dist/main/account-helper.cjs'];
 const STATUS = ['grep', '-E', '^(Uid|Gid|Groups|Cap(Inh|Prm|Eff|Amb)):', '/proc/self/status'];
 
 describe.skipIf(process.getuid?.() !== 0)('the helper that stands in for setpriv', () => {

@@ -15,7 +15,7 @@ import { claimPort, Daemon, directoryWith, withArguments, writeFiles } from '../
 import { startConsul } from '../../support/hashicorp.js';
 import { canEnterMachine, scriptFor } from '../../support/new-machine.js';
 import { confd, hashicorp, peer } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, type CommandLine, readsHostCas } from '../../support/programs.js';
+import { CONFETCTL, CONFETD, type CommandLine } from '../../support/programs.js';
 import { expectShown } from '../../support/shown-output.js';
 import { Page } from '../operations/lan.js';
 
@@ -108,7 +108,7 @@ async function startSecureConsul({ crt, key }: Issued): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-test.skipIf(CONSUL === undefined || ETCDCTL === undefined || !canEnterMachine() || !readsHostCas())(
+test.skipIf(CONSUL === undefined || ETCDCTL === undefined || !canEnterMachine())(
   "the README's commands, Consul over TLS, a webhook and a backup work on a company's host",
   async () => {
     const ca = await issue('Company CA', { ca: true });

@@ -7,7 +7,6 @@ import { type AddressInfo, connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { Daemon, directoryWith, runConfetctl } from '../../support/daemon.js';
-import { readsHostCas } from '../../support/programs.js';
 import { Certificates } from '../../unit/server/certificates.js';
 
 async function listen(server: http.Server): Promise<string> {
@@ -51,9 +50,7 @@ test.each(['http', 'https'])('a proxy with %s gets only the tunnels of webhooks'
     no_proxy: '',
     NO_PROXY: '',
     NODE_USE_ENV_PROXY: '1',
-    // Node.js 22 warns about the variable above, before any program runs.
-    NODE_NO_WARNINGS: '1',
-    [readsHostCas() ? 'SSL_CERT_FILE' : 'NODE_EXTRA_CA_CERTS']: ca.certFile,
+    SSL_CERT_FILE: ca.certFile,
   };
   const hooks = [
     ['/good', 'https://far.invalid/far'],

@@ -48,7 +48,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
 
 /** Modules that are slow to load and that this template doesn't need. */
 const UNNEEDED =
-  /^(proto\/generated|templates\/engines\/handlebars|services\/(drivers\/haproxy|os\/linux|proof)|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|@photostructure|chokidar|diff|execa|handlebars|pino|prom-client|re2js|saxes|string-width|toml-eslint-parser|yaml)\//;
+  /^(proto\/generated|templates\/engines\/handlebars|services\/(drivers\/haproxy|os\/linux|proof)|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|pino|prom-client|re2js|saxes|string-width|toml-eslint-parser|yaml)\//;
 
 test.each([
   ['the environment', ['--backend', 'env']],

@@ -13,7 +13,6 @@ import {
   waitForFile,
 } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
-import { readsHostCas } from '../../support/programs.js';
 import { startRedis } from '../../support/redis.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
 
@@ -24,7 +23,7 @@ const RESOURCE = {
   'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a"\nkeys = ["/"]\n',
 };
 
-describe.skipIf(!readsHostCas())("the host's CAs", () => {
+describe("the host's CAs", () => {
   let certificates: Certificates;
   let hostCa: Pair;
   let otherCa: Pair;

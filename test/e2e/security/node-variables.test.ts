@@ -17,7 +17,7 @@ import {
   withArguments,
   writeFiles,
 } from '../../support/daemon.js';
-import { CONFETD, inShell, NPM_CONFETD, NPM_NODE } from '../../support/programs.js';
+import { CONFETD, inShell, NPM_CONFETD } from '../../support/programs.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
 
 const SECRET = 'harmless-secret';
@@ -193,7 +193,7 @@ test("the library prints nothing, and leaves them in its host's environment", as
       .render({ text: '{{(parseYAML "a: b").a}}', language: 'go' })
       .then((text) => console.log(text, JSON.stringify(process.env) === before));`;
   const env = { LOG_TOKENS: '1', LOG_STREAM: '1', NODE_TLS_REJECT_UNAUTHORIZED: '0', NODE_DEBUG: 'tls' };
-  expect(await run(NPM_NODE, ['-e', script], { env })).toMatchObject({
+  expect(await run(process.execPath, ['-e', script], { env })).toMatchObject({
     stdout: 'b true\n',
     stderr: '',
   });

@@ -45,7 +45,7 @@ const read = (cwd: string, name: string): string => readFileSync(join(cwd, name)
 
 /** Warnings that aren't about what was stored, but about the machine, such as its load or which member it starts first. */
 const OF_THE_MACHINE =
-  /nghttp2|renders files as root|no leader|leader was suspended|disk takes very long|nothing is listening there/;
+  /renders files as root|no leader|leader was suspended|disk takes very long|nothing is listening there/;
 
 /** The warnings and errors that these processes have logged. */
 function warningsOf(...processes: readonly Child[]): string[] {

@@ -3,7 +3,6 @@ import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { debianTree, succeed } from '../../support/builds.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
-import { peersDirectory } from '../../support/peers.js';
 import type { ContainerHost } from './container-host.js';
 
 /** Creates an image from a directory, unless there is one of that name. */
@@ -15,9 +14,8 @@ async function importImage(host: ContainerHost, name: string, tree: string): Pro
 /** Stands in for Node's image, with no more of its packages than the build needs, and this machine's settings for npm. */
 async function buildNodeImage(host: ContainerHost, name: string, debian: string): Promise<void> {
   const context = scratch();
-  const node = join(peersDirectory(), `nodes/node_modules/node-${/\d+/.exec(name)?.[0]}/bin/node`);
   const npm = async (...args: readonly string[]) => (await succeed('npm', args)).trim();
-  cpSync(node, join(context, 'bin/node'));
+  cpSync(process.execPath, join(context, 'bin/node'));
   cpSync(join(await npm('root', '--global'), 'npm'), join(context, 'lib/node_modules/npm'), {
     recursive: true,
   });

@@ -11,7 +11,7 @@ import { Child, run } from '../../support/child.js';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, waitForFile, withArguments } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, type CommandLine, NPM_NODE } from '../../support/programs.js';
+import { CONFETCTL, CONFETD, type CommandLine } from '../../support/programs.js';
 
 const MEMBERS = ['m1', 'm2', 'm3'];
 /** The last host only renders. */
@@ -23,8 +23,8 @@ let released: { readonly confetd: CommandLine; readonly confetctl: CommandLine }
 beforeAll(async () => {
   const bin = join(await releasedBuild(), 'bin');
   released = {
-    confetd: [NPM_NODE, join(bin, 'confetd.cjs')],
-    confetctl: [NPM_NODE, join(bin, 'confetctl.cjs')],
+    confetd: [process.execPath, join(bin, 'confetd.cjs')],
+    confetctl: [process.execPath, join(bin, 'confetctl.cjs')],
   };
 }, BUILD_TIMEOUT_MS);
 

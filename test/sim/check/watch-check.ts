@@ -41,7 +41,7 @@ export class WatchCheck {
 
   /** The events of a response, with its fragments joined. */
   delivered(events: readonly Event[], compactedRevision: number): void {
-    for (let start = 0; start < events.length; ) {
+    for (let start = 0; start < events.length;) {
       const revision = events[start]?.kv?.modRevision ?? 0;
       let end = start + 1;
       while (events[end]?.kv?.modRevision === revision) end++;

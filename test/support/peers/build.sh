@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds etcd, etcdctl and etcdutl of the versions in go.mod and etcd-3.7/go.mod, once, into a cache outside the
 # checkout, and the benchmark's load program whenever its source has changed.
-# Needs Go 1.24 or later and a module proxy. Takes two CPU minutes for each version.
+# Needs Go 1.27 and a module proxy. Takes two CPU minutes for each version.
 set -euo pipefail
 cd "$(dirname "$0")"
 new=

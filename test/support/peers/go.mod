@@ -1,7 +1,7 @@
 // The etcd that tests and benchmarks compare confetd with. `npm run peers` builds it.
 module confetd.test/peers
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3

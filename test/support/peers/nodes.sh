@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the versions of Node.js that confetd supports, as nodes/package-lock.json pins them, into a cache outside the
-# checkout. Prints the paths of their programs, oldest first and separated by colons, for TEST_NODES.
+# Installs the versions of Node.js that nodes/package-lock.json pins, into a cache outside the checkout. Prints the
+# directory that has one package for each.
 set -euo pipefail
 pinned=$(dirname "$0")/nodes
 directory="${XDG_CACHE_HOME:-$HOME/.cache}/confetd-peers/nodes"
@@ -10,5 +10,4 @@ if ! cmp -s "$pinned/package-lock.json" "$directory/installed"; then
   (cd "$directory" && npm ci --loglevel=error --no-audit --no-fund --ignore-scripts --no-bin-links >&2)
   cp "$pinned/package-lock.json" "$directory/installed"
 fi
-paths=("$directory"/node_modules/node-*/bin/node)
-(IFS=: && echo "${paths[*]}")
+echo "$directory/node_modules"

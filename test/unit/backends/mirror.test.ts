@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { Mirror } from '../../../src/backends/mirror.js';
 import type { KeyUpdate, Pair } from '../../../src/backends/source.js';
@@ -131,12 +131,12 @@ describe('Mirror', () => {
     expect(mirror.get('/a')?.value).toBe('new');
   });
 
-  test('agrees with a plain map after any changes', () => {
+  test('agrees with a plain map after any changes', async () => {
     const key = fc
       .array(fc.constantFrom('a', 'b', '', '.', '..', 'a-b', '\u{1f600}'), { maxLength: 4 })
       .map((parts) => `/${parts.join('/')}`);
     const change = fc.record({ key, value: fc.option(fc.string({ maxLength: 2 })) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(change, { maxLength: 20 }),
         fc.array(change, { maxLength: 20 }),
@@ -216,10 +216,10 @@ describe('Mirror.pairsIn', () => {
     expect(searchesOf(mirror.clone())).toEqual(['/web-7/']);
   });
 
-  test('is right in every clone, whichever of them are changed or loaded', () => {
+  test('is right in every clone, whichever of them are changed or loaded', async () => {
     const key = fc.constantFrom('/', '/a', '/a/', '/a/x', '/a//x', '/a/y', '/a/x/z', '/b/x');
     const step = fc.tuple(fc.constantFrom('put', 'delete', 'clone', 'load', 'list', 'list'), fc.nat(), key);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
         const mirrors = [mirrorOf('/a/x', '/b/x')];
         for (const [revision, [action, choice, name]] of steps.entries()) {

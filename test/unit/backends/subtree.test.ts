@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   containsSubtree,
@@ -28,7 +28,7 @@ describe('subtrees', () => {
     expect(outermostSubtrees(['/a-b', '/a//', '/a', '/b'])).toEqual(['/a//', '/b']);
   });
 
-  test('are found in a set exactly if they contain the other one', () => {
+  test('are found in a set exactly if they contain the other one', async () => {
     const path = fc
       .array(fc.constantFrom('/a', '/ab', '/a-b', '/b', '/.c'), { minLength: 1, maxLength: 3 })
       .map((segments) => segments.join(''));
@@ -36,7 +36,7 @@ describe('subtrees', () => {
       path,
       path.map((text) => `${text}//`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.oneof(inner, fc.constant(''))), inner, (all, one) => {
         const expected = all.filter((outer) => containsSubtree(outer, one));
         expect(new Set(new SubtreeSet(all).containing(one))).toEqual(new Set(expected));
@@ -66,8 +66,8 @@ describe('ranges of subtrees', () => {
   const inRange = ({ key: from, end }: KeyRange, wanted: string): boolean =>
     end === '' ? wanted === from : end === '\0' ? wanted >= from : wanted >= from && wanted < end;
 
-  test('contain each selected key exactly once, and lie inside the spanning range', () => {
-    fc.assert(
+  test('contain each selected key exactly once, and lie inside the spanning range', async () => {
+    await fc.assert(
       fc.property(fc.array(path, { minLength: 1, maxLength: 5 }), key, (subtrees, wanted) => {
         // etcd has no empty key.
         fc.pre(wanted !== '');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../../src/lib/crc32c.js';
 
@@ -23,8 +23,8 @@ describe('crc32c', () => {
     expect(crc32c(0, ascending.reverse())).toBe(0x113fdb5c);
   });
 
-  test('agrees with the definition for any bytes, start and end', () => {
-    fc.assert(
+  test('agrees with the definition for any bytes, start and end', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 200 }),
         fc.nat(200),
@@ -41,8 +41,8 @@ describe('crc32c', () => {
     );
   });
 
-  test('rolls: two pieces give what the whole gives', () => {
-    fc.assert(
+  test('rolls: two pieces give what the whole gives', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
         expect(crc32c(crc32c(0, a), b)).toBe(crc32c(0, Buffer.concat([a, b])));
       }),

@@ -16,15 +16,15 @@ const start = (program: string, version: string, ...args: readonly string[]) =>
   promisify(execFile)(process.execPath, ['--import', fake(version), `bin/${program}.cjs`, ...args]);
 
 test.each(['confetd', 'confetctl'])('%s says which Node.js it needs', async (program) => {
-  await expect(start(program, '18.20.4', '--help')).rejects.toMatchObject({
+  await expect(start(program, '24.20.4', '--help')).rejects.toMatchObject({
     code: 1,
     stdout: '',
     stderr: expect.stringMatching(
-      /^confetd needs Node\.js 20\.19 or newer, but \S+ is version 18\.20\.4: .*\n$/,
+      /^confetd needs Node\.js 26\.1 or newer, but \S+ is version 24\.20\.4: .*\n$/,
     ),
   });
-  await expect(start(program, '20.18.9', '--help')).rejects.toMatchObject({ code: 1 });
-  expect((await start(program, '20.19.0', '--help')).stdout).toContain('Usage:');
+  await expect(start(program, '26.0.9', '--help')).rejects.toMatchObject({ code: 1 });
+  expect((await start(program, '26.1.0', '--help')).stdout).toContain('Usage:');
 });
 
 test.each(['confetd', 'confetctl'])("%s says in one line that its checkout isn't built", async (program) => {

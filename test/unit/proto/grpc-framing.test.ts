@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { framed, MessageReader } from '../../../src/proto/grpc-framing.js';
 
-test('messages are found however their bytes are split, and stay as they are', () => {
+test('messages are found however their bytes are split, and stay as they are', async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 40 })), (sent, lengths) => {
       const bytes = Buffer.concat(sent.map(framed));
       const reader = new MessageReader(50);

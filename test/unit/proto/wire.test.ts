@@ -1,5 +1,5 @@
 import * as reference from '@bufbuild/protobuf/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { BinaryReader, BinaryWriter, takeWriter } from '../../../src/proto/wire.js';
@@ -84,8 +84,8 @@ function outcomes(reader: Reader, steps: readonly (Type | number)[]): unknown[] 
   return found;
 }
 
-test('writes the same bytes as the package that it extends', () => {
-  fc.assert(
+test('writes the same bytes as the package that it extends', async () => {
+  await fc.assert(
     fc.property(fields, (message) => {
       const bytes = written(takeWriter(), message);
       expect(bytes).toEqual(written(new reference.BinaryWriter(), message));
@@ -93,12 +93,12 @@ test('writes the same bytes as the package that it extends', () => {
   );
 });
 
-test('reads any bytes like that package', () => {
+test('reads any bytes like that package', async () => {
   // It also skips varints of more than ten bytes.
   const step = fc.constantFrom(...(Object.keys(VALUES) as Type[]), 1, 2, 4, 5, 6, 7);
   const message = fields.map((found) => written(new BinaryWriter(), found));
   const noise = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(message, noise), fc.array(step), fc.boolean(), (bytes, steps, shares) => {
       const expected = outcomes(new reference.BinaryReader(bytes), steps);
       expect(outcomes(new BinaryReader(bytes, shares), steps)).toEqual(expected);

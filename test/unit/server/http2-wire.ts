@@ -42,7 +42,7 @@ export const ACK = frame(SETTINGS, 1);
 /** Splits bytes into complete frames. */
 export function frames(bytes: Buffer): Frame[] {
   const found: Frame[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = bytes.readUIntBE(at, 3);
     const payload = bytes.subarray(at + 9, at + 9 + size);
     found.push({

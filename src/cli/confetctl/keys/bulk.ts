@@ -69,7 +69,7 @@ export async function readPages(
   let count = 0;
   for (const { key, rangeEnd } of ranges) {
     let limit = PAGE.minKeys;
-    for (let start: Buffer | undefined = key; start !== undefined; ) {
+    for (let start: Buffer | undefined = key; start !== undefined;) {
       const page = await client.range({ key: start, rangeEnd, revision, limit, keysOnly });
       limit = nextPageSize(page.kvs);
       revision ||= page.header?.revision ?? 0;

@@ -23,7 +23,7 @@ export async function* readHistory(
   const range = { key: request.key.toString('latin1'), end: request.rangeEnd.toString('latin1') };
   const isFiltered = isInRange(RESERVED, range) && !`${range.key}/`.startsWith(RESERVED_DIRECTORY);
   let count = 0;
-  for (let next = request.next; ; ) {
+  for (let next = request.next; ;) {
     const remaining = limit && limit - count;
     const pageRequest = { ...request, next, limit: isFiltered || selects ? 0 : remaining };
     const page: SearchedChanges = await client

@@ -104,7 +104,7 @@ function judgePairs(
   const next = (path: string): Half => (isChanging(path) && after.get(path)) || old(path);
   // A file may be part of several pairs, as when two certificates share a key. If one pair keeps its old version,
   // another pair may no longer match, so all are judged again until no further file has to stay.
-  for (let count = -1; count !== problems.size; ) {
+  for (let count = -1; count !== problems.size;) {
     count = problems.size;
     for (const { certificate, key, isReadLate } of separate) {
       const problemOf = (chain: Half, secret: Half) => pairProblem(certificate, chain, secret, isReadLate);

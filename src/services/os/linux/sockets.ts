@@ -94,7 +94,7 @@ async function exchange(path: string, name: string, text: string, signal: AbortS
   const socket = connect({ path, allowHalfOpen: true });
   const chunks: Buffer[] = [];
   let size = 0;
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
     size += chunk.length;
     if (size > MAX_RESPONSE_BYTES) socket.destroy(new Error(`the response of ${name} is too long`));

@@ -139,7 +139,7 @@ function* evaluateCompares(context: ReadContext, compares: readonly rpc.Compare[
 function* compareRange(context: ReadContext, compare: rpc.Compare): Sliced<boolean> {
   const [start, end] = [toByteString(compare.key), toByteString(compare.rangeEnd)];
   const keysOnly = compare.target !== rpc.Compare_CompareTarget.Value;
-  for (let key = start; ; ) {
+  for (let key = start; ;) {
     const query = rangeQuery({ key, end }, { ...COMPARED_PAGE, keysOnly, skipCount: true });
     const { kvs, more } = yield* context.txn.range(query);
     const last = kvs.at(-1);

@@ -21,7 +21,7 @@ export async function* streamRange(
   }
   let { key, revision } = query;
   let header = revisionHeader(0);
-  for (let sent = 0; ; ) {
+  for (let sent = 0; ;) {
     const limit = query.limit > 0 ? query.limit - sent : 0;
     const chunk = await read({ ...query, key, revision, limit, maxBytes: CHUNK_BYTES, skipCount: true });
     if (sent === 0) header = revisionHeader(chunk.revision);

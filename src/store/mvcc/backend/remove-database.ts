@@ -17,7 +17,7 @@ export async function removeDatabase(
   if (await disk.exists(path)) {
     const file = await disk.open(path, 'write');
     try {
-      for (let bytes = await file.size(); bytes > TRUNCATE_STEP_BYTES; ) {
+      for (let bytes = await file.size(); bytes > TRUNCATE_STEP_BYTES;) {
         bytes -= TRUNCATE_STEP_BYTES;
         await file.truncate(bytes);
         await pause?.();

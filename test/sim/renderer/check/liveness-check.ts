@@ -558,7 +558,7 @@ export class LivenessCheck {
   ): Promise<readonly ResourceStatus[]> {
     const { clock, checks, destinations, keys } = this.#world;
     const daemon = await this.#daemon();
-    for (let waitedMs = 0; ; ) {
+    for (let waitedMs = 0; ;) {
       const stepMs = Math.min(Math.max(waitedMs, 1_000), limitMs - waitedMs);
       await sleep(clock, stepMs);
       waitedMs += stepMs;

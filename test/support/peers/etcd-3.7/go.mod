@@ -1,7 +1,7 @@
 // The newest etcd, which the fleet is also tested on. `npm run peers` builds it.
 module confetd.test/peers/etcd-3.7
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodePage } from '../../../../src/backends/etcdv3/decode.js';
 import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
@@ -28,8 +28,8 @@ const response = fc.record({
 });
 
 describe('decodePage', () => {
-  test('reads what the generated encoder writes', () => {
-    fc.assert(
+  test('reads what the generated encoder writes', async () => {
+    await fc.assert(
       fc.property(response, (message) => {
         const { header, pairs, nextKey } = decodePage(Buffer.from(RangeResponse.encode(message).finish()));
         expect(header).toEqual(message.header);
@@ -47,8 +47,8 @@ describe('decodePage', () => {
     );
   });
 
-  test('arbitrary bytes are decoded or rejected, never with a TypeError', () => {
-    fc.assert(
+  test('arbitrary bytes are decoded or rejected, never with a TypeError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           decodePage(Buffer.from(bytes)).pairs();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { findSpans, mergeRanges } from '../../../../src/backends/etcdv3/spans.js';
 import { keyRanges } from '../../../../src/backends/subtree.js';
@@ -37,11 +37,11 @@ describe('merged ranges', () => {
     ]);
   });
 
-  test('contain the same keys', () => {
+  test('contain the same keys', async () => {
     const path = fc
       .array(fc.constantFrom('/a', '/a-b', '/a0', '/b'), { minLength: 1, maxLength: 3 })
       .map((segments) => segments.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(path), fc.uniqueArray(path, { maxLength: 30 }), (subtrees, keys) => {
         const ranges = sortedRanges(subtrees);
         keys.sort();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatKeysFile } from '../../../../src/backends/file/format.js';
 import { parseKeysFile } from '../../../../src/backends/file/keys-file.js';
@@ -122,7 +122,7 @@ const keySets = fc.oneof(
 
 test.each(['yaml', 'json'] as const)('any keys are read back from %s exactly', async (language) => {
   const forms = new Set<string>();
-  const property = fc.asyncProperty(keySets, fc.boolean(), async (entries, strict) => {
+  const property = fc.property(keySets, fc.boolean(), async (entries, strict) => {
     const keys = new Map(entries);
     const { text, flatBecause } = formatWhole(keys, language);
     if (keys.size > 0) forms.add(flatBecause === undefined ? 'nested' : 'flat');

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { goUnquote } from '../../../../src/cli/confetctl/invocation/tokenize.js';
 import { goQuote, hexBytes } from '../../../../src/cli/output/text.js';
 
-test('any bytes survive quoting and unquoting', () => {
-  fc.assert(
+test('any bytes survive quoting and unquoting', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (array) => {
       const bytes = Buffer.from(array);
       expect(goUnquote(goQuote(bytes))).toEqual(bytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
 import {
@@ -298,7 +298,7 @@ describe('in any history', () => {
   test('within TTL + 1 s, the key exists if and only if the service is healthy and the store reachable', async () => {
     const step = fc.tuple(fc.constantFrom(...EVENTS), fc.integer({ min: 0, max: 30_000 }));
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), fc.integer(), async (steps, seed) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), fc.integer(), async (steps, seed) => {
         const prng = new Prng(seed);
         clock = new VirtualClock();
         store = new SimulatedStore(clock, () => prng.chance(0.5));

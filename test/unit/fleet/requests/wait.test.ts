@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
 import { waitHandler } from '../../../../src/fleet/requests/wait.js';
@@ -78,9 +78,9 @@ test('an answer has only the name and the state of a hook that the change does n
   ]);
 });
 
-test('a key is unread only if every host says so', () => {
+test('a key is unread only if every host says so', async () => {
   const keys = Array.from({ length: 20 }, (_, at) => `/${at}`);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.subarray(keys), { minLength: 1 }), (unreadByHost) => {
       const answers = unreadByHost.map((unread) => ({
         state: 'up_to_date' as const,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { put } from '../../store/member/single-member.js';
@@ -35,7 +35,7 @@ async function rollOut({ parallel, hosts, newerAtMs, outage }: Plan) {
   const run = async ({ durationMs, fate }: Plan['hosts'][number], index: number): Promise<void> => {
     const { slots, session } = coordinator(connection.api, clock, { name: `host${index}`, host: index + 1 });
     // The service doesn't get the same files again.
-    for (let tried = 0; clock.monotonicMs() < untilMs; ) {
+    for (let tried = 0; clock.monotonicMs() < untilMs;) {
       const revision = result.newest;
       const available = new AbortController();
       slots.onAvailable(() => available.abort());
@@ -94,7 +94,7 @@ const plans: fc.Arbitrary<Plan> = fc.record({
 
 test('at most `parallel` hosts change at a time, and none starts after a failure is recorded', async () => {
   await fc.assert(
-    fc.asyncProperty(plans, async (plan) => {
+    fc.property(plans, async (plan) => {
       const { newest, revisions, maxChanging, startsAfterHalt } = await rollOut(plan);
       expect(maxChanging).toBeLessThanOrEqual(plan.parallel);
       expect(startsAfterHalt).toBe(0);

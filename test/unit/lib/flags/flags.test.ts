@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatDuration, parseDuration } from '../../../../src/lib/duration.js';
 import { parseFlags } from '../../../../src/lib/flags/parse.js';
@@ -104,8 +104,8 @@ describe('Go-style flags', () => {
     expect(valuesOf('-interval', '1m30s').interval).toBe(90_000);
   });
 
-  test('any text survives as the value of a flag', () => {
-    fc.assert(
+  test('any text survives as the value of a flag', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         expect(valuesOf('-name', text).name).toBe(text);
         expect(valuesOf(`--name=${text}`).name).toBe(text);
@@ -113,12 +113,12 @@ describe('Go-style flags', () => {
     );
   });
 
-  test('whatever words come, it answers or refuses with a usage error', () => {
+  test('whatever words come, it answers or refuses with a usage error', async () => {
     const word = fc.oneof(
       fc.string(),
       fc.constantFrom('-', '--', '-w', '--name', '-onetime=', '-=', '--=x', '-wx', '---x'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word), fc.boolean(), (argv, interspersed) => {
         try {
           parseFlags(FLAGS, argv, { interspersed });
@@ -217,8 +217,8 @@ describe('durations', () => {
     [0.000001, '1ns'],
   ])('%d ms is printed as Go does: %s', (ms, text) => expect(formatDuration(ms)).toBe(text));
 
-  test('what is printed is read back', () => {
-    fc.assert(
+  test('what is printed is read back', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 1e12 }), (microseconds) => {
         const ms = microseconds / 1000;
         expect(parseDuration(formatDuration(ms))).toBeCloseTo(ms, 3);

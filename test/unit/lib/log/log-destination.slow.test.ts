@@ -31,7 +31,7 @@ test("lines that a reader doesn't take are lost beyond a limit, and it learns ho
   await expect
     .poll(
       () => {
-        for (let size = 1; size > 0; ) {
+        for (let size = 1; size > 0;) {
           size = takeFrom(fd, room);
           read += room.toString('latin1', 0, size);
         }

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { substitute, withQuotedPaths } from '../../../../src/lib/subprocess/substitute.js';
 
@@ -33,12 +33,12 @@ describe('substitute', () => {
     );
   });
 
-  test('keeps any path one word in the command of a recipe', () => {
+  test('keeps any path one word in the command of a recipe', async () => {
     const value = fc.string({
       unit: fc.constantFrom('a', ' ', "'", '"', '$', '`', '\\', '!', '*', ';', '\n', 'é'),
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(value, (src) => {
         const script = withQuotedPaths(`printf '%s|' {{src}} x={{.src}} "$(printf '%s.' {{src}})"`);
         const command = substitute(script, { src, dest: '' });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   byteLength,
@@ -13,8 +13,8 @@ import { anyText } from '../../../support/any-text.js';
 const bytes = fc.array(fc.nat({ max: 255 }), { maxLength: 24 });
 
 describe('text as bytes', () => {
-  test('any bytes come back as they were', () => {
-    fc.assert(
+  test('any bytes come back as they were', async () => {
+    await fc.assert(
       fc.property(bytes, (list) => {
         const text = byteText(list);
         expect([...bytesOf(text)]).toEqual(list);
@@ -22,8 +22,8 @@ describe('text as bytes', () => {
       }),
     );
   });
-  test('what is UTF-8 is plain text', () => {
-    fc.assert(
+  test('what is UTF-8 is plain text', async () => {
+    await fc.assert(
       fc.property(anyText(), (text) => {
         expect(byteText(Buffer.from(text))).toBe(text);
         expect(bytesOf(text).equals(Buffer.from(text))).toBe(true);
@@ -38,17 +38,17 @@ describe('text as bytes', () => {
   test('U+FFFD itself is no cut', () => {
     expect(byteText(Buffer.from('a\ufffdb\xff', 'utf8'))).toBe('a\ufffdb\xff');
   });
-  test('the order is that of the bytes, beyond U+FFFF too', () => {
-    fc.assert(
+  test('the order is that of the bytes, beyond U+FFFF too', async () => {
+    await fc.assert(
       fc.property(anyText(), anyText(), (a, b) => {
         expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(bytesOf(a), bytesOf(b)));
       }),
     );
     expect(compareBytes('\uffee', '😀')).toBe(-1);
   });
-  test('lists are sorted by bytes, whatever is in them', () => {
+  test('lists are sorted by bytes, whatever is in them', async () => {
     const text = fc.oneof(anyText(4), fc.string({ maxLength: 4 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(text), (texts) => {
         const sorted = texts.map(bytesOf).sort((a, b) => Buffer.compare(a, b));
         expect(sortAsBytes([...texts]).map(bytesOf)).toEqual(sorted);

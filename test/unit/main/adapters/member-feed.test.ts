@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FeedMessage } from '../../../../src/backends/embedded/feed.js';
 import { FeedServer } from '../../../../src/backends/embedded/feed-server.js';
@@ -242,7 +242,7 @@ describe('a member that lags, takes snapshots and compacts', () => {
     let jumps = 0;
     let starts = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 80 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 80 }), async (steps) => {
         const cluster = new Cluster();
         const reader = new Reader(fakeMember(cluster.reader));
         await runEventLoop(4);

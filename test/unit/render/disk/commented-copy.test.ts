@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeCopy, encodeCopy } from '../../../../src/render/disk/commented-copy.js';
 
-test('encodes any content as short comment lines, and decodes it', () => {
-  fc.assert(
+test('encodes any content as short comment lines, and decodes it', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 1_000, size: 'max' }), (bytes) => {
       const copy = encodeCopy(Buffer.from(bytes));
       expect(copy.toString('latin1')).toMatch(/^(#[ -~]{1,200}\n)+$/);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EventQueue } from '../../../../src/render/hooks/event-queue.js';
 import { put } from './events.js';
@@ -6,8 +6,8 @@ import { put } from './events.js';
 describe('EventQueue', () => {
   const limits = { maxEvents: 4, maxBytes: 10_000, maxKeys: 6 };
 
-  test('always keeps the last change of each key, in order, until there are too many keys', () => {
-    fc.assert(
+  test('always keeps the last change of each key, in order, until there are too many keys', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom('/a', '/b', '/c', '/d', '/e', '/f'), { minLength: 1, maxLength: 60 }),
         (keys) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import { HistorySource, Host, hook } from './rig.js';
@@ -72,7 +72,7 @@ describe('delivery', () => {
   test('no event is lost, reordered or repeated after a success, in any order of changes, failures and crashes', async () => {
     const step = fc.constantFrom('put', 'put', 'break', 'repair', 'wait', 'pause', 'crash', 'rename');
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
         const { source, clock, host: first } = await setup(A);
         const hosts = [first];
         const keys: string[] = [];

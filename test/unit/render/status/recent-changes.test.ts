@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { inSubtree } from '../../../../src/backends/subtree.js';
 import { RecentChanges } from '../../../../src/render/status/recent-changes.js';
 
 const changeOf = (keys: readonly string[]) => new RecentChanges().changeOf({ from: 1, to: 1 }, keys);
 
-test('a change has a key in exactly the subtrees that contain one', () => {
+test('a change has a key in exactly the subtrees that contain one', async () => {
   const path = fc
     .array(fc.constantFrom('/a', '/a-b', '/a0', '/b'), { minLength: 1, maxLength: 3 })
     .map((parts) => parts.join(''));
@@ -14,7 +14,7 @@ test('a change has a key in exactly the subtrees that contain one', () => {
     path,
     path.map((one) => `${one}//`),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(path, { minLength: 1 }), subtrees, (keys, subtree) => {
       expect(changeOf(keys).hasKeyIn(subtree)).toBe(keys.some((key) => inSubtree(subtree, key)));
     }),

@@ -170,27 +170,23 @@ describe('a connection', () => {
     expect(sockets[0]?.destroyed).toBe(false);
   });
 
-  // Node.js 20 has no option for this limit of nghttp2.
-  test.skipIf(process.versions.node.startsWith('20.'))(
-    'stays open after thousands of cancellations that arrive after their response',
-    async () => {
-      const { port } = await startServer((stream) => stream.respond(OK, true));
-      const socket = connect(port, '127.0.0.1').on('error', () => {});
-      onTestFinished(() => void socket.destroy());
-      const chunks: Buffer[] = [];
-      socket.on('data', (chunk: Buffer) => chunks.push(chunk));
-      const types = () => frames(Buffer.concat(chunks)).map(({ type }) => type);
-      // GET http://a/, with the flags END_STREAM and END_HEADERS.
-      socket.write(
-        Buffer.concat([PREFACE, settings(), frame(HEADERS, 5, 1, Buffer.from('828684010161', 'hex'))]),
-      );
-      await expect.poll(types).toContain(HEADERS);
-      const cancel = frame(RST_STREAM, 0, 1, Buffer.from([0, 0, 0, NGHTTP2_CANCEL]));
-      socket.write(Buffer.concat([...Array(3_000).fill(cancel), frame(PING, 0, 0, Buffer.alloc(8))]));
-      await expect.poll(types).toContain(PING);
-      expect(types()).not.toContain(GOAWAY);
-    },
-  );
+  test('stays open after thousands of cancellations that arrive after their response', async () => {
+    const { port } = await startServer((stream) => stream.respond(OK, true));
+    const socket = connect(port, '127.0.0.1').on('error', () => {});
+    onTestFinished(() => void socket.destroy());
+    const chunks: Buffer[] = [];
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk));
+    const types = () => frames(Buffer.concat(chunks)).map(({ type }) => type);
+    // GET http://a/, with the flags END_STREAM and END_HEADERS.
+    socket.write(
+      Buffer.concat([PREFACE, settings(), frame(HEADERS, 5, 1, Buffer.from('828684010161', 'hex'))]),
+    );
+    await expect.poll(types).toContain(HEADERS);
+    const cancel = frame(RST_STREAM, 0, 1, Buffer.from([0, 0, 0, NGHTTP2_CANCEL]));
+    socket.write(Buffer.concat([...Array(3_000).fill(cancel), frame(PING, 0, 0, Buffer.alloc(8))]));
+    await expect.poll(types).toContain(PING);
+    expect(types()).not.toContain(GOAWAY);
+  });
 
   test('is drained after its last response', async () => {
     const { server, connect } = await startServer(serve);

@@ -1,14 +1,7 @@
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { readConfig } from '../../../../src/config/config.js';
 import { createExposure } from '../../../../src/main/daemon/listeners.js';
-import { Exposure } from '../../../../src/server/listener/exposure.js';
 import { EXPOSED_PORT } from '../../../support/messages.js';
-
-// The tests of access would otherwise also get the warning about an old Node.js.
-beforeEach(() => {
-  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, nghttp2: '1.68.1' });
-});
-afterEach(() => void vi.restoreAllMocks());
 
 /** The warnings about a daemon with these flags that listens for clients on these URLs. */
 function warnings(urls: readonly string[], flags: readonly string[] = [], hasUsers = false): string[] {
@@ -64,30 +57,4 @@ test("a proxy doesn't claim that its cluster has no users", () => {
       /without TLS with client certificates: .* all keys unless it has authentication enabled/,
     ),
   ]);
-});
-
-test.each([
-  ['1.61.0', '10.0.0.5', true],
-  ['1.68.0', '10.0.0.5', true],
-  ['1.68.1', '10.0.0.5', false],
-  ['1.100.0', '10.0.0.5', false],
-  ['1.61.0', '127.0.0.1', false],
-])('nghttp2 %s on %s is warned about: %s', (version, host, isWarned) => {
-  const exposure = new Exposure({
-    insecureListen: false,
-    requiresClientCertificate: false,
-    requiresPeerCertificate: false,
-    isAuthEnabled: () => true,
-    nghttp2: version,
-  });
-  exposure.add('clients', `https://${host}:2379`, { host, port: 2379 });
-  expect(exposure.warnings()).toEqual(
-    isWarned ? [expect.stringMatching(/^10\.0\.0\.5:2379: .*CVE-2026-27135/)] : [],
-  );
-});
-
-test('--insecure-listen also hides the warning about an old Node.js', () => {
-  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, nghttp2: '1.61.0' });
-  expect(warnings([SECURE], CA)).toEqual([expect.stringContaining('CVE-2026-27135')]);
-  expect(warnings([SECURE], [...CA, '--insecure-listen'])).toEqual([]);
 });

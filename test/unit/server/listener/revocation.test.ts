@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { parseRevocationList } from '../../../../src/server/listener/revocation.js';
@@ -43,7 +43,7 @@ test.each([
 
 test('damaged lists are read or rejected, but never crash or hang', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.nat(DER.length - 1), fc.nat(255), async (at, value) => {
+    fc.property(fc.nat(DER.length - 1), fc.nat(255), async (at, value) => {
       const damaged = Buffer.from(DER);
       damaged[at] = value;
       try {

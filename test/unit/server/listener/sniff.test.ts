@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import net, { type AddressInfo, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { detectProtocol, type Protocol, sniff } from '../../../../src/server/listener/sniff.js';
 import { ManualClock } from '../../../support/clocks.js';
@@ -17,7 +17,7 @@ describe('the first bytes of a connection', () => {
     expect(detectProtocol(Buffer.concat([PREFACE, head('\0\0\0')]))).toBe('http2');
   });
 
-  test('identify everything else as HTTP/1', () => {
+  test('identify everything else as HTTP/1', async () => {
     for (const text of [
       'GET /',
       'PUT /',
@@ -30,7 +30,7 @@ describe('the first bytes of a connection', () => {
     ]) {
       expect(detectProtocol(head(text))).toBe('http1');
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 24, maxLength: 64 }), (bytes) => {
         const begins = PREFACE.compare(bytes, 0, 24) === 0;
         return detectProtocol(Buffer.from(bytes)) === (begins ? 'http2' : 'http1');

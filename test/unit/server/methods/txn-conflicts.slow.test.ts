@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../../src/proto/generated/etcd_rpc.js';
 import { checkWriteConflicts } from '../../../../src/server/methods/txn-conflicts.js';
@@ -76,9 +76,9 @@ function conflicts(list: readonly Op[]): boolean {
 }
 
 describe('conflicting writes of a transaction', () => {
-  test('are those of some run of its branches', () => {
+  test('are those of some run of its branches', async () => {
     let rejected = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         ops.filter((list) => runs(list).length <= 500),
         (list) => {

@@ -164,7 +164,7 @@ test.each([
   const called: string[] = [];
   let passTime = (): void => undefined;
   const failing = async (name: string): Promise<string> => {
-    const server = http2.createServer().on('stream', (stream) => {
+    const server = http2.createServer().on('stream', (stream: ServerHttp2Stream) => {
       called.push(name);
       passTime();
       const headers = { 'content-type': 'application/grpc', 'grpc-status': status };

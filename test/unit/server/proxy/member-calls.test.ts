@@ -17,7 +17,9 @@ const METHOD = {
 
 /** Makes one call to a member that treats it with `serve`. */
 async function callMember(serve: (stream: ServerHttp2Stream) => void) {
-  const server = createServer().on('stream', (stream) => serve(stream.on('error', () => {}).resume()));
+  const server = createServer().on('stream', (stream: ServerHttp2Stream) =>
+    serve(stream.on('error', () => {}).resume()),
+  );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const clock = new NodeClock();

@@ -135,7 +135,7 @@ describe('a v2 watch', () => {
     watch.onResume = feed;
     feed();
     const untilStalled = async () => {
-      for (let before = -1; before !== delivered; ) {
+      for (let before = -1; before !== delivered;) {
         before = delivered;
         for (let iteration = 0; iteration < 100; iteration++)
           await new Promise((resolve) => setImmediate(resolve));

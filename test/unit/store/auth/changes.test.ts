@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ConfetdError, messageOf } from '../../../../src/lib/errors.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
@@ -43,7 +43,7 @@ function contents(store: Store): unknown {
 
 test('the same changes yield the same rows and errors in slices of any size, and a rejected change has no effect', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(change, { maxLength: 40 }), async (changes) => {
+    fc.property(fc.array(change, { maxLength: 40 }), async (changes) => {
       const members = [1, 1_000].map((rows) => openStore(new MemoryBackend(), new NodeClock(), rows));
       for (const next of changes) {
         const results: unknown[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Permission, Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
 import { KeyPermissions } from '../../../../src/store/auth/permissions.js';
@@ -22,7 +22,7 @@ const permissions = fc.array(
 /** Every key of up to four of the characters, the longest being between any two bounds. */
 const KEYS = ((): string[] => {
   const keys: string[] = [];
-  for (let shorter = ['']; (shorter[0]?.length ?? 0) < 4; ) {
+  for (let shorter = ['']; (shorter[0]?.length ?? 0) < 4;) {
     shorter = shorter.flatMap((prefix) => ['\0', 'a', 'b', '\xff'].map((char) => prefix + char));
     keys.push(...shorter);
   }
@@ -34,8 +34,8 @@ function isIn(tested: string, start: string, end: string): boolean {
   return tested >= start && (end === '\0' || tested < end);
 }
 
-test('a range is permitted if every key in it is', () => {
-  fc.assert(
+test('a range is permitted if every key in it is', async () => {
+  await fc.assert(
     fc.property(permissions, key, end, fc.constantFrom('read', 'write'), (granted, key, end, access) => {
       const types = access === 'read' ? [Read, Readwrite] : [Write, Readwrite];
       const grantsKey = (tested: string) =>
@@ -51,9 +51,9 @@ test('a range is permitted if every key in it is', () => {
   );
 });
 
-test('the keys of a lease are permitted if each of them is', () => {
+test('the keys of a lease are permitted if each of them is', async () => {
   const keys = fc.uniqueArray(key, { maxLength: 5 }).map((unsorted) => unsorted.sort());
-  fc.assert(
+  await fc.assert(
     fc.property(permissions, keys, fc.constantFrom('read', 'write'), (granted, keys, access) => {
       const keyPermissions = new KeyPermissions(granted);
       const next = (from: string) => keys.find((key) => key >= from);

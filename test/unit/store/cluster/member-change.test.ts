@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MemberChange_Kind as Kind } from '../../../../src/proto/generated/member.js';
 import { memberChangeError } from '../../../../src/store/cluster/member-change.js';
@@ -76,14 +76,14 @@ test('valid changes are accepted', () => {
   expect(validate(withLearner, Kind.PROMOTE, member(4n))).toBeUndefined();
 });
 
-test('in any order of changes there is a voter, one learner at most, and no URL twice', () => {
+test('in any order of changes there is a voter, one learner at most, and no URL twice', async () => {
   const change = fc.record({
     kind: fc.constantFrom(Kind.ADD, Kind.REMOVE, Kind.UPDATE, Kind.PROMOTE),
     id: fc.bigInt(1n, 6n),
     url: fc.integer({ min: 1, max: 6 }),
     isLearner: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 40 }), (changes) => {
       let members: readonly Member[] = [member(1n)];
       const removed: bigint[] = [];

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DeadlineHeap } from '../../../../src/store/lease/deadline-heap.js';
 
-test('pops items in the order of their deadlines', () => {
-  fc.assert(
+test('pops items in the order of their deadlines', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.nat(50), fc.constant('pop' as const)), { maxLength: 80 }), (steps) => {
       const heap = new DeadlineHeap<number>();
       const model: number[] = [];

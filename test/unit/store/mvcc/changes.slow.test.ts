@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assert } from '../../../../src/lib/assert.js';
 import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
@@ -30,7 +30,7 @@ function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly bef
 /** All pages, of this many changes each. */
 function changes(store: Store, key: string, end = '', limit = 0): StoredChange[] {
   const all: StoredChange[] = [];
-  for (let before: ChangePosition | undefined; ; ) {
+  for (let before: ChangePosition | undefined; ;) {
     const { changes: some, next } = page(store, { key, end, limit, ...(before && { before }) });
     all.push(...some);
     if (next === undefined) return all;
@@ -90,7 +90,7 @@ test('lists the events that watchers saw, newest first, for a key or a range, in
     }
     await store.close();
   };
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 20 }), fc.integer({ min: 0, max: 3 }), run), {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 20 }), fc.integer({ min: 0, max: 3 }), run), {
     numRuns: 60,
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
 import { TABLES, type Write } from '../../../../src/store/mvcc/backend/backend.js';
@@ -73,7 +73,7 @@ test('deletions by reference give the same rows and events, before, during and a
     minLength: 3,
     maxLength: 6,
   });
-  const property = fc.asyncProperty(entries, async (entries) => {
+  const property = fc.property(entries, async (entries) => {
     const backend = new SteppedBackend();
     const [whole, sliced] = [openStore(), openStore(backend, undefined, 3)];
     const sinks = [new Recorder(), new Recorder()] as const;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toBytes } from '../../../../src/lib/bytes.js';
 import {
@@ -8,7 +8,7 @@ import {
 } from '../../../../src/proto/generated/store.js';
 import { decodeEvent, encodeEvent } from '../../../../src/store/mvcc/events.js';
 
-test('the hand-written encoder produces the same bytes as the generated one', () => {
+test('the hand-written encoder produces the same bytes as the generated one', async () => {
   const event = fc.record({
     type: fc.constantFrom('put' as const, 'delete' as const),
     key: fc.uint8Array({ maxLength: 300 }).map((raw) => Buffer.from(raw).toString('latin1')),
@@ -16,7 +16,7 @@ test('the hand-written encoder produces the same bytes as the generated one', ()
     expired: fc.constant(false),
   });
   const stamp = fc.record({ timeMs: fc.maxSafeNat(), author: fc.nat() });
-  fc.assert(
+  await fc.assert(
     fc.property(event, stamp, (record, origin) => {
       const row = encodeEvent(record, undefined, origin);
       const generated = StoredEvent.encode({

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toByteString } from '../../../../src/lib/bytes.js';
 import {
@@ -22,8 +22,8 @@ const key = fc.oneof(
 const revision = fc.integer({ min: 0, max: 2 ** 47 });
 const sign = (a: string | number, b: string | number): number => (a < b ? -1 : a > b ? 1 : 0);
 
-test('sorts runs by key and previous versions by revision, and reads them back', () => {
-  fc.assert(
+test('sorts runs by key and previous versions by revision, and reads them back', async () => {
+  await fc.assert(
     fc.property(key, revision, key, revision, (a, atA, b, atB) => {
       expect(sign(runKey(a, atA), runKey(b, atB))).toBe(sign(a, b) || sign(atA, atB));
       expect(keyOfRun(runKey(a, atA))).toBe(a);
@@ -36,8 +36,8 @@ test('sorts runs by key and previous versions by revision, and reads them back',
   );
 });
 
-test('finds exactly the versions of a range of keys between escaped bounds', () => {
-  fc.assert(
+test('finds exactly the versions of a range of keys between escaped bounds', async () => {
+  await fc.assert(
     fc.property(key, revision, key, key, (name, at, start, end) => {
       const bounds = runBounds({ start, end });
       const composite = runKey(name, at);
@@ -48,7 +48,7 @@ test('finds exactly the versions of a range of keys between escaped bounds', () 
   );
 });
 
-test('keeps the order of a bound that is longer than any key', () => {
+test('keeps the order of a bound that is longer than any key', async () => {
   const long = fc.constantFrom(
     '\0'.repeat(1_901),
     `${'\0'.repeat(950)}a`,
@@ -64,7 +64,7 @@ test('keeps the order of a bound that is longer than any key', () => {
     'b',
     `${'a'.repeat(1_898)}\0`,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(stored, revision, long, (name, at, bound) => {
       expect(keyFits(name)).toBe(true);
       const { start } = runBounds({ start: bound, end: undefined });
@@ -74,8 +74,8 @@ test('keeps the order of a bound that is longer than any key', () => {
   );
 });
 
-test('sorts events by revision, then position', () => {
-  fc.assert(
+test('sorts events by revision, then position', async () => {
+  await fc.assert(
     fc.property(revision, fc.nat(), revision, fc.nat(), (a, subA, b, subB) => {
       expect(sign(eventKey(a, subA), eventKey(b, subB))).toBe(sign(a, b) || sign(subA, subB));
       expect(revisionOfEvent(eventKey(a, subA))).toBe(a);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   createRevisionOf,
@@ -10,7 +10,7 @@ import {
 
 const MAX = 2 ** 48 - 1;
 
-test('reads back what it wrote', () => {
+test('reads back what it wrote', async () => {
   const number = fc.integer({ min: 0, max: MAX });
   const pair = fc.record({
     key: fc.constant('k'),
@@ -20,7 +20,7 @@ test('reads back what it wrote', () => {
     version: number,
     lease: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(pair, fc.nat(100), (kv, extraBytes) => {
       const record = encodeRecord(kv, extraBytes);
       expect(decodeRecord('k', record)).toEqual(kv);

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
 import {
@@ -264,7 +264,7 @@ describe('an entry in slices', () => {
       { weight: 1, arbitrary: fc.record({ read: key }) },
     );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.array(op, { minLength: 1, maxLength: 6 }), { minLength: 1, maxLength: 12 }),
         fc.integer({ min: 1, max: 6 }),
         async (entries, sliceRows) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { messageOf } from '../../../../src/lib/errors.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
@@ -316,7 +316,7 @@ describe.each(BACKENDS)('store over $name', (kind) => {
 
   test('matches the model for any order of writes, reads, watches, compactions, flushes and crashes', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { minLength: 5, maxLength: 60 }),
         fc.constantFrom(...SLICES),
         async (steps, rows) => {

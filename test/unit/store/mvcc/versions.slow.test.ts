@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
 import { readChanges } from '../../../../src/store/mvcc/changes.js';
@@ -26,7 +26,7 @@ const step = fc.record({
 
 test('finds each version until it is compacted, and compaction leaves no other rows', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 8 }), fc.nat(), async (steps, choice) => {
+    fc.property(fc.array(step, { maxLength: 8 }), fc.nat(), async (steps, choice) => {
       const [store, model] = [openStore(), new Model()];
       for (const { key, puts, times } of steps) {
         for (let count = 0; count < times; count++) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ConfChange, ConfChangeType, EntryType, MessageType } from '../../../../src/proto/generated/raft.js';
 import { nextConfState } from '../../../../src/store/raft/confchange.js';
@@ -34,9 +34,9 @@ describe('nextConfState', () => {
     expect(nextConfState(confState(2), confChange(REMOVE, 0n))).toEqual(confState(2));
   });
 
-  test('thesis, section 4.1: every majority before shares a voter with every majority after', () => {
+  test('thesis, section 4.1: every majority before shares a voter with every majority after', async () => {
     const types = fc.constantFrom(ADD, ADD_LEARNER, REMOVE);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 8 }), types, fc.bigInt(1n, 10n), (size, type, id) => {
         const before = confState(size, [10n]);
         const after = nextConfState(before, confChange(type, id));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Inflights } from '../../../../src/store/raft/inflights.js';
 
@@ -18,12 +18,12 @@ describe('Inflights', () => {
     expect([byBytes.full, byBytes.count, byBytes.bytes]).toEqual([false, 0, 0]);
   });
 
-  test('matches a plain list for any order of sends and acknowledgements', () => {
+  test('matches a plain list for any order of sends and acknowledgements', async () => {
     const action = fc.oneof(
       fc.record({ send: fc.integer({ min: 1, max: 3 }), bytes: fc.nat(50) }),
       fc.record({ free: fc.nat(30) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.array(action, { maxLength: 60 }), (max, actions) => {
         const inflights = new Inflights(max, 120);
         let model: { index: number; bytes: number }[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Membership, nextConfState } from '../../../../src/store/raft/confchange.js';
 import { Progress } from '../../../../src/store/raft/progress.js';
@@ -23,8 +23,8 @@ function createMembership({ voters, learners }: { voters: number[]; learners: nu
 }
 
 describe('Membership', () => {
-  test('the quorum index is what more than half of the voters have; learners do not affect it', () => {
-    fc.assert(
+  test('the quorum index is what more than half of the voters have; learners do not affect it', async () => {
+    await fc.assert(
       fc.property(members, (sample) => {
         const index = createMembership(sample).quorumMatch();
         const reached = (at: number) =>
@@ -45,8 +45,8 @@ describe('Membership', () => {
     expect([membership.confState, membership.progress.has(9n)]).toEqual([confState, false]);
   });
 
-  test("an acknowledgement never lowers the quorum index, and a learner's never changes it", () => {
-    fc.assert(
+  test("an acknowledgement never lowers the quorum index, and a learner's never changes it", async () => {
+    await fc.assert(
       fc.property(members, fc.nat(9), fc.nat(40), (sample, position, match) => {
         const membership = createMembership(sample);
         const before = membership.quorumMatch();
@@ -58,8 +58,8 @@ describe('Membership', () => {
     );
   });
 
-  test('the quorum check passes if a majority of the voters, including the leader, was active, and then resets', () => {
-    fc.assert(
+  test('the quorum check passes if a majority of the voters, including the leader, was active, and then resets', async () => {
+    await fc.assert(
       fc.property(members, fc.uniqueArray(fc.nat(9)), (sample, active) => {
         const membership = createMembership(sample);
         for (const at of active) {
@@ -78,9 +78,9 @@ describe('Membership', () => {
     );
   });
 
-  test('any sequence of changes leaves disjoint voters and learners, at least one voter, and progress for exactly them', () => {
+  test('any sequence of changes leaves disjoint voters and learners, at least one voter, and progress for exactly them', async () => {
     const change = fc.record({ type: fc.constantFrom(ADD, ADD_LEARNER, REMOVE), id: fc.bigInt(1n, 6n) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
         let conf = { voters: [1n], learners: [] as bigint[] };
         const membership = new Membership(conf, LIMITS);
@@ -113,7 +113,7 @@ describe('Membership', () => {
 });
 
 describe('Progress, in any order of events', () => {
-  test('0 ≤ match < next, the inflight bounds hold, and match never falls', () => {
+  test('0 ≤ match < next, the inflight bounds hold, and match never falls', async () => {
     const event = fc.oneof(
       fc.record({ kind: fc.constant('send' as const), count: fc.nat(3), bytes: fc.nat(60) }),
       fc.record({ kind: fc.constant('ack' as const), index: fc.nat(40) }),
@@ -125,7 +125,7 @@ describe('Progress, in any order of events', () => {
         { kind: 'failed' as const },
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(event, { maxLength: 60 }), (next, events) => {
         const progress = new Progress(2n, next, false, LIMITS);
         for (const step of events) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../../src/proto/generated/raft.js';
 import { ENTRY_OVERHEAD_BYTES, MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
@@ -46,8 +46,8 @@ describe('MemoryStorage', () => {
     expect(() => storage.compact(6)).toThrow("can't compact");
   });
 
-  test('compaction does not affect the remaining entries', () => {
-    fc.assert(
+  test('compaction does not affect the remaining entries', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 3000 }), fc.nat(3000), fc.nat(3000), (length, first, second) => {
         const storage = new MemoryStorage();
         storage.append(Array.from({ length }, (_, at) => entry(at + 1, 1 + (at >> 5), 'x')));

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { hasQuorum, majority, quorumIndex, voteResult } from '../../../../src/store/raft/quorum.js';
 
 const ids = fc.uniqueArray(fc.bigInt(1n, 12n), { maxLength: 9 });
 
 describe('quorum', () => {
-  test('the quorum index is the highest that a majority has reached', () => {
-    fc.assert(
+  test('the quorum index is the highest that a majority has reached', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (matches) => {
         const reached = (index: number) =>
           matches.filter((match) => match >= index).length * 2 > matches.length;
@@ -29,8 +29,8 @@ describe('quorum', () => {
     expect(matches).toEqual([1, 5, 3]);
   });
 
-  test('any two majorities overlap, also of configurations that differ in one voter', () => {
-    fc.assert(
+  test('any two majorities overlap, also of configurations that differ in one voter', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 100 }), (voters) => {
         expect(2 * majority(voters)).toBeGreaterThan(voters);
         expect(majority(voters) + majority(voters + 1)).toBeGreaterThan(voters + 1);
@@ -39,8 +39,8 @@ describe('quorum', () => {
     );
   });
 
-  test('an election is decided exactly when the outstanding votes cannot change it; non-voters do not count', () => {
-    fc.assert(
+  test('an election is decided exactly when the outstanding votes cannot change it; non-voters do not count', async () => {
+    await fc.assert(
       fc.property(ids, fc.array(fc.tuple(fc.bigInt(1n, 12n), fc.boolean())), (voters, cast) => {
         const votes = new Map(cast);
         const granted = voters.filter((id) => votes.get(id) === true).length;
@@ -52,8 +52,8 @@ describe('quorum', () => {
     );
   });
 
-  test('a set of members is a quorum when it holds more than half of the voters', () => {
-    fc.assert(
+  test('a set of members is a quorum when it holds more than half of the voters', async () => {
+    await fc.assert(
       fc.property(ids, ids, (voters, members) => {
         const count = voters.filter((id) => members.includes(id)).length;
         expect(hasQuorum(new Set(voters), new Set(members))).toBe(count * 2 > voters.length);

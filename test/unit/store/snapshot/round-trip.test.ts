@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
@@ -70,7 +70,7 @@ const step = fc.oneof(
 
 test('a round trip preserves every readable revision, the history and the leases', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const backend = new MemoryBackend();
       const store = openStore(backend);
       const lessor = new Lessor({ clock: new NodeClock(), minTtlSeconds: 1 });
@@ -172,7 +172,7 @@ test("versions from before a compaction are sorted by revision, even if they don
     { maxLength: 100 },
   );
   await fc.assert(
-    fc.asyncProperty(entries, async (added) => {
+    fc.property(entries, async (added) => {
       const sort = new RevisionSort(async () => new MemoryFile(), 7);
       for (const item of added) await sort.add(item);
       const sorted = [];

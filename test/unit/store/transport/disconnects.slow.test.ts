@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assert, expect, test, vi } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
@@ -31,7 +31,7 @@ test('under any disconnects, urgent and bulk messages each arrive as an ordered 
   one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
   try {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
         two.host.received.length = 0;
         let sent = 0;
         const send = (bytes: number): void => {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import http2 from 'node:http2';
 import net from 'node:net';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, assert, describe, expect, test } from 'vitest';
 import {
   HandshakeResult,
@@ -194,7 +194,7 @@ describe('invalid input on the peer port', () => {
   test('random bytes after a hello affect only their stream', async () => {
     const node = await start(1n);
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 200 }), async (bytes) => {
+      fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), async (bytes) => {
         await rawCall(node, path, [HELLO, framed(bytes)]);
       }),
       { numRuns: 40 },
@@ -228,7 +228,7 @@ describe('invalid input on the peer port', () => {
     const one = await start(1n);
     const badServer = http2.createServer();
     badServer.on('sessionError', () => {});
-    badServer.on('stream', (stream, headers) => {
+    badServer.on('stream', (stream: http2.ServerHttp2Stream, headers) => {
       stream.on('error', () => {});
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
       stream.end(headers[':path'] === path ? Buffer.from([0, 0, 0, 0, 2, 255, 255]) : randomBytes(100));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MessageBatch } from '../../../../src/proto/generated/peer.js';
 import type { Message } from '../../../../src/proto/generated/raft.js';
@@ -44,9 +44,9 @@ function decoded(encoder: MessageEncoder, messages: readonly Message[]): readonl
 }
 
 describe('batches', () => {
-  test('preserve all fields of their messages', () => {
+  test('preserve all fields of their messages', async () => {
     const encoder = new MessageEncoder();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 6 }), (messages) => {
         expect(decoded(encoder, messages)).toEqual(messages);
       }),
@@ -54,9 +54,9 @@ describe('batches', () => {
     );
   });
 
-  test('are correct when consecutive messages carry different parts of one log', () => {
+  test('are correct when consecutive messages carry different parts of one log', async () => {
     const parts = fc.array(fc.tuple(fc.nat(9), fc.nat(9)), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         anyMessage,
         fc.array(entry, { minLength: 10, maxLength: 10 }),

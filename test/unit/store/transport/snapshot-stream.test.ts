@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { SnapshotChunk } from '../../../../src/proto/generated/peer.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
@@ -28,7 +28,7 @@ const chunkLists = fc.array(fc.uint8Array({ maxLength: 40 }).map((bytes) => Buff
 describe("a snapshot's parts", () => {
   test('reproduce the data for any size of chunks and parts', async () => {
     await fc.assert(
-      fc.asyncProperty(chunkLists, fc.integer({ min: 1, max: 50 }), async (chunks, partBytes) => {
+      fc.property(chunkLists, fc.integer({ min: 1, max: 50 }), async (chunks, partBytes) => {
         const parts = await collectParts(chunks, partBytes);
         expect(parts[0]).toMatchObject(HEAD);
         expect(parts.every(({ data }) => data.length <= partBytes)).toBe(true);
@@ -39,7 +39,7 @@ describe("a snapshot's parts", () => {
 
   test('are rejected if any is lost, repeated, swapped or damaged', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         chunkLists,
         fc.nat(),
         fc.nat(),

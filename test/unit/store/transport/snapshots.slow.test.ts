@@ -97,7 +97,7 @@ async function pair(
       onward.on('close', () => socket.destroy());
       socket.on('close', () => onward.destroy());
       onward.pipe(socket);
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         const passed = tamper(chunk, socket);
         if (passed !== undefined && !onward.write(passed)) {
           socket.pause();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { StoredLease } from '../../../../src/proto/generated/store.js';
 import { TABLES } from '../../../../src/store/mvcc/backend/backend.js';
@@ -104,7 +104,7 @@ function runOnModel(model: V2Model, step: Step, lease: bigint | undefined): stri
 
 test('random changes through both APIs match the model, in slices and after restarts', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
       const model = new V2Model();
       const plain = new Reopened();
       const sliced = new Reopened(1);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../../../src/lib/crc32c.js';
 import { Entry, HardState } from '../../../../src/proto/generated/raft.js';
@@ -37,8 +37,8 @@ function records(batch: Buffer, crc: number): Record[] {
 }
 
 describe('Encoder', () => {
-  test('writes entries that the generated codec reads back, within their estimated size', () => {
-    fc.assert(
+  test('writes entries that the generated codec reads back, within their estimated size', async () => {
+    await fc.assert(
       fc.property(fc.array(anyEntry, { maxLength: 20 }), fc.nat(0xffff_ffff), (entries, crc) => {
         const encoder = new Encoder(crc);
         for (const entry of entries) encoder.addEntry(entry);
@@ -51,8 +51,8 @@ describe('Encoder', () => {
     );
   });
 
-  test('writes hard states of any 64-bit vote', () => {
-    fc.assert(
+  test('writes hard states of any 64-bit vote', async () => {
+    await fc.assert(
       fc.property(safe, u64, safe, (term, vote, commit) => {
         const encoder = new Encoder(0);
         encoder.addHardState({ term, vote, commit });
@@ -91,8 +91,8 @@ describe('Encoder', () => {
     expect(encoder.batch).toEqual(Buffer.concat([length, record, Buffer.alloc(pad)]));
   });
 
-  test('its records are read back by the readers of recovery', () => {
-    fc.assert(
+  test('its records are read back by the readers of recovery', async () => {
+    await fc.assert(
       fc.property(anyEntry, safe, safe, fc.array(u64, { maxLength: 5 }), (entry, index, term, voters) => {
         const encoder = new Encoder(0);
         encoder.addEntry(entry);

@@ -15,7 +15,7 @@ async function overwrite(disk: SimDisk, name: string, position: number, data: Bu
 /** Offsets of the frames of a segment. */
 function frames(bytes: Buffer): number[] {
   const found: number[] = [];
-  for (let at = 0; at + 8 <= bytes.length && bytes.readUInt32LE(at) !== 0; ) {
+  for (let at = 0; at + 8 <= bytes.length && bytes.readUInt32LE(at) !== 0;) {
     found.push(at);
     at += 8 + Math.ceil(bytes.readUInt32LE(at) / 8) * 8;
   }

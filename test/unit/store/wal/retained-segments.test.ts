@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readFile } from '../../../../src/lib/io/disk.js';
 import type { Entry } from '../../../../src/proto/generated/raft.js';
@@ -279,7 +279,7 @@ describe('Wal.read', () => {
       fc.record({ kind: fc.constant('read' as const), from: fc.nat(30), maxBytes: fc.nat(6000) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const disk = await machine();
         let wal = await createLog(disk);
         const log: (Entry | undefined)[] = [undefined];

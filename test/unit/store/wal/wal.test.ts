@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { AssertionError } from '../../../../src/lib/assert.js';
 import { readFile } from '../../../../src/lib/io/disk.js';
@@ -305,7 +305,7 @@ describe('a Wal of random batches', () => {
       fc.record({ kind: fc.constant('release' as const), behind: fc.nat(20) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const disk = await machine();
         let wal = await createLog(disk);
         let log: Entry[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Prng } from '../../../../src/store/raft/prng.js';
 import { checkLinearizable } from '../../../support/linearizability/check.js';
@@ -22,8 +22,8 @@ function verdict(history: readonly Operation[]): string {
 }
 
 describe('histories of a real register are linearizable', () => {
-  test('random concurrent calls, some with an unknown outcome', () => {
-    fc.assert(
+  test('random concurrent calls, some with an unknown outcome', async () => {
+    await fc.assert(
       fc.property(registerHistory(60), (history) => verdict(history) === 'linearizable'),
       { numRuns: 500 },
     );
@@ -35,7 +35,7 @@ describe('histories of a real register are linearizable', () => {
     let held: string | null = null;
     const free = Array.from({ length: 20 }, (_, index) => index);
     const underWay: (() => void)[] = [];
-    for (let number = 0; number < 3_000 || underWay.length > 0; ) {
+    for (let number = 0; number < 3_000 || underWay.length > 0;) {
       const client = number < 3_000 && random.chance(0.5) ? free.pop() : undefined;
       if (client !== undefined) {
         const writes = random.chance(0.5);
@@ -60,8 +60,8 @@ describe('histories of a real register are linearizable', () => {
 });
 
 describe('anomalies are not linearizable', () => {
-  const fails = (change: (history: Operation[]) => Operation[]): void => {
-    fc.assert(
+  const fails = async (change: (history: Operation[]) => Operation[]): Promise<void> => {
+    await fc.assert(
       fc.property(registerHistory(40), (history) => {
         // A call with an unknown outcome could take effect after the appended calls, and so explain them.
         const result = checkLinearizable(change(known(history)));
@@ -72,23 +72,27 @@ describe('anomalies are not linearizable', () => {
     );
   };
 
-  test('a stale read', () => {
-    fails((history) => followedBy(history, [put('old'), DONE], [put('new'), DONE], [GET, found('old')]));
+  test('a stale read', async () => {
+    await fails((history) =>
+      followedBy(history, [put('old'), DONE], [put('new'), DONE], [GET, found('old')]),
+    );
   });
 
-  test('a lost write', () => {
-    fails((history) => followedBy(history, [{ kind: 'delete' }, DONE], [put('x'), DONE], [GET, found(null)]));
+  test('a lost write', async () => {
+    await fails((history) =>
+      followedBy(history, [{ kind: 'delete' }, DONE], [put('x'), DONE], [GET, found(null)]),
+    );
   });
 
-  test('an acknowledged compare-and-swap without effect', () => {
+  test('an acknowledged compare-and-swap without effect', async () => {
     const swap: Action = { kind: 'compareAndSwap', expected: 'x', value: 'y' };
-    fails((history) =>
+    await fails((history) =>
       followedBy(history, [put('x'), DONE], [swap, { kind: 'changed', changed: true }], [GET, found('x')]),
     );
   });
 
-  test('two reads that see two overlapping writes in either order', () => {
-    fails((history) => {
+  test('two reads that see two overlapping writes in either order', async () => {
+    await fails((history) => {
       const sequential = followedBy(
         history,
         [put('z'), DONE],
@@ -111,8 +115,8 @@ describe('anomalies are not linearizable', () => {
     });
   });
 
-  test('a value that nobody wrote, read anywhere', () => {
-    fc.assert(
+  test('a value that nobody wrote, read anywhere', async () => {
+    await fc.assert(
       fc.property(registerHistory(40), fc.nat(200), (history, at) => {
         const ghost: Operation = {
           client: 'g',
@@ -129,9 +133,9 @@ describe('anomalies are not linearizable', () => {
   });
 });
 
-test('agrees with a brute-force search', () => {
+test('agrees with a brute-force search', async () => {
   const verdicts = { true: 0, false: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(anyHistory(6), anyHistory(4), registerHistory(7)), (history) => {
       const expected = bruteForce(history);
       verdicts[`${expected}`]++;
@@ -143,9 +147,9 @@ test('agrees with a brute-force search', () => {
   expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(300);
 });
 
-test('reports the shortest prefix that is not linearizable', () => {
+test('reports the shortest prefix that is not linearizable', async () => {
   let failures = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(anyHistory(12), (history) => {
       const result = checkLinearizable(history);
       if (result.verdict !== 'not linearizable') return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Action, Operation, Output, Value } from '../../../support/linearizability/history.js';
 import { IMPOSSIBLE, step } from '../../../support/linearizability/register.js';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatFloat } from '../../../../src/lib/text/go-float.js';
 import { sprintf } from '../../../../src/templates/fmt/printf.js';
@@ -80,15 +80,15 @@ test.each<[string, Value[], string]>([
   expect(sprintf(format, args).text).toBe(expected);
 });
 
-test('floats survive a round trip', () => {
-  fc.assert(
+test('floats survive a round trip', async () => {
+  await fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (number) => {
       for (const verb of ['e', 'f', 'g'] as const) expect(Number(formatFloat(number, verb, -1))).toBe(number);
     }),
   );
 });
 
-test('sprintf returns text for any format and arguments', () => {
+test('sprintf returns text for any format and arguments', async () => {
   const value = fc.oneof(
     fc.string(),
     fc.integer(),
@@ -120,7 +120,7 @@ test('sprintf returns text for any format and arguments', () => {
     'z',
     'é',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), fc.array(value, { maxLength: 3 }), (pieces, args) => {
       expect(typeof sprintf(pieces.join(''), args).text).toBe('string');
     }),

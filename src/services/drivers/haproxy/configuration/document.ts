@@ -63,7 +63,7 @@ export function* parseDocument(content: Buffer, previous?: Document): Sliced<Doc
     return content[start - 1] === NEWLINE && isHeader(known.get(text)?.lines[0] ?? tokenize(text));
   };
 
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const start = at;
     const old = known.get(textAt(start));
     const end = start + (old?.text.length ?? 0);

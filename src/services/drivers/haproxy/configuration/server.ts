@@ -41,7 +41,7 @@ export const NAME = /^[\w.:-]+$/;
 export const keywordsOf = memoize(({ words, isWellFormed }: Line): Keywords => {
   const options: Option[] = [];
   if (!isWellFormed || words.length > MAX_WORDS) return { options, unlisted: words[0] };
-  for (let at = words[0] === 'server' ? 3 : 1; at < words.length; ) {
+  for (let at = words[0] === 'server' ? 3 : 1; at < words.length;) {
     const keyword = words[at++] ?? '';
     const count = SERVER_KEYWORDS.get(keyword);
     const args = words.slice(at, at + (count ?? 0));

@@ -76,7 +76,7 @@ export function* findEdit(kind: PatternKind, before: Buffer, after: Buffer): Sli
   // `set` and `del` affect all entries with a key.
   const budget = new SliceBudget(LINES_PER_SLICE);
   for (const rest of [after.subarray(0, start), after.subarray(after.length - suffix)]) {
-    for (let at = rest.indexOf(key); at >= 0; ) {
+    for (let at = rest.indexOf(key); at >= 0;) {
       const newline = rest.indexOf(NEWLINE, at);
       const end = newline < 0 ? rest.length : newline;
       const entry = parseLine(kind, rest.toString('utf8', rest.lastIndexOf(NEWLINE, at) + 1, end));

@@ -18,9 +18,8 @@ type Mode = 'rw' | 'rwc';
 /**
  * Opens the database in a directory, under the name `state`. The connection must end with {@link disconnect}.
  *
- * The file is attached to a connection instead of being its main database, because DETACH closes a file at once. With
- * @photostructure/sqlite 1.2.1, `close()` leaves the main database open until the garbage collector has freed the last
- * statement, and a replaced database would keep its descriptors and its disk space for that long.
+ * The file is attached to a connection instead of being its main database, so that DETACH closes it at once, whatever
+ * statements are still waiting for the garbage collector.
  */
 export function connect(directory: string, mode: Mode): Connection {
   const connection = connectToMemory();

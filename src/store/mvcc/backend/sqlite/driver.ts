@@ -1,5 +1,4 @@
-// Chooses the binding of SQLite. Node.js has one built in, but its older versions lack it, or warn that it is
-// experimental. Those get the package @photostructure/sqlite, which has the same API.
+// The binding of SQLite, with types for the columns of a result.
 import { createRequire } from 'node:module';
 
 /** The part of `DatabaseSync` of node:sqlite that confetd uses. */
@@ -19,15 +18,9 @@ export interface Statement<Columns = never> {
 
 type Parameter = Uint8Array | number | string;
 
-/** Whether this version of Node.js, such as "24.15.0", has a node:sqlite that prints no warning. */
-function hasQuietSqlite(version: string): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > 25 || (major === 25 && minor >= 7) || (major === 24 && minor >= 15);
-}
-
 /** Opens a connection to an empty database in memory. */
 export function connectToMemory(): Connection {
-  const name = hasQuietSqlite(process.versions.node) ? 'node:sqlite' : '@photostructure/sqlite';
-  const { DatabaseSync } = createRequire(import.meta.filename)(name);
+  // Loaded only now: a daemon without a store doesn't need it.
+  const { DatabaseSync } = createRequire(import.meta.filename)('node:sqlite');
   return new DatabaseSync(':memory:');
 }

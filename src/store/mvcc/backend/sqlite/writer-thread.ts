@@ -33,7 +33,7 @@ export function serveWriter(port: MessagePort, writer: SqliteWriter): void {
   port.on('message', (call: Call) => {
     // The memory moves back, since this thread allocates so little that V8 would collect it only at 64 MB.
     const { moved } = call;
-    void answer(call).then((reply) => port.postMessage({ ...reply, moved }, moved));
+    void answer(call).then((reply) => port.postMessage({ ...reply, moved }, [...moved]));
   });
 }
 

@@ -66,7 +66,7 @@ export class SqliteWriter {
     // SQLite silently opens a file for reading if it may not write it. This statement then fails, and changes nothing.
     connection.exec('DELETE FROM state.history WHERE false');
     // With the statistics of an `ANALYZE`, SQLite would keep scanning a table that was small then, however it has grown,
-    // even for a range of rowids (@photostructure/sqlite 1.2.1).
+    // even for a range of rowids.
     connection.exec('DROP TABLE IF EXISTS state.sqlite_stat1; DROP TABLE IF EXISTS state.sqlite_stat4');
     // If the last process died before a sync, or the sync failed, some batches are only in the page cache. The
     // checkpoint writes them again and syncs them, before the member relies on them.

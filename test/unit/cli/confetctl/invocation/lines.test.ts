@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lineReader, readLines } from '../../../../../src/cli/confetctl/invocation/lines.js';
 
 test('lines are reassembled across any chunk boundaries, and text after the last newline is ignored', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.string()), fc.string(), fc.array(fc.nat(20)), async (texts, tail, cuts) => {
+    fc.property(fc.array(fc.string()), fc.string(), fc.array(fc.nat(20)), async (texts, tail, cuts) => {
       const lines = texts.map((text) => text.replaceAll('\n', ''));
       const bytes = Buffer.from(lines.map((line) => `${line}\n`).join('') + tail.replaceAll('\n', ''));
       const chunks: Buffer[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Mirror } from '../../../../../src/backends/mirror.js';
 import type { KeyUpdate } from '../../../../../src/backends/source.js';
@@ -115,43 +115,37 @@ test('updates agree with a computation from all keys', async () => {
     [...errors, ...warnings].map(({ message }) => message).sort();
 
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(settings, { minLength: 1, maxLength: 2 }),
-      fc.array(step),
-      async (all, steps) => {
-        const parents = all.map(({ glob, prune, ...more }, at) => parent(`r${at}`, glob, more, prune));
-        const declared = [resource('plain'), ...parents];
-        const [incremental, full] = [new Expander(declared), new Expander(declared)] as const;
-        for (const expander of [incremental, full]) {
-          expander.disk.links.set('/out/link', '/out/a').set('/out/reserved', '/reserved/file');
-          await expander.update();
-        }
-        const made = new Map<string, Item>();
-        for (const { batches, deletesAll, prunes, reloads } of steps) {
-          const deletions = full.mirror.withPrefix(deletesAll).map((pair) => [pair.key, false] as const);
-          const isNeeded = [deletions, ...batches].map((keys) => incremental.change(keys)).includes(true);
-          if (reloads) incremental.expansion.invalidate();
-          if (isNeeded || reloads) await incremental.update();
-          for (const keys of [deletions, ...batches]) full.change(keys);
-          full.expansion.invalidate();
-          await full.update();
+    fc.property(fc.array(settings, { minLength: 1, maxLength: 2 }), fc.array(step), async (all, steps) => {
+      const parents = all.map(({ glob, prune, ...more }, at) => parent(`r${at}`, glob, more, prune));
+      const declared = [resource('plain'), ...parents];
+      const [incremental, full] = [new Expander(declared), new Expander(declared)] as const;
+      for (const expander of [incremental, full]) {
+        expander.disk.links.set('/out/link', '/out/a').set('/out/reserved', '/reserved/file');
+        await expander.update();
+      }
+      const made = new Map<string, Item>();
+      for (const { batches, deletesAll, prunes, reloads } of steps) {
+        const deletions = full.mirror.withPrefix(deletesAll).map((pair) => [pair.key, false] as const);
+        const isNeeded = [deletions, ...batches].map((keys) => incremental.change(keys)).includes(true);
+        if (reloads) incremental.expansion.invalidate();
+        if (isNeeded || reloads) await incremental.update();
+        for (const keys of [deletions, ...batches]) full.change(keys);
+        full.expansion.invalidate();
+        await full.update();
 
-          expect([...incremental.files.values()].map(lineOf).sort()).toEqual(
-            naiveFiles(declared, full, made),
-          );
-          expect(incremental.files).toEqual(full.files);
-          expect(messages(incremental.last)).toEqual(messages(full.last));
+        expect([...incremental.files.values()].map(lineOf).sort()).toEqual(naiveFiles(declared, full, made));
+        expect(incremental.files).toEqual(full.files);
+        expect(messages(incremental.last)).toEqual(messages(full.last));
 
-          for (const { dest } of [...full.files.values()].filter(({ absent }) => absent && prunes)) {
-            made.delete(dest);
-            for (const { expansion, files } of [incremental, full]) {
-              expansion.forget(dest);
-              files.delete(dest);
-            }
+        for (const { dest } of [...full.files.values()].filter(({ absent }) => absent && prunes)) {
+          made.delete(dest);
+          for (const { expansion, files } of [incremental, full]) {
+            expansion.forget(dest);
+            files.delete(dest);
           }
         }
-      },
-    ),
+      }
+    }),
     { numRuns: 300 },
   );
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countLines } from '../../../../../src/render/desired/file/count-lines.js';
 
@@ -16,10 +16,10 @@ test('counts lines that only one text has, as often as it has them', () => {
   expect(count('a'.repeat(3 * 1024 * 1024), '')).toBeUndefined();
 });
 
-test('agrees with a count of all lines', () => {
+test('agrees with a count of all lines', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\n'), maxLength: 6 });
   const linesOf = (whole: string): string[] => (whole === '' ? [] : whole.replace(/\n$/, '').split('\n'));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, text, (start, one, other, end) => {
       const [before, after] = [start + one + end, start + other + end];
       const unmatched = linesOf(before);

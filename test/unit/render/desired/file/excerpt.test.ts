@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { excerptOf } from '../../../../../src/render/desired/file/excerpt.js';
 
@@ -29,9 +29,9 @@ test('is left out if it would be long', () => {
   expect(excerptOf(Buffer.alloc(2_000_000), Buffer.alloc(2_000_001))).toBeUndefined();
 });
 
-test('is a part of whole lines, outside of which the texts are the same', () => {
+test('is a part of whole lines, outside of which the texts are the same', async () => {
   const text = fc.array(fc.constantFrom('a', 'b', ''), { maxLength: 12 }).map((list) => list.join('\n'));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (was, is) => {
       const found = excerptOf(Buffer.from(was), Buffer.from(is));
       const [before, after] = [String(found?.before), String(found?.after)];

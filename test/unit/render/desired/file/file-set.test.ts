@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PendingRevisions } from '../../../../../src/render/desired/file/file-set.js';
 
-test('PendingRevisions knows the oldest revision after any change', () => {
+test('PendingRevisions knows the oldest revision after any change', async () => {
   const revision = fc.oneof(fc.nat(5), fc.constantFrom(Number.POSITIVE_INFINITY, undefined));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(4), revision), { maxLength: 40 }), (edits) => {
       const pending = new PendingRevisions<number>();
       const model = new Map<number, number>();

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyIndex, type Selector } from '../../../../../src/render/desired/keys/key-index.js';
 
-test('finds what a comparison with every selector finds', () => {
+test('finds what a comparison with every selector finds', async () => {
   const text = fc.string({ unit: fc.constantFrom('/', 'a', 'b'), maxLength: 4 });
   const texts = fc.array(text, { maxLength: 3 });
   const edit = fc.tuple(fc.nat(4), fc.option(fc.record({ keys: texts, prefixes: texts }), { freq: 3 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { maxLength: 30 }), fc.uniqueArray(text), (edits, names) => {
       const index = new KeyIndex<number>();
       const selectors = new Map<number, Selector>();

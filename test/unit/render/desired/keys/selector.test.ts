@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Mirror } from '../../../../../src/backends/mirror.js';
 import { inSubtrees } from '../../../../../src/backends/subtree.js';
@@ -19,7 +19,7 @@ const pathOf = (parts: readonly string[], minLength: number) =>
 const selectedBy = ({ keys, prefixes }: Selector): string[] =>
   NAMES.filter((name) => keys.includes(name) || prefixes.some((prefix) => name.startsWith(prefix)));
 
-test('selects every key that affects a render, and without lookups exactly the visible ones', () => {
+test('selects every key that affects a render, and without lookups exactly the visible ones', async () => {
   const subtree = fc.oneof(
     pathOf(PARTS, 0),
     pathOf(PARTS, 1).map((path) => `${path}//`),
@@ -32,7 +32,7 @@ test('selects every key that affects a render, and without lookups exactly the v
     ),
   );
   const subtrees = fc.array(subtree, { minLength: 1, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom('', '/a'),
       subtrees,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { inSubtrees } from '../../../../../src/backends/subtree.js';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
@@ -184,8 +184,8 @@ describe('dependencies', () => {
         .map((parts) => `/${parts.join('/')}`),
     ),
   );
-  test('a change that alters an answer touches them, whatever was asked', () => {
-    fc.assert(
+  test('a change that alters an answer touches them, whatever was asked', async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(key, { maxLength: 12 }),
         key,
@@ -247,9 +247,9 @@ describe('globs', () => {
   test.each(['[', '[]', '[a', '[a-', '[-a]', 'a\\', '[^]'])('%s is a bad pattern', (pattern) => {
     expect(() => compileGlob(pattern)).toThrow('syntax error in pattern');
   });
-  test('match as a regular expression of the same meaning does', () => {
+  test('match as a regular expression of the same meaning does', async () => {
     const piece = fc.constantFrom('*', '?', 'a', 'b', '/', '[ab]', '[^a/]');
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(piece, { maxLength: 7 }),
         fc.array(fc.constantFrom('a', 'b', '/', 'c'), { maxLength: 8 }),

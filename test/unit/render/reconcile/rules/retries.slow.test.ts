@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Failure } from '../../../../../src/render/model/index.js';
 import {
@@ -92,8 +92,8 @@ describe.each([
     expect([...search.run(HOUR).applied].sort()).toEqual(['crt', 'key']);
   });
 
-  test('all files of a batch are applied but the broken ones', () => {
-    fc.assert(
+  test('all files of a batch are applied but the broken ones', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 200 }),
         fc.uniqueArray(fc.nat(199), { maxLength: 3 }),
@@ -196,8 +196,8 @@ test.each([
   expect(search.change('main', 'site').run(HOUR).tried.length).toBeLessThan(120);
 });
 
-test('the good files are applied within one backoff and one bisection after an outage', () => {
-  fc.assert(
+test('the good files are applied within one backoff and one bisection after an outage', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 2, max: 500 }),
       fc.nat(),

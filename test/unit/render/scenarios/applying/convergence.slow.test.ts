@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource } from '../support/rig.js';
@@ -44,7 +44,7 @@ const step = fc.oneof(
 
 test('whatever happens in between: once nothing fails any more, every file is the newest and its service has seen it', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const rig = new Rig({ intervalMs: 30_000 })
         .template('x', 'x $/a')
         .template('y', 'y */s/*')

@@ -127,7 +127,7 @@ describe('check, verify and reload', () => {
     rig.onRun = () => (++checks < 9 ? 1 : 0);
     await rig.start(resource('x', { checkCmd: 'check' }));
     const gaps: number[] = [];
-    for (let last = rig.clock.monotonicMs(), count = checks; checks < 9; ) {
+    for (let last = rig.clock.monotonicMs(), count = checks; checks < 9;) {
       await rig.advance(100);
       if (checks === count) continue;
       gaps.push(rig.clock.monotonicMs() - last);

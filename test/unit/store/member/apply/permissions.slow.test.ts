@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
@@ -137,7 +137,7 @@ test('no interleaving with changes of permissions lets a user change a key witho
   let denied = 0;
   let changed = 0;
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 50, maxLength: 150 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 50, maxLength: 150 }), async (steps) => {
       const { clock, member, methods } = await cluster();
       await clock.until(methods.Lease.leaseGrant({ ID: LEASE, TTL: 1_000 }, ROOT));
       /** The keys that `web` may write, by the first revision at which that applies. */

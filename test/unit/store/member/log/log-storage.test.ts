@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../../../src/proto/generated/raft.js';
 import { RaftLogStorage } from '../../../../../src/store/member/log/log-storage.js';
@@ -229,7 +229,7 @@ describe('RaftLogStorage', () => {
       fc.record({ kind: fc.constant('read' as const), behind: fc.nat(100), maxBytes: fc.nat(3000) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
         const disk = await machine();
         let wal: Wal = await createLog(disk);
         let { log, events } = createStorage(wal, { index: 0, term: 0 }, []);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RevisionAges } from '../../../../../src/store/member/tasks/revision-ages.js';
 
@@ -22,12 +22,12 @@ test('a restarted process continues from the last mark, by its own clock', () =>
   expect(second.oldRevision(777 * HOUR + 30 * MINUTE)).toBe(100);
 });
 
-test('marks are bounded, and never overestimate the age of a revision', () => {
+test('marks are bounded, and never overestimate the age of a revision', async () => {
   const steps = fc.array(fc.record({ ms: fc.integer({ min: 1, max: 3 * HOUR }), puts: fc.nat(5) }), {
     maxLength: 3_000,
     size: 'max',
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 400 * HOUR }), steps, (ageMs, list) => {
       const ages = new RevisionAges(ageMs, 0, []);
       const newest: { ms: number; revision: number }[] = [];

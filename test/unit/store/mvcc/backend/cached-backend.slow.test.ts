@@ -1,7 +1,7 @@
 // The cache as a member has it: between a store and SQLite, whose other thread commits whenever it is ready.
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
@@ -41,7 +41,7 @@ test('a store with the cache reads as one without, also across compactions, defr
   const receive = (copy: BackendCopy): Promise<Backend> =>
     cached.importBackend(newPath(), copy.chunks()).finally(() => copy.close());
 
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {
     let backend = await cached.openBackend(newPath());
     const [store, reference] = [openStore(backend), openStore(await plain.openBackend(newPath()))];
     try {

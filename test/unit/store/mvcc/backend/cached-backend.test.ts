@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import {
   BackendFullError,
@@ -76,37 +76,31 @@ const step = fc.oneof(
 test('every read equals that of the backend, at each stage of batches that commit, fail and are retried', async () => {
   const initial = fc.array(write, { maxLength: 20 });
   const steps = fc.array(step, { maxLength: 150, size: 'max' });
-  const property = fc.asyncProperty(
-    initial,
-    steps,
-    fc.constantFrom(1_500, 1e6),
-    async (rows, all, maxBytes) => {
-      const [backend, clock] = [new SteppedBackend(), new VirtualClock()];
-      await MemoryBackend.prototype.write.call(backend, rows);
-      const cached = new CachedBackend(backend, clock, maxBytes);
-      let isWriting = false;
-      const writeUntilItFits = (batch: Write[]): Promise<unknown> =>
-        cached.write(batch).then(
-          () => (isWriting = false),
-          () => writeUntilItFits(batch),
-        );
-      for (const next of all) {
-        if ('get' in next)
-          expect(cached.get(next.table, next.get)).toEqual(backend.get(next.table, next.get));
-        else if ('range' in next)
-          expect(cached.range(next.table, next.range)).toEqual(backend.range(next.table, next.range));
-        else if ('isFull' in next) await backend.step(next.isFull);
-        else if ('waitMs' in next) await clock.advance(next.waitMs);
-        else if (!isWriting) {
-          isWriting = true;
-          void writeUntilItFits(next.batch);
-        }
+  const property = fc.property(initial, steps, fc.constantFrom(1_500, 1e6), async (rows, all, maxBytes) => {
+    const [backend, clock] = [new SteppedBackend(), new VirtualClock()];
+    await MemoryBackend.prototype.write.call(backend, rows);
+    const cached = new CachedBackend(backend, clock, maxBytes);
+    let isWriting = false;
+    const writeUntilItFits = (batch: Write[]): Promise<unknown> =>
+      cached.write(batch).then(
+        () => (isWriting = false),
+        () => writeUntilItFits(batch),
+      );
+    for (const next of all) {
+      if ('get' in next) expect(cached.get(next.table, next.get)).toEqual(backend.get(next.table, next.get));
+      else if ('range' in next)
+        expect(cached.range(next.table, next.range)).toEqual(backend.range(next.table, next.range));
+      else if ('isFull' in next) await backend.step(next.isFull);
+      else if ('waitMs' in next) await clock.advance(next.waitMs);
+      else if (!isWriting) {
+        isWriting = true;
+        void writeUntilItFits(next.batch);
       }
-      // Two sweeps drop every span. The timer stops only if the count of bytes has then returned to zero.
-      await clock.advance(10_000);
-      expect(clock.idleMs).toBe(Number.POSITIVE_INFINITY);
-    },
-  );
+    }
+    // Two sweeps drop every span. The timer stops only if the count of bytes has then returned to zero.
+    await clock.advance(10_000);
+    expect(clock.idleMs).toBe(Number.POSITIVE_INFINITY);
+  });
   await fc.assert(property, { numRuns: repeats(2_000) });
 });
 

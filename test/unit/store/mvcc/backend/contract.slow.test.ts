@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import type { Backend, BackendCopy, Write } from '../../../../../src/store/mvcc/backend/backend.js';
@@ -208,7 +208,7 @@ describe.each(BACKENDS)('backend: $name', (kind) => {
       '\u00ff\u00ff',
     ].sort((a, b) => (a < b ? -1 : 1));
     await backend.write(stored.map((name) => put(name)));
-    fc.assert(
+    await fc.assert(
       fc.property(
         bound,
         fc.option(key, { nil: undefined }),

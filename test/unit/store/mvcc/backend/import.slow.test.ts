@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Backend, TABLES } from '../../../../../src/store/mvcc/backend/backend.js';
 import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
@@ -56,7 +56,7 @@ test('a copy that is truncated anywhere is refused', async () => {
 test('random bytes are refused', async () => {
   const { isAccepted } = await createCopy();
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 3 * PAGE_BYTES }), async (bytes) => {
+    fc.property(fc.uint8Array({ minLength: 1, maxLength: 3 * PAGE_BYTES }), async (bytes) => {
       expect(await isAccepted(Buffer.from(bytes))).toBe(false);
     }),
   );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RevisionScan } from '../../../../../src/store/mvcc/read/revision-scan.js';
 import { decodeRecord } from '../../../../../src/store/mvcc/record.js';
@@ -9,8 +9,8 @@ const key = fc.constantFrom('a', 'a\0', 'a\0\u00ff', 'b', 'c', '\0', '\u00ff');
 /** No puts delete the key; many fill its runs. */
 const change = fc.record({ key, puts: fc.constantFrom(0, 0, 1, 1, 1, 15, 35) });
 
-test('returns the keys of a revision once and in order, in slices of any size, despite concurrent writes', () => {
-  fc.assert(
+test('returns the keys of a revision once and in order, in slices of any size, despite concurrent writes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(change, { minLength: 1, maxLength: 30, size: 'max' }),
       fc.array(change, { maxLength: 10 }),

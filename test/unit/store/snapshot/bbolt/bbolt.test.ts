@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BoltReader } from '../../../../../src/store/snapshot/bbolt/reader.js';
 import { BoltWriter } from '../../../../../src/store/snapshot/bbolt/writer.js';
@@ -60,7 +60,7 @@ const buckets = fc
 
 test('the reader returns what the writer has written', async () => {
   await fc.assert(
-    fc.asyncProperty(buckets, async (contents) => {
+    fc.property(buckets, async (contents) => {
       const found = await read(await write(contents));
       expect([...found.keys()]).toEqual([...contents.keys()].sort());
       for (const [bucket, pairs] of contents) expect(found.get(bucket)).toEqual(pairs);
@@ -84,7 +84,7 @@ test('reading a corrupt file terminates, or fails with data_loss', async () => {
   });
   let rejected = 0;
   await fc.assert(
-    fc.asyncProperty(damage, async ({ at, bytes, inHead, cut }) => {
+    fc.property(damage, async ({ at, bytes, inHead, cut }) => {
       const file = new MemoryFile();
       file.bytes = Buffer.from(whole.subarray(0, cut ?? whole.length));
       const offset = inHead ? at - (at % 4096) + (at % 64) : at;

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
@@ -94,7 +94,7 @@ const token = fc.oneof(
 
 test('any sequence of tokens renders, or fails with a position', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(token, { maxLength: 25 }), async (tokens) => {
+    fc.property(fc.array(token, { maxLength: 25 }), async (tokens) => {
       await renderOrFail(tokens.join(''));
     }),
     { numRuns: 2000 },
@@ -158,7 +158,7 @@ const call = fc
 test('any call of any function renders, or fails with a position', async () => {
   const counts = { text: 0, error: 0 };
   await fc.assert(
-    fc.asyncProperty(call, fc.option(call), async (first, second) => {
+    fc.property(call, fc.option(call), async (first, second) => {
       counts[await renderOrFail(`{{${first}${second === null ? '' : ` | ${second}`}}}`)]++;
     }),
     { numRuns: 3000 },
@@ -172,7 +172,7 @@ test('a mutation of a real template renders, or fails with a position', async ()
     '\n----\n',
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom(...templates),
       fc.nat(),
       fc.nat({ max: 12 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import { Handlebars } from '../../../../../src/templates/engines/handlebars/parse.js';
@@ -163,13 +163,13 @@ describe('any template renders, or fails with a position', () => {
 
   test('generated from the grammar', async () => {
     await fc.assert(
-      fc.asyncProperty(statement, (source) => expectTextOrTemplateError(source, setup)),
+      fc.property(statement, (source) => expectTextOrTemplateError(source, setup)),
       { numRuns: 1500 },
     );
   });
   test('consisting of nested calls', async () => {
     await fc.assert(
-      fc.asyncProperty(expression, (inner) => expectTextOrTemplateError(`{{{print ${inner}}}}`, setup)),
+      fc.property(expression, (inner) => expectTextOrTemplateError(`{{{print ${inner}}}}`, setup)),
       { numRuns: 500 },
     );
   });
@@ -197,7 +197,7 @@ describe('any template renders, or fails with a position', () => {
       ),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 20 }), (pieces) =>
+      fc.property(fc.array(piece, { maxLength: 20 }), (pieces) =>
         expectTextOrTemplateError(pieces.join(''), setup),
       ),
       { numRuns: 1500 },

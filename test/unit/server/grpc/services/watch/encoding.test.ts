@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toBytes } from '../../../../../../src/lib/bytes.js';
 import { type Event, Event_EventType as EventType } from '../../../../../../src/proto/generated/etcd_kv.js';
@@ -69,8 +69,8 @@ function encodeHeader({ clusterId, memberId, revision, raftTerm }: ResponseHeade
 }
 
 describe('watch responses that are assembled from encoded fields', () => {
-  test('are byte for byte equal to those of the generated encoder', () => {
-    fc.assert(
+  test('are byte for byte equal to those of the generated encoder', async () => {
+    await fc.assert(
       fc.property(
         fc.record({ clusterId: uint64, memberId: uint64, revision: count, raftTerm: count }),
         int64,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { tokenize } from '../../../../../../src/lib/syntax/index.js';
 import { parseCommandLine } from '../../../../../../src/services/drivers/haproxy/configuration/command-line.js';
@@ -38,7 +38,7 @@ test.each(['a "b', "a 'b", 'a \\xZ', 'a "$"', 'a "${B"', 'a\rb', 'a # \0'])(
   },
 );
 
-test('a file is parsed alike with and without a previous version', () => {
+test('a file is parsed alike with and without a previous version', async () => {
   const line = fc.constantFrom(
     'backend a',
     'backend b',
@@ -52,7 +52,7 @@ test('a file is parsed alike with and without a previous version', () => {
   const text = fc
     .tuple(fc.array(line), fc.constantFrom('', '\n'))
     .map(([lines, end]) => lines.join('\n') + end);
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (before, after) => {
       expect(source(after, 'f', source(before).document)).toEqual(source(after));
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BackendChange } from '../../../../../../src/services/drivers/haproxy/configuration/changes.js';
 import { CommandSocket } from '../../../../../../src/services/drivers/haproxy/runtime/command-socket.js';
@@ -119,7 +119,7 @@ test('random changes of servers lead to the state of the new file', async () => 
   let updates = 0;
   let reloads = 0;
   await fc.assert(
-    fc.asyncProperty(lines, fc.array(fc.tuple(lines, busy), { maxLength: 6 }), async (first, next) => {
+    fc.property(lines, fc.array(fc.tuple(lines, busy), { maxLength: 6 }), async (first, next) => {
       const rig = new Rig(first);
       for (const [file, connected] of next) {
         for (const [name, server] of rig.haproxy.servers)

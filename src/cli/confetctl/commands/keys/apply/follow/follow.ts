@@ -98,7 +98,7 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
   }
 
   async function writeLists(): Promise<void> {
-    for (let retries = 0; !stop.signal.aborted; ) {
+    for (let retries = 0; !stop.signal.aborted;) {
       changed = new AbortController();
       const isLast = hasEnded;
       if (clock.monotonicMs() >= resyncAtMs) {

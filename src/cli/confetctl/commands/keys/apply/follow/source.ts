@@ -61,7 +61,7 @@ export class ListSource {
     const { clock } = this.#deps;
     const { follow, interval } = this.#flags;
     const backoff = { initialMs: FIRST_RETRY_MS, maxMs: Math.max(interval, MAX_RETRY_MS) };
-    for (let retries = 0; !signal.aborted; ) {
+    for (let retries = 0; !signal.aborted;) {
       const startMs = clock.monotonicMs();
       const hasList = await this.#runOnce(command, signal);
       if (hasList && (!follow || clock.monotonicMs() - startMs >= MAX_RETRY_MS)) retries = 0;

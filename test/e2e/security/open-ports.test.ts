@@ -1,11 +1,11 @@
-// Whoever reaches the HTTP/2 parser of an old Node.js can crash the daemon. So a port either lacks it, or is warned about.
+// A port speaks no more protocols than it needs, and one that is open to the network is warned about.
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
 import { claimPort, Daemon, directoryWith, eventually, withArguments } from '../../support/daemon.js';
 import { EXPOSED_PORT } from '../../support/messages.js';
-import { hasOldNghttp2, NPM_CONFETD } from '../../support/programs.js';
+import { NPM_CONFETD } from '../../support/programs.js';
 
 const FILES = { 'conf.d/a.toml': '[template]\nsrc = "a"\ndest = "a"\n', 'templates/a': 'a' };
 
@@ -81,9 +81,5 @@ test('the status shows the warning about a port on the network, as the log does'
   await daemon.process.printed(EXPOSED_PORT);
   await daemon.confetctl('wait', '--local');
   const { stdout } = await daemon.confetctl('status', '--local');
-  const isOld = hasOldNghttp2(NPM_CONFETD);
-  expect([daemon.process.output, stdout].map((text) => text.includes('CVE-2026-27135'))).toEqual([
-    isOld,
-    isOld,
-  ]);
+  expect(stdout.replace(/\s+/g, ' ')).toContain(EXPOSED_PORT);
 });
