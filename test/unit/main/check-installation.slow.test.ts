@@ -20,11 +20,11 @@ test.each(['confetd', 'confetctl'])('%s says which Node.js it needs', async (pro
     code: 1,
     stdout: '',
     stderr: expect.stringMatching(
-      /^confetd needs Node\.js 26\.1 or newer, but \S+ is version 24\.20\.4: .*\n$/,
+      /^confetd needs Node\.js 26\.15 or newer, but \S+ is version 24\.20\.4: .*\n$/,
     ),
   });
-  await expect(start(program, '26.0.9', '--help')).rejects.toMatchObject({ code: 1 });
-  expect((await start(program, '26.1.0', '--help')).stdout).toContain('Usage:');
+  await expect(start(program, '26.14.9', '--help')).rejects.toMatchObject({ code: 1 });
+  expect((await start(program, '26.15.0', '--help')).stdout).toContain('Usage:');
 });
 
 test.each(['confetd', 'confetctl'])("%s says in one line that its checkout isn't built", async (program) => {
