@@ -16,6 +16,8 @@ export function execAtExit(command: readonly string[], renderExitCode: number): 
       writeStderr(`confetd: ${command[0]} was not started, because of the errors above\n`);
       return;
     }
+    // Otherwise, an exception in this listener would end confetd with 0, as if the command had succeeded.
+    process.exitCode = 126;
     // Node.js would write the cache only after this listener.
     flushCompileCache();
     restoreVariables(process.env);
@@ -29,6 +31,6 @@ export function execAtExit(command: readonly string[], renderExitCode: number): 
         ? 'not executable: check its permissions'
         : messageOf(error);
     writeStderr(`confetd: ${command[0]}: ${reason}\n`);
-    process.exitCode = isMissing ? 127 : 126;
+    if (isMissing) process.exitCode = 127;
   });
 }
