@@ -8,7 +8,7 @@ import type { RequestHeaders } from './request-headers.js';
 const NO_BYTES = Buffer.alloc(0);
 /** The parts of a write are joined if they have less than this in all: a copy costs less than a write for each. */
 const MAX_JOINED_BYTES = 4 * 1024;
-/** Without this option, Node.js 20 ends a response cleanly before it resets the stream, which hides that it is incomplete. */
+/** Keeps the response open until {@link Http2Stream.end} has sent its trailers. */
 const WITH_TRAILERS = { waitForTrailers: true };
 
 /** Receives the events of a stream until this side has ended it. */
