@@ -50,18 +50,22 @@ export const digestOfFiles = (paths: readonly string[]) =>
   digest(paths.flatMap((path) => [path, readFileSync(path)]));
 
 /** The commit of the newest release, from which an upgrade has to work. */
-const RELEASED_COMMIT = '2d564e5fddc87c3abe3e2ee2be92b37118f04797';
+const RELEASED_COMMIT = '6345e9fafeae209b9d214c385b6b479f6e6b91e7';
 
 /** Returns a built checkout of the newest release: the one that TEST_RELEASED names, or else one from git's history. */
 export async function releasedBuild(): Promise<string> {
-  if (process.env.TEST_RELEASED) return resolve(process.env.TEST_RELEASED);
+  return process.env.TEST_RELEASED ? resolve(process.env.TEST_RELEASED) : await buildOf(RELEASED_COMMIT);
+}
+
+/** Returns a built checkout of a commit in git's history. */
+export async function buildOf(commit: string): Promise<string> {
   const script = [
-    `git archive -o "$1/source.tar" ${RELEASED_COMMIT} || { echo 'a shallow clone needs git fetch --unshallow' >&2; exit 1; }`,
+    `git archive -o "$1/source.tar" ${commit} || { echo 'a shallow clone needs git fetch --unshallow' >&2; exit 1; }`,
     'cd "$1"; tar -xf source.tar; rm source.tar',
     'NODE_EXTRA_CA_CERTS=$TEST_CA_CERTS npm ci --include=dev --no-audit --no-fund',
     'npm run --silent build',
   ];
-  return await cached(join(peersDirectory(), 'releases', RELEASED_COMMIT), script.join('; '));
+  return await cached(join(peersDirectory(), 'releases', commit), script.join('; '));
 }
 
 /** Each build takes 150 MB, so those of earlier runs are removed. */

@@ -1,7 +1,15 @@
 // Saves and unpacks the directories of released builds: see fixtures/versions/README.md.
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { expect, onTestFinished } from 'vitest';
@@ -19,11 +27,12 @@ import { CONFETCTL, CONFETD, type CommandLine } from './programs.js';
 
 const ARCHIVES = 'test/support/fixtures/versions';
 
-type Kind = 'single' | 'blocked' | 'cluster';
+type Kind = 'single' | 'blocked' | 'cluster' | 'default';
 const ENDINGS: Readonly<Record<Kind, string>> = {
   single: '.tar.br',
   blocked: '-blocked.tar.br',
   cluster: '-cluster.tar.br',
+  default: '-default.tar.br',
 };
 
 export interface Build {
@@ -31,7 +40,13 @@ export interface Build {
   readonly confetctl: CommandLine;
 }
 
-const CHECKOUT: Build = { confetd: CONFETD, confetctl: CONFETCTL };
+export const CHECKOUT: Build = { confetd: CONFETD, confetctl: CONFETCTL };
+
+/** The programs of a built checkout. */
+export function programsOf(directory: string): Build {
+  const program = (file: string): CommandLine => [process.execPath, resolve(directory, 'bin', file)];
+  return { confetd: program('confetd.cjs'), confetctl: program('confetctl.cjs') };
+}
 
 /** A file's record belongs to an absolute path. This directory has the same one wherever the archive is unpacked. */
 export const HERE = '/proc/self/cwd';
@@ -65,6 +80,16 @@ const CLUSTER_FILES = {
   ...resource('due', `test ! -e ${TROUBLE} && echo due >> reloads.log`),
   ...resource('swapped', `echo swapped >> reloads.log; while test -e ${TROUBLE}; do sleep 0.1; done`),
   ...hook(`test ! -e ${TROUBLE} && echo $CONFETD_KEY >> hook.log`),
+};
+
+/** The confdir of the host with a default state directory. */
+export const FIRST_RELEASE = 'releases/1';
+
+const RELEASE_FILES = {
+  ...SINGLE_FILES,
+  ...resource('paused'),
+  'conf.d/users.toml': `[template]\nsrc = "user.hbs"\ndest = "${HERE}/{{name}}.conf"\nfor_each = "/users/*"\n`,
+  'templates/user.hbs': 'user {{@name}}\n',
 };
 
 const STORE_FLAGS = '--bcrypt-cost 4 --auto-compaction-retention 0'.split(' ');
@@ -115,10 +140,12 @@ export async function startMembers(cwd: string, build = CHECKOUT): Promise<[Daem
   return await Promise.all([start('a'), start('b'), start('c')]);
 }
 
-/** Starts a host that only renders. */
-export function spawnHost(cwd: string, member: Daemon, build = CHECKOUT): Child {
-  const args = ['--name', 'edge', '--backend', 'etcdv3', '--node', member.url, '--watch', ...RENDER];
-  const host = new Child(...withArguments(build.confetd, args), { cwd });
+/** Starts a host that only renders. With a `confdir`, relative to `cwd`, it has a default state directory in `state`. */
+export function spawnHost(cwd: string, member: Daemon, build = CHECKOUT, confdir?: string): Child {
+  const render = confdir === undefined ? RENDER : ['--confdir', `${HERE}/${confdir}`];
+  const args = ['--name', 'edge', '--backend', 'etcdv3', '--node', member.url, '--watch', ...render];
+  const env = { CONFETD_STATE_HOME: join(cwd, 'state') };
+  const host = new Child(...withArguments(build.confetd, args), { cwd, env });
   onTestFinished(async () => {
     await host.end('SIGKILL');
   });
@@ -235,14 +262,33 @@ async function saveCluster(build: Build): Promise<string> {
   return cwd;
 }
 
+/** Saves a store, and a stopped host with a default state directory that has missed a deleted item and an event. */
+async function saveDefault(build: Build): Promise<string> {
+  const cwd = scratch();
+  writeFiles(join(cwd, FIRST_RELEASE), RELEASE_FILES);
+  const store = await startSingle(cwd, ['--no-render'], build);
+  const all = async (...commands: readonly string[]): Promise<void> => {
+    for (const command of commands) await ctl(build, store, command);
+  };
+  await all('put /app/port 80', 'put /paused/port 80', 'put /users/alice 1', 'put /users/bob 1');
+  const host = spawnHost(cwd, store, build, FIRST_RELEASE);
+  await waitForFile(join(cwd, 'bob.conf'), () => true);
+  await eventually(() => all('wait'));
+  await all('put --wait /events/delivered 1', `pause ${HERE}/paused.conf --hosts edge`);
+  await host.end('SIGTERM');
+  await all('put /app/port 8080', 'put /paused/port 8080', 'del /users/bob', 'put /events/missed 1');
+  await store.stop();
+  return cwd;
+}
+
 /** Has the build in `directory` write the archives `NAME*.tar.br`. Fails rather than replace one. */
 export async function saveVersion(directory: string, name: string): Promise<void> {
-  const program = (file: string): CommandLine => [process.execPath, resolve(directory, 'bin', file)];
-  const build = { confetd: program('confetd.cjs'), confetctl: program('confetctl.cjs') };
+  const build = programsOf(directory);
   const cwds = {
     single: await saveSingle(build),
     blocked: await saveBlocked(build),
     cluster: await saveCluster(build),
+    default: await saveDefault(build),
   };
   const options = ['--owner=0', '--group=0', '--numeric-owner', '--exclude=*.log'];
   for (const [kind, cwd] of Object.entries(cwds)) {
@@ -254,7 +300,7 @@ export async function saveVersion(directory: string, name: string): Promise<void
 
 /** The names of the archives of a kind. */
 export function archivesOf(kind: Kind): string[] {
-  const kindOf = (name: string) => /-(blocked|cluster)\./.exec(name)?.[1] ?? 'single';
+  const kindOf = (name: string) => /-(blocked|cluster|default)\./.exec(name)?.[1] ?? 'single';
   return readdirSync(ARCHIVES).filter((name) => name.endsWith('.tar.br') && kindOf(name) === kind);
 }
 
@@ -270,6 +316,15 @@ function relocateJournal(path: string, cwd: string): void {
   const savedIn = dirname(JSON.parse(header).entries[0].path);
   const body = [header.replaceAll(savedIn, realpathSync(cwd)), ...contents].join('\n');
   writeFileSync(path, `${hash('sha256', body)}\n${body}`);
+}
+
+/** The name of a default state directory depends on the account. Gives it the name that its build has for this one. */
+export function adoptDefaultDirectory(cwd: string): void {
+  const [name = ''] = readdirSync(join(cwd, 'state'));
+  const identity = [process.geteuid?.(), `${HERE}/${FIRST_RELEASE}`, ['etcd'], ''];
+  const own = name.slice(0, -16) + hash('sha256', JSON.stringify(identity)).slice(0, 16);
+  // Root has saved the archives.
+  if (process.geteuid?.() !== 0) renameSync(join(cwd, 'state', name), join(cwd, 'state', own));
 }
 
 /** Returns a new directory with the content of an archive. */

@@ -6,26 +6,25 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { MESSAGE_NOT_KEPT } from '../../../src/lib/change-message.js';
 import { Backend, Balancer } from '../../e2e/fleet/balancers.js';
-import { BUILD_TIMEOUT_MS, releasedBuild } from '../../support/builds.js';
+import { BUILD_TIMEOUT_MS, buildOf, releasedBuild } from '../../support/builds.js';
 import { Child, run } from '../../support/child.js';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, waitForFile, withArguments } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, type CommandLine } from '../../support/programs.js';
+import { type Build, programsOf } from '../../support/saved-versions.js';
 
 const MEMBERS = ['m1', 'm2', 'm3'];
-/** The last host only renders. */
+/** The last host only renders, and has a default state directory. */
 const HOSTS = [...MEMBERS, 'renderer'];
 const REQUEST_INTERVAL_MS = 20;
+/** Version 0.1.0, the last release that keeps no messages of changes. */
+const COMMIT_WITHOUT_MESSAGES = '2d564e5fddc87c3abe3e2ee2be92b37118f04797';
 
-let released: { readonly confetd: CommandLine; readonly confetctl: CommandLine };
+let released: Build;
 
 beforeAll(async () => {
-  const bin = join(await releasedBuild(), 'bin');
-  released = {
-    confetd: [process.execPath, join(bin, 'confetd.cjs')],
-    confetctl: [process.execPath, join(bin, 'confetctl.cjs')],
-  };
+  released = programsOf(await releasedBuild());
 }, BUILD_TIMEOUT_MS);
 
 const server = ({ address }: Backend): string => JSON.stringify({ address, off: false });
@@ -55,7 +54,7 @@ async function startFleet(steady: Backend) {
 
   const nodes = cluster.members.flatMap(({ endpoint }) => ['--node', `http://${endpoint}`]);
   const startRenderer = (confetd: CommandLine): Child => {
-    const flags = ['--backend', 'etcdv3', ...nodes, '--name', 'renderer', ...flagsOf('renderer')];
+    const flags = ['--backend', 'etcdv3', ...nodes, '--name', 'renderer', '--confdir', '.'];
     return new Child(...withArguments(confetd, flags), { cwd: directoryOf('renderer') });
   };
   let renderer = startRenderer(released.confetd);
@@ -182,10 +181,11 @@ test.skipIf(!peers('nginx'))(
   },
 );
 
-test('a message is kept only once all members are upgraded', { timeout: 300_000 }, async () => {
+test('a message is kept only once all members are upgraded', { timeout: BUILD_TIMEOUT_MS }, async () => {
+  const old = programsOf(await buildOf(COMMIT_WITHOUT_MESSAGES));
   const cluster = await Cluster.create({ kind: 'confetd' });
   onTestFinished(() => cluster.close());
-  for (const member of cluster.members) member.start('new', released.confetd);
+  for (const member of cluster.members) member.start('new', old.confetd);
   await cluster.waitForStableLeader();
   const ctl = (name: string, ...args: string[]) =>
     run(...withArguments(CONFETCTL, ['--endpoints', cluster.member(name).endpoint, ...args]));
@@ -212,8 +212,8 @@ test('a message is kept only once all members are upgraded', { timeout: 300_000 
   for (const name of MEMBERS)
     expect((await ctl(name, 'history', '/a')).stdout.match(/> .*/g)).toEqual(MEMBERS.map(() => '> kept'));
 
-  // The previous release opens a data directory that has messages.
-  await restart('m3', released.confetd);
+  // The old release opens a data directory that has messages.
+  await restart('m3', old.confetd);
   await eventually(expectNotKept);
   expect((await ctl('m3', 'history', '/a')).code).toBe(0);
   const hashes = await Promise.all(MEMBERS.map((name) => ctl(name, 'endpoint', 'hashkv')));
