@@ -53,6 +53,11 @@ export interface ProcessMonitor {
   /** Whether the service is the supervised command, or a program that the command has started, and is running. */
   runsSupervised(): Promise<boolean>;
   /**
+   * The latest time, in Unix milliseconds, at which the running service can have read its files of this role. Undefined
+   * unless its processes show that: each load has to replace its workers, or restart it.
+   */
+  loadedAt?(role: string | undefined): Promise<number | undefined>;
+  /**
    * Looks once for any process of the service, whose files are `dests`. Resolves with undefined only if there is certainly
    * none, and otherwise says what was found, or why confetd can't tell.
    */

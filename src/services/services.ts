@@ -38,7 +38,7 @@ import { defaultProbes, planProbes, probeBaseline, repeatProbes } from './proof/
 import { ReplacedVersions } from './proof/replaced-versions.js';
 import type { ProofPoll } from './proof/strategy.js';
 import type { DownBackend, Readiness, ReadinessRequest } from './readiness.js';
-import { loadKey, planLoads } from './recipe/roles.js';
+import { loadingOf, loadKey, planLoads } from './recipe/roles.js';
 import { StepRecorder } from './report/steps.js';
 import type {
   ActivationContext,
@@ -199,6 +199,22 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       if (main !== undefined) await backends.look(this.#driver, spec, main);
     });
     return { ...health, unprovenBackends: backends.list(this.#spec) };
+  }
+
+  async loadedAt(role: string | undefined): Promise<number | undefined> {
+    const { processes, clock } = this.#os;
+    const { reload } = loadingOf(this.#spec, { role });
+    const strategy = this.#driver.proofStrategy(this.#spec);
+    const replacesWorkers = reload !== undefined && isDeepStrictEqual(reload, this.#spec.reload);
+    if (reload !== 'restart' && !(replacesWorkers && strategy.firstLoaded)) return undefined;
+    return this.#inspect(async (signal) => {
+      const { lookup } = await this.#observe({}, signal);
+      if (lookup.state !== 'running') return undefined;
+      const first = reload === 'restart' ? lookup.main : await strategy.firstLoaded?.(lookup.main);
+      if (first === undefined) return undefined;
+      const ageMs = await processes.ageMs(first);
+      return clock.wallMs() - ageMs;
+    });
   }
 
   async runsSupervised(): Promise<boolean> {

@@ -21,6 +21,7 @@ export { serveOperations } from './mounts/serve.js';
 export { readSmallFile } from './read-small-file.js';
 export { readToEnd } from './read-to-end.js';
 export { REAL_PATH, realPath, realPaths } from './real-path.js';
+export { type RootFileSystem, rootFileSystem } from './root-file-system.js';
 export {
   type DirectoryEntry,
   type OpenFile,

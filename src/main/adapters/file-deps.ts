@@ -1,4 +1,4 @@
-import { blockingDisk, completeFiles, makeTemporaryDirectory } from '../../lib/fs/index.js';
+import { blockingDisk, completeFiles, makeTemporaryDirectory, rootFileSystem } from '../../lib/fs/index.js';
 import { givenEnvironment } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { NodeMemory, NodeRandom } from '../../lib/node/index.js';
@@ -27,6 +27,7 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     memory: new NodeMemory(),
     log,
     files,
+    root: rootFileSystem(),
     completeFiles,
     makeTemporaryDirectory,
     createLocks: (lockLog) => new NodeLocks(lockLog),

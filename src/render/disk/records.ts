@@ -6,9 +6,12 @@ import { type FileRecord, OUTDATED } from '../model/index.js';
 import { EMPTY_RECORD, parseRecord, SAVED_FIELDS, unreadableFields } from './record.js';
 import { isNameOfId, nameOf, type StateDirectory } from './state-directory.js';
 
-const FORMAT = 4;
-/** Version 3 is migrated by `parseRecord`, and lacks optional fields such as `secrecy`, `isCreated`, `unfilteredCount` and `unprovenBackends`. */
-const READABLE: readonly unknown[] = [3, FORMAT];
+const FORMAT = 5;
+/**
+ * Version 3 is migrated by `parseRecord`, and lacks optional fields such as `secrecy`, `isCreated`, `unfilteredCount` and
+ * `unprovenBackends`. Version 4 lacks `root` and the digest of a kept edit.
+ */
+const READABLE: readonly unknown[] = [3, 4, FORMAT];
 const EXTENSION = '.json';
 /** Number of records that are read in one turn of the event loop. */
 const SLICE = 256;

@@ -3,6 +3,7 @@
 import type { Mirror } from '../../backends/index.js';
 import { messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
+import type { Services } from '../../services/index.js';
 import {
   type Dirty,
   type Evaluation,
@@ -19,6 +20,7 @@ import { type EvaluatedFile, type Policy, type RecordUpdate, stateOf } from '../
 import { type Change, newChange } from './change.js';
 import { changesetOf, type GroupFiles } from './group-files.js';
 import { type ReconcileListener, setWarning } from './listener.js';
+import { LoadTimes } from './load-times.js';
 import type { EvaluateSlow } from './slow-files.js';
 import { SLICE } from './work-queue.js';
 
@@ -30,6 +32,7 @@ export interface EvaluateDeps {
   readonly listener: Pick<ReconcileListener, 'onEvaluated' | 'onWarning'>;
   readonly index: Pick<FileSet, 'beginEvaluation' | 'endEvaluation'>;
   readonly policy: Pick<Policy, 'runsCommands'>;
+  readonly services: Services;
 }
 
 export interface Evaluated {
@@ -73,7 +76,7 @@ export async function evaluateAll(
   taken: ReadonlyMap<ManagedFile, Dirty>,
   snapshot: KeySnapshot,
   managedFiles: Pick<GroupFiles, 'hasApplied'>,
-  { clock, evaluator, locks, writer, listener, index, policy }: EvaluateDeps,
+  { clock, evaluator, locks, writer, listener, index, policy, services }: EvaluateDeps,
   keepEdit: (
     file: ManagedFile,
     evaluate: () => Promise<Readonly<Evaluation>>,
@@ -91,13 +94,16 @@ export async function evaluateAll(
   };
   const forEaches = new Set([...taken.keys()].flatMap(({ resource }) => resource.item?.of ?? []));
   // A `for_each` is established once one of its files has been applied. At the very first start, existing files that
-  // match their keys cause no reload. Later, the file of a new item that is already there does: see `isFromElsewhere`.
+  // match their keys cause no reload, unless their service is older. Later, the file of a new item that is already there
+  // does: see `isFromElsewhere`.
   const established = new Set([...forEaches].filter((name) => managedFiles.hasApplied(name)));
+  const loadTimes = new LoadTimes(services);
 
   const classify = (
     file: ManagedFile,
     dirty: Dirty,
     evaluation: Readonly<Evaluation>,
+    isNewerThanService: boolean,
   ): EvaluatedFile<Change> => {
     const { dest, resource, record } = file;
     const { reason, desired, observed, differences, isUsable } = evaluation;
@@ -128,7 +134,15 @@ export async function evaluateAll(
       return change;
     }
 
-    const updates: RecordUpdate[] = [{ dest, type: 'Found', version: desired.version, item: resource.item }];
+    const updates: RecordUpdate[] = [
+      {
+        dest,
+        type: 'Found',
+        version: desired.version,
+        item: resource.item,
+        root: file.emergencyEdit.root.id,
+      },
+    ];
     const { applied, loaded, notInEffect } = record.value;
     const isUnrecorded =
       applied?.sha256 !== desired.version.sha256 && !resource.absent && policy.runsCommands;
@@ -136,7 +150,9 @@ export async function evaluateAll(
     // that mounts the same file system. Nothing shows that the service here has read it, so it is reloaded.
     const wasReplaced = loaded?.is === 'Known' && loaded.stat !== observed.version;
     const isFromElsewhere =
-      isUnrecorded && applied === undefined && (wasReplaced || established.has(resource.item?.of ?? ''));
+      isUnrecorded &&
+      applied === undefined &&
+      (isNewerThanService || wasReplaced || established.has(resource.item?.of ?? ''));
     const hasMoved = !resource.absent && hasNewService(resource, applied);
     // The file wasn't in effect, but conf.d no longer names a service that could be asked about it. A reload ends that state.
     const isIgnored = notInEffect !== undefined && resource.service === undefined;
@@ -163,9 +179,16 @@ export async function evaluateAll(
         acquire: () => takeOver(file, { locks, writer, policy }),
       }),
     );
+    const { reason, differences, observed } = evaluation;
+    const isTakenOverAsItIs =
+      policy.runsCommands && file.record.value.applied === undefined && !reason && differences.length === 0;
+    const isNewerThanService =
+      isTakenOverAsItIs &&
+      observed?.file !== undefined &&
+      (await loadTimes.isNewer(file.resource, observed.file));
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);
-    const evaluatedFile = classify(file, dirty, evaluation);
+    const evaluatedFile = classify(file, dirty, evaluation, isNewerThanService);
     file.onEvaluated(evaluation.reason, evaluation.knownReads, evaluatedFile.type !== 'unchanged');
     index.endEvaluation(file);
     for (const [topic, warning] of evaluation.warnings) setWarning(file, topic, warning, listener);

@@ -23,6 +23,8 @@ export interface ProofStrategy {
     signal: AbortSignal,
     change?: Pick<ServiceChange, 'purpose' | 'isResumed'> & { readonly workerCount?: number | undefined },
   ): Promise<ProofPoll>;
+  /** The oldest process that runs with the files of the last load. Only for a strategy that `seesWorkers`. */
+  firstLoaded?(main: ProcessInfo): Promise<ProcessInfo | undefined>;
   /** Whether a reload is under way, by anyone. It may have read the previous files, so a change waits for its end. */
   isReloading?(main: ProcessInfo): Promise<boolean>;
   /**

@@ -17,6 +17,9 @@ export function workersStrategy(title: string, os: OperatingSystem): ProofStrate
   return {
     seesWorkers: true,
 
+    // A worker that replaces another has the files that its master has read before. nginx's old workers change their titles.
+    firstLoaded: async (main) => (await listWorkers(main)).toSorted((a, b) => a.started - b.started)[0],
+
     // nginx blocks its signals except while it waits for them, so also while a reload waits for a port or for DNS.
     isReloading: (main) => os.processes.defers(main.pid, 'SIGHUP'),
 

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { inSubtrees, type Mirror } from '../../../backends/index.js';
+import type { RootFileSystem } from '../../../lib/fs/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { ReadonlyRecord } from '../../disk/index.js';
@@ -18,6 +19,12 @@ interface EditedFile {
   readonly drift: DriftTracker;
 }
 
+export interface EmergencyEditDeps {
+  /** Only a daemon has one. Without it, no edit is kept. */
+  readonly editWindow: EditWindow | undefined;
+  readonly root: RootFileSystem;
+}
+
 /**
  * Decides whether other content in one file is an emergency edit, which acts as a pause until the file's keys change.
  * `reconcile/steps/keep-edit.ts` records the beginning and the end of such an edit.
@@ -27,6 +34,7 @@ export class EmergencyEdit {
   rendered: { readonly content: Buffer; endedAt?: number } | undefined;
   /** The `stat` of the edit that the service's check has last examined. */
   checkedStat: string | undefined;
+  readonly root: RootFileSystem;
   readonly #file: EditedFile;
   readonly #window: EditWindow | undefined;
   /** The `EditWindow.epoch` in which the file was last looked at; undefined until the first look after the start. */
@@ -34,8 +42,8 @@ export class EmergencyEdit {
   /** The `stat` of the file at the first look after the start. */
   #statAtStart: string | undefined;
 
-  /** Only a daemon has a `window`. Without one, no edit is kept. */
-  constructor(file: EditedFile, window: EditWindow | undefined) {
+  constructor(file: EditedFile, { editWindow: window, root }: EmergencyEditDeps) {
+    this.root = root;
     this.#file = file;
     this.#window = window;
     this.#seenIn = window?.isStarting === false ? window.epoch : undefined;
@@ -62,19 +70,28 @@ export class EmergencyEdit {
     if (resource.absent || applied === undefined || last?.is !== 'Read') return false;
     const { sha256 } = last.disk;
     if (sha256 === '' || !isEdited(record.value, last.disk)) return false;
-    if (keptEdit !== undefined) return true;
-    return ![endedEdit, drift.swappedSha256].includes(sha256) && !this.isPackaged(sha256, last.modifiedAtMs);
+    if (this.isPackaged(sha256, last.modifiedAtMs)) return false;
+    return keptEdit !== undefined || ![endedEdit, drift.swappedSha256].includes(sha256);
   }
 
-  /** Whether other content is no edit, but what a new container or a package brings: old, or seen by confetd before. */
+  /**
+   * Whether other content is no edit: the file that confetd has first replaced, or what a new container brings. An image's
+   * file is old, or has been seen before. Elsewhere that shows nothing, because removing the newest server by hand also
+   * gives an earlier version, and `cp -p` an old file.
+   */
   isPackaged(sha256: string, modifiedAtMs: number): boolean {
     const { record, destination } = this.#file;
     const { applied, keptEdit, endedEdit, originalDigest, previousDigests, replacedDigests } = record.value;
-    if (applied === undefined || keptEdit !== undefined || sha256 === endedEdit) return false;
-    // Removing the newest server by hand also gives an earlier version. Under a running daemon, no container is new.
+    if (applied === undefined) return false;
+    if (sha256 === originalDigest) return true;
+    // A volume takes an edit along to the next container.
+    if (sha256 === endedEdit || (keptEdit !== undefined && (keptEdit.sha256 ?? sha256) === sha256))
+      return false;
+    const { root } = record.value;
+    const isNewRoot = root === '' ? this.root.createdAtMs > applied.nowMs : root !== this.root.id;
     const isFromStart = this.#seenIn === undefined || this.#statAtStart === (destination.disk?.stat ?? '');
-    const earlier = isFromStart ? [...previousDigests, ...replacedDigests] : [];
-    return modifiedAtMs < applied.nowMs || [originalDigest, ...earlier].includes(sha256);
+    const isKnown = [...previousDigests, ...replacedDigests].includes(sha256);
+    return isNewRoot && isFromStart && (isKnown || modifiedAtMs < applied.nowMs);
   }
 
   /** Must be called before a look. The returned function says that any edit which that look has found is recorded. */

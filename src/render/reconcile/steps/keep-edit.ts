@@ -32,11 +32,12 @@ export async function keepEdit(
     !(reason === undefined && desired?.version.sha256 === disk.sha256) &&
     !(baseline !== undefined && edit.hasKeyChange(baseline, keys)) &&
     !(await mustYieldToStart(file, keys, group));
-  const { keptEdit } = record.value;
-  if (isKept && !isDeepStrictEqual(keptEdit, { baseline }))
-    await group.records.writeAhead([{ dest, type: 'EditKept', baseline }]);
+  const { keptEdit, root } = record.value;
+  const kept = { edit: { baseline, sha256: disk.sha256 }, root: edit.root.id };
+  if (isKept && !isDeepStrictEqual({ edit: keptEdit, root }, kept))
+    await group.records.writeAhead([{ dest, type: 'EditKept', ...kept }]);
   else if (!isKept && (isFound || keptEdit !== undefined))
-    await group.records.writeAhead([{ dest, type: 'EditEnded', digest: disk.sha256 }]);
+    await group.records.writeAhead([{ dest, type: 'EditEnded', digest: isFound ? disk.sha256 : '' }]);
   onLooked();
 
   if (!isKept) {

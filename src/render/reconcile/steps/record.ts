@@ -26,10 +26,12 @@ export function keep(
   { records }: Pick<GroupParts, 'records'>,
 ): void {
   records.write(
-    changes.flatMap(({ dest, resource: { item }, desired: { version }, replacedSha256 }): RecordUpdate[] => [
-      { dest, type: 'Applied', version, item, replaced: replacedSha256 },
-      ...(batch.settings.reload === 'later' ? [{ dest, type: 'Outdated' } as const] : []),
-    ]),
+    changes.flatMap(
+      ({ dest, file, resource: { item }, desired: { version }, replacedSha256 }): RecordUpdate[] => [
+        { dest, type: 'Applied', version, item, root: file.emergencyEdit.root.id, replaced: replacedSha256 },
+        ...(batch.settings.reload === 'later' ? [{ dest, type: 'Outdated' } as const] : []),
+      ],
+    ),
   );
   batch.finish(changes.map(({ dest }) => ({ dest, type: 'written' })));
 }

@@ -1,6 +1,7 @@
 import { messageOf } from '../../../lib/index.js';
 import type { Variables } from '../../../lib/syntax/index.js';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
+import { workersOf } from '../../process/tree.js';
 import type { ProofStrategy } from '../../proof/strategy.js';
 import type { ServiceChange } from '../../types.js';
 import type { HaproxyConfiguration } from './configuration/configuration.js';
@@ -65,6 +66,9 @@ export function haproxyStrategy({
   return {
     seesWorkers: true,
     seesEveryReload: true,
+
+    // Each load starts one worker, or replaces the main process if there is no master.
+    firstLoaded: async (main) => (await workersOf(main, os.processes))[0] ?? main,
 
     async captureBaseline(main, signal) {
       // Draining servers stay behind in the old worker.

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
+import { SPEC } from '../support/simulated-service.js';
 
 const COPY = '/state/backup/out/x.orig';
 
@@ -44,5 +45,32 @@ describe('the first takeover of an existing file', () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/a': '2' });
     expect(rig.files.text(COPY)).toBeUndefined();
+  });
+});
+
+describe('a file that is already right', () => {
+  async function takenOver(changedAtMs: number, workersStartedAt: number | undefined): Promise<Rig> {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    rig.files.put('/out/x', '1', 0o644, changedAtMs);
+    rig.service.workersStartedAt = workersStartedAt;
+    return await rig.start(resource('x', { service: SPEC }));
+  }
+
+  test.each([
+    ['is reloaded if it is newer than the workers', 1_000, 1],
+    ['is not reloaded if it is older', 3_000, 0],
+    ['is not reloaded if the times are too close to tell', 1_995, 0],
+    ["is not reloaded if the service's processes show nothing", undefined, 0],
+  ])('%s', async (_what, workersStartedAt, reloads) => {
+    const rig = await takenOver(2_000, workersStartedAt);
+    expect([rig.service.reloads, rig.status('x').state]).toEqual([reloads, 'up_to_date']);
+  });
+
+  // After a runtime update, too, a file is newer than the workers.
+  test('is not reloaded at the next start, when its record says that it is loaded', async () => {
+    const { renderer, files, source, service } = await takenOver(2_000, 1_000);
+    await renderer.shutdown();
+    await new Rig({ files, source, service }).start(resource('x', { service: SPEC }));
+    expect(service.reloads).toBe(1);
   });
 });

@@ -132,12 +132,12 @@ describe('configurations', () => {
       const text = files.text(path) ?? '';
       files.put(
         path,
-        text.includes('/out/x"') ? text.replace('"version":4', '"version":5') : text.slice(0, 20),
+        text.includes('/out/x"') ? text.replace('"version":5', '"version":6') : text.slice(0, 20),
       );
     }
     const again = new Rig({ source: rig.source, files });
     await again.start(resource('x'), resource('y', { reloadCmd: 'reload' }));
-    expect(again.status('x').lastError).toContain('was written by a newer confetd (format 5');
+    expect(again.status('x').lastError).toContain('was written by a newer confetd (format 6');
     expect(again.commands).toEqual(['reload']);
   });
 });

@@ -212,13 +212,77 @@ test.each(['3', '3 # was 2'])(
   },
 );
 
+const NEW_CONTAINER = { deps: { root: { id: 'new', createdAtMs: Number.MAX_SAFE_INTEGER } } };
+const SUSPICIOUS = [
+  ['an earlier version', '1', 0],
+  ['a file that was overwritten', 'overwritten', 0],
+  ['an old file', 'prepared', 2 * TWO_RESYNCS_MS],
+] as const;
+
+test.each(SUSPICIOUS)('a start keeps %s', async (_what, content, ageMs) => {
+  const rig = await editedWhileStopped(content, ageMs);
+  expect([rig.out('x'), codesOf(rig)]).toEqual([content, ['Modified']]);
+});
+
+test('an old file that is put in place during an outage stays', async () => {
+  const rig = await edited();
+  rig.files.put('/out/x', 'prepared', 0o644, 0);
+  await back(rig);
+  await rig.advance(TWO_RESYNCS_MS);
+  expect(rig.out('x')).toBe('prepared');
+});
+
+test.each(SUSPICIOUS)('a new container replaces %s', async (_what, content, ageMs) => {
+  const rig = await editedWhileStopped(content, ageMs, NEW_CONTAINER);
+  expect([rig.out('x'), codesOf(rig)]).toEqual(['2', [undefined]]);
+});
+
+test.each(['2', 'edit', 'of an image'])('a container that has found "%s" is no longer new', async (found) => {
+  const first = await editedWhileStopped(
+    found,
+    found === 'of an image' ? TWO_RESYNCS_MS + 1 : 0,
+    NEW_CONTAINER,
+  );
+  const rig = await restarted(first, () => first.files.put('/out/x', '1'), NEW_CONTAINER);
+  expect(rig.out('x')).toBe('1');
+});
+
 test.each([
-  ['an earlier version', '1', 0, false],
-  ['the file that was taken over', 'original', 0, false],
-  ['a file that was overwritten', 'overwritten', 0, false],
-  ['an old file', 'of an image', 2 * TWO_RESYNCS_MS, false],
-  ['an edit, if the daemon starts the service', 'edit', 0, true],
-])('a start replaces %s', async (_what, content, ageMs, startsCommand) => {
-  const rig = await editedWhileStopped(content, ageMs, { options: { startsCommand } });
-  expect([rig.out('x'), codesOf(rig).includes('EditOverwritten')]).toEqual(['2', content === 'edit']);
+  ['keeps an edit on a volume', 'prepared', 'prepared', 'Modified'],
+  ["replaces its image's file, where the last one has kept an edit", 'of an image', '2', undefined],
+])('a new container %s', async (_what, found, expected, code) => {
+  const first = await editedWhileStopped('prepared', 2 * TWO_RESYNCS_MS);
+  const rig = await restarted(first, () => first.files.put('/out/x', found, 0o644, 0), NEW_CONTAINER);
+  expect([rig.out('x'), codesOf(rig)]).toEqual([expected, [code]]);
+});
+
+test.each(['2', 'edit'])('the file that was first replaced is no edit, in place of "%s"', async (before) => {
+  const first = await editedWhileStopped(before);
+  const rig = await restarted(first, () => first.files.put('/out/x', 'original'));
+  expect([rig.out('x'), codesOf(rig)]).toEqual(['2', [undefined]]);
+});
+
+test.each([
+  ['the same host', {}, '1'],
+  ['a new container', NEW_CONTAINER, '2'],
+])(
+  'a record of format 4 names no root file system, so the age of that decides: %s',
+  async (_where, options, expected) => {
+    const first = await editedWhileStopped('2');
+    const toFormat4 = (path: string): void => {
+      const record = JSON.parse(first.files.text(path) ?? '');
+      if (record.dest) first.files.put(path, JSON.stringify({ ...record, version: 4, root: undefined }));
+    };
+    const meanwhile = (): void => {
+      for (const path of first.files.stateOfFiles()) if (path.endsWith('.json')) toFormat4(path);
+      first.files.put('/out/x', '1');
+    };
+    const rig = await restarted(first, meanwhile, options);
+    expect([rig.out('x'), rig.log.filter((line) => line.includes('damaged'))]).toEqual([expected, []]);
+  },
+);
+
+test('a daemon that starts the service replaces an edit', async () => {
+  const rig = await editedWhileStopped('edit', 0, { options: { startsCommand: true } });
+  expect([rig.out('x'), codesOf(rig).includes('EditOverwritten')]).toEqual(['2', true]);
 });

@@ -106,6 +106,8 @@ export class SimulatedService implements Service, ProcessMonitor {
   prepared: readonly FileChange[] = [];
   /** Overrides the result of `health()`, which otherwise follows `status` and `running`. */
   reportedHealth: Health | undefined;
+  /** Undefined if its processes don't show when it has loaded its files. */
+  workersStartedAt: number | undefined;
   calls = 0;
   #generation = 0;
   #files: MemoryFiles | undefined;
@@ -233,6 +235,10 @@ export class SimulatedService implements Service, ProcessMonitor {
     if (probed.status !== 'active') return probed;
     const ignored = files.filter((file) => this.#isIgnored(file));
     return { ...probed, notInEffect: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
+  }
+
+  async loadedAt(): Promise<number | undefined> {
+    return this.workersStartedAt;
   }
 
   async runsSupervised(): Promise<boolean> {
