@@ -53,6 +53,7 @@ const VARIANTS: readonly (readonly [string, Example])[] = [
     { ...usual('BackupFailed'), isLocal: true },
   ],
   ['`Paused`, while it keeps no change from the file or hook', { ...usual('Paused'), isPauseIdle: true }],
+  ['`HookGap`, if the hook is told of the gap', usual('HookGap', { isDelivered: true })],
   ['`Debouncing` of a hook', { ...usual('Debouncing'), isOfHook: true }],
   ['any reason of a hook with `optional = true`', usual('Modified', { isOptional: true })],
   ['`HookWaiting` of such a hook', usual('HookWaiting', { isOptional: true })],

@@ -16,6 +16,8 @@ export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
 export const HOST_LIST_PREFIXES = [ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX];
 /** `hooks/positions/ID` holds the revision up to which a hook with `once = "cluster"` has been run. */
 export const HOOK_POSITIONS_PREFIX = `${RESERVED_DIRECTORY}hooks/positions/`;
+/** `hooks/attempts/ID` counts the runs of one change, if that hook has `attempts`. */
+export const HOOK_ATTEMPTS_PREFIX = `${RESERVED_DIRECTORY}hooks/attempts/`;
 /** `hooks/locks/ID/` is the queue for running that hook. Its one slot names the host that is doing so. */
 export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
 /** `hooks/awaited/ID` names the hosts whose files such a hook waits for. It has the lease of the lock. */

@@ -9,7 +9,7 @@ import { fieldsOf } from './text/json.js';
 export const STATE_FILE_VERSIONS = {
   configuration: 1,
   'fingerprints.json': 1,
-  [HOOKS_FILE]: 1,
+  [HOOKS_FILE]: 2,
   pauses: 1,
   'retained-keys': 1,
   [SOURCE_FILE]: 1,

@@ -248,20 +248,25 @@ export class RendererSession {
       : await this.renderer.why(dest, resource, limit, reveal, texts);
   }
 
-  /** Like `FileControls.accept`, but all files include the hooks whose keys seem lost, and `dest` may name a hook that is stuck. */
+  /** Like `FileControls.accept`, but all files include the hooks with lost keys or a gap, and `dest` may name a hook that is stuck. */
   async accept(dest: string | undefined): Promise<RenderAcceptResponse> {
     const { renderer, hooks } = this;
     if (dest === undefined && renderer.block !== undefined && !this.#closing.signal.aborted) {
       const files = await hooks.restartAfter(() => renderer.controls.accept(dest));
       return { dests: [...files, ...hooks.reports().map(({ hook }) => hook.name)], effect: '' };
     }
-    if (dest === undefined || !hooks.has(dest) || renderer.block !== undefined)
-      return { dests: [...(await renderer.controls.accept(dest)), ...hooks.accept(dest)], effect: '' };
+    if (dest === undefined || !hooks.has(dest) || renderer.block !== undefined) {
+      const files = await renderer.controls.accept(dest);
+      // The warnings end first, because a hook that resumes has a new gap, which the operator has yet to see.
+      const names = new Set([...(await hooks.acceptGap(dest)), ...hooks.accept(dest)]);
+      return { dests: [...files, ...names], effect: '' };
+    }
     const dests = [dest];
     const skipped = await hooks.skip(dest);
     if (skipped !== undefined) return { dests, effect: `skipped ${changesText(skipped)}` };
     if (hooks.accept(dest).length > 0) return { dests, effect: 'resumes with a gap' };
     if (await hooks.release(dest)) return { dests, effect: 'no longer waits for the files of any host' };
+    if ((await hooks.acceptGap(dest)).length > 0) return { dests, effect: 'no longer warns of its gap' };
     const state = hooks.reports().find(({ hook }) => hook.name === dest)?.state;
     if (state?.is === 'Held')
       return { dests: [], effect: explain({ code: 'HookHeld', ...state }, situationOf(dest)) };

@@ -126,7 +126,7 @@ export const TABLE = {
   HookAwaitsFiles:       [no,       no,    no,    FAILS, FAILS, no,    no,    no],
   HookAwaitsHosts:       [no,       no,    no,    FAILS, FAILS, no,    no,    no],
   HookLoop:              [warning,  no,    no,    FAILS, FAILS, no,    no,    no],
-  HookGap:               [no,       no,    no,    no,    no,    no,    no,    no],
+  HookGap:               [warning,  no,    no,    no,    no,    no,    no,    no],
   HookValueOmitted:      [no,       no,    no,    no,    no,    no,    no,    no],
 
   // The daemon as a whole, and list syncs.
@@ -195,6 +195,7 @@ export interface GradedReason {
   readonly program?: string | undefined;
   readonly isList?: boolean | undefined;
   readonly lists?: string | undefined;
+  readonly isDelivered?: boolean | undefined;
 }
 
 interface Exception {
@@ -236,6 +237,8 @@ export const EXCEPTIONS: readonly Exception[] = [
   { codes: ['CheckSkipped'], when: ({ program }) => program === undefined, cells: { gauge: no, once: no } },
   // Deleting a single setting only restores its default.
   { codes: ['KeysDeleted'], when: ({ isList, lists }) => !isList && !lists, cells: { gauge: no } },
+  // The hook is told of the gap, and catches up by itself.
+  { codes: ['HookGap'], when: ({ isDelivered }) => isDelivered, cells: { gauge: no } },
   // The warning is about conf.d, as when a `for_each` skips a key.
   {
     codes: ['ConfigIgnored'],

@@ -2,6 +2,7 @@ import type { SourcePosition } from '../../backends/index.js';
 import { ConfetdError, lacksPermission, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type {
+  AttemptCount,
   HookCoordinator,
   HookLock,
   HostsQuestion,
@@ -42,6 +43,14 @@ export class FleetHooks implements HookCoordinator {
 
   advanced(id: string, after: SourcePosition): Promise<void> {
     return this.#use((coordinator) => coordinator.advanced(id, after));
+  }
+
+  attempts(id: string): Promise<AttemptCount | undefined> {
+    return this.#use((coordinator) => coordinator.attempts(id));
+  }
+
+  saveAttempts(id: string, count: AttemptCount): Promise<void> {
+    return this.#use((coordinator) => coordinator.saveAttempts(id, count));
   }
 
   lock(id: string, request: LockRequest): Promise<HookLock> {

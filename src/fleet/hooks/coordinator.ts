@@ -5,19 +5,21 @@ import { type Log, withTimeout } from '../../lib/io/index.js';
 import { printable } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
-import type {
-  HookCoordinator,
-  HookLock,
-  HostsQuestion,
-  HostsVerdict,
-  LockRequest,
-  SharedPosition,
+import {
+  type AttemptCount,
+  AttemptCountSchema,
+  type HookCoordinator,
+  type HookLock,
+  type HostsQuestion,
+  type HostsVerdict,
+  type LockRequest,
+  type SharedPosition,
 } from '../../render/hooks/index.js';
 import { type Entry, singleKey, toEntry } from '../api.js';
-import { HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
+import { HOOK_ATTEMPTS_PREFIX, HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
 import { follow } from '../records/follow.js';
-import { IgnoredRecord } from '../records/parse.js';
+import { IgnoredRecord, parseRecord } from '../records/parse.js';
 import { HostsWait, type HostsWaitDeps } from './hosts-wait.js';
 import { awaitLock, keepLock, LOCK_TTL_SECONDS } from './lock.js';
 import { isAfter, type PositionRecord, parsePosition } from './position.js';
@@ -87,6 +89,24 @@ export class StoreHookCoordinator implements HookCoordinator {
     const wait = this.#beginWait(id, after);
     await once(wait.end.signal, 'abort');
     wait.throwIfFailed();
+  }
+
+  async attempts(id: string): Promise<AttemptCount | undefined> {
+    const { kvs } = await this.#deps.api.range(
+      RangeRequest.fromPartial(singleKey(HOOK_ATTEMPTS_PREFIX + id)),
+    );
+    const [record] = kvs.map((kv) => parseRecord(AttemptCountSchema, toEntry(kv)));
+    if (!(record instanceof IgnoredRecord)) return record;
+    this.#warn(record);
+    return undefined;
+  }
+
+  async saveAttempts(id: string, count: AttemptCount): Promise<void> {
+    const put = putOp({
+      key: Buffer.from(HOOK_ATTEMPTS_PREFIX + id),
+      value: Buffer.from(JSON.stringify(count)),
+    });
+    await this.#deps.api.txn({ compare: [], success: [put], failure: [] });
   }
 
   async lock(id: string, { after, ...request }: LockRequest): Promise<HookLock> {

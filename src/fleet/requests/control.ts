@@ -21,7 +21,7 @@ export interface Controls {
   accept(dest: string | undefined): Promise<RenderAcceptResponse>;
 }
 
-const HOOK_NAME = /^[^/].*#\d+$/;
+const DEFAULT_HOOK_NAME = /^[^/].*#\d+$/;
 const MAX_NAMED = 5;
 const EVERYTHING = "this host's files and hooks";
 /** A file that is pending for longer waits for something else than the keys. */
@@ -115,8 +115,9 @@ function destsOf(control: Control, status: RenderStatusResponse): readonly (stri
   const dests = filesNamed(status.resources, argument, path).map(({ dest }) => dest);
   if (dests.length > 0) return dests;
   // The status omits what has keys that the user may not read. The daemon decides what the user may do with that.
-  if (status.hiddenHooks > 0 && HOOK_NAME.test(argument)) return [argument];
-  return status.hidden > 0 ? [path] : [];
+  if (status.hiddenHooks > 0 && DEFAULT_HOOK_NAME.test(argument)) return [argument];
+  const mayBeHook = status.hiddenHooks > 0 && !argument.includes('/');
+  return [...(mayBeHook ? [argument] : []), ...(status.hidden > 0 ? [path] : [])];
 }
 
 async function act(

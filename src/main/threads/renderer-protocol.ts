@@ -89,6 +89,8 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   hookPosition: HookCoordinator['position'];
   advanceHook: HookCoordinator['advance'];
   hookAdvanced: HookCoordinator['advanced'];
+  hookAttempts: HookCoordinator['attempts'];
+  saveHookAttempts: HookCoordinator['saveAttempts'];
   lockHook: HookCoordinator['lock'];
   hookLockEnded: HookCoordinator['lockEnded'];
   pollHookHosts: HookCoordinator['pollHosts'];

@@ -47,11 +47,16 @@ export function readHook(fields: Fields, number: number, context: FileContext): 
   };
   if (command !== undefined) checkBatch(fields, command, settings);
   if (settings.onStart === 'run') checkOnStart(fields, settings);
+  const onGap = readOnGap(fields, command, settings);
+  const defaultName = `${context.name}#${number}`;
+  const name = HOOK.name.read(fields) ?? defaultName;
   fields.rejectUnknown();
   const target = command ?? webhook;
   if (target === undefined) return undefined;
   return {
-    name: `${context.name}#${number}`,
+    name,
+    defaultName,
+    onGap,
     position: fields.position,
     ...keys,
     target,
@@ -72,13 +77,37 @@ function checkBatch(
       `a command with ${key} must state batch: write batch = true for one run after the delay, or batch = false for one run for each change`,
     );
   }
-  const words = [command].flat().join(' ').split(/\W+/);
+  const words = wordsOf(command);
   const variable = CHANGE_VARIABLES.find((name) => words.includes(name));
   if (batch && variable !== undefined)
     fields.error(
       'command',
       `command uses ${variable}, which describes a single change and isn't set for a batch: write batch = false, or read the changes from standard input`,
     );
+}
+
+/**
+ * A gap has no key, so a command that expects one could do harm, as `rm -rf "cache/$CONFETD_KEY"` would. It runs for a
+ * gap only if its author has thought of that.
+ */
+function readOnGap(
+  fields: Fields,
+  command: CommandSpec | undefined,
+  { batch }: Pick<Hook, 'batch'>,
+): Hook['onGap'] {
+  const onGap = HOOK.onGap.read(fields);
+  if (command !== undefined && !batch)
+    return onGap ?? (wordsOf(command).includes('CONFETD_GAP') ? 'run' : 'warn');
+  if (onGap === 'skip' && (batch || fields.has('url')))
+    fields.error(
+      'on_gap',
+      `on_gap = "skip" can't be used with ${batch ? 'batch = true' : 'url'}, which always gets gaps: remove on_gap`,
+    );
+  return 'run';
+}
+
+function wordsOf(command: CommandSpec): readonly string[] {
+  return [command].flat().join(' ').split(/\W+/);
 }
 
 /** The keys that exist restore the state of one host, which neither a receiver nor the other hosts lose with it. */

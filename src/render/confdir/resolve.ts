@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { draftOfHook } from './draft.js';
+import { findNameConflicts, isNamed } from './hook-names.js';
 import { findSettingConflicts, mergeInstances } from './instances.js';
 import { Ownership, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
@@ -22,9 +23,9 @@ export interface ResolveOptions {
 
 /**
  * Decides which version of each file of conf.d is in effect. A file is valid if it has no error, its templates can be
- * rendered, it owns its destinations and it agrees with the other files on the settings of its services. If a file is
- * invalid, its previous version stays in effect as a whole; without a previous version, its resources that have no
- * error are used. A removed file is no longer in effect.
+ * rendered, it owns its destinations and the names of its hooks, and it agrees with the other files on the settings of
+ * its services. If a file is invalid, its previous version stays in effect as a whole; without a previous version, its
+ * resources that have no error are used, and its hooks unless a name is taken. A removed file is no longer in effect.
  */
 export async function resolveConfiguration(
   { files, problems: readProblems, drafts = [], isEmpty }: ConfdFiles,
@@ -51,6 +52,7 @@ export async function resolveConfiguration(
 
   const newest = new Set(files);
   const rejected = new Set<Resource>();
+  const withTakenName = new Set<ConfdFile>();
   const resourcesInEffect = (): readonly Resource[] =>
     [...inEffect.values()]
       .flatMap(({ resources }) => resources)
@@ -61,8 +63,16 @@ export async function resolveConfiguration(
   for (let unchecked: readonly ConfdFile[] = files; unchecked.length > 0;) {
     const restored = new Set<ConfdFile>();
     const settingConflicts = findSettingConflicts(resourcesInEffect(), previousResources);
+    const nameConflicts = findNameConflicts([...inEffect.values()], previous);
     for (const version of unchecked) {
       const before = previousVersions.get(version.file);
+      for (const hook of withTakenName.has(version) ? [] : version.hooks) {
+        const message = nameConflicts.get(hook);
+        if (message === undefined) continue;
+        withTakenName.add(version);
+        problems.push({ severity: 'error', ...hook.position, message });
+        if (before !== undefined) restored.add(before);
+      }
       for (const resource of version.resources) {
         if (rejected.has(resource)) continue;
         const templateError = before === undefined ? undefined : templateErrors?.get(templateId(resource));
@@ -83,7 +93,7 @@ export async function resolveConfiguration(
       claims.add(version);
     }
     const competitors = new Set([...restored].flatMap((version) => claims.competingVersions(version)));
-    if (restored.size > 0) for (const version of files.filter(hasServices)) competitors.add(version);
+    if (restored.size > 0) for (const version of files.filter(hasNames)) competitors.add(version);
     unchecked = [...competitors].filter(
       (version) => newest.has(version) && inEffect.get(version.file) === version,
     );
@@ -95,13 +105,18 @@ export async function resolveConfiguration(
     !rejected.has(resource) && templateErrors?.has(templateId(resource)) !== true;
   return {
     resources: mergeInstances(resourcesInEffect()),
-    hooks: versions.flatMap(({ hooks }) => hooks),
+    hooks: versions.flatMap((version) => (withTakenName.has(version) ? [] : version.hooks)),
     problems,
     rejected: [...new Set([...rejected, ...replaced.flatMap(({ resources }) => resources)])],
-    drafts: [...drafts, ...replaced.flatMap(({ hooks }) => hooks.map(draftOfHook))],
+    drafts: [
+      ...drafts,
+      ...[...new Set([...replaced, ...withTakenName])].flatMap(({ hooks }) => hooks.map(draftOfHook)),
+    ],
     files: [
       ...versions.filter(
-        (version) => previousVersions.get(version.file) === version || version.resources.every(isValid),
+        (version) =>
+          previousVersions.get(version.file) === version ||
+          (version.resources.every(isValid) && !withTakenName.has(version)),
       ),
       // A previous version may use a service's recipe that has since been deleted. It is kept, so that the version can
       // be parsed again after a restart.
@@ -112,8 +127,9 @@ export async function resolveConfiguration(
   };
 }
 
-function hasServices({ resources }: ConfdFile): boolean {
-  return resources.some(({ service }) => service !== undefined);
+/** Whether a file names a service or a hook, on which another file may disagree with it. */
+function hasNames({ resources, hooks }: ConfdFile): boolean {
+  return resources.some(({ service }) => service !== undefined) || hooks.some(isNamed);
 }
 
 /** Returns a predicate for whether a path is one of `paths` or lies below one of them. */

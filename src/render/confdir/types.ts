@@ -210,7 +210,12 @@ export interface Item {
 
 /** One `[[hook]]` of conf.d: a command that runs, or a URL that gets a request, when keys change. */
 export interface Hook extends Values<typeof PLAIN_HOOK> {
+  /** For commands and messages: the setting `name`, or else `defaultName`. */
   readonly name: string;
+  /** The file's path under conf.d without `.toml`, and the hook's number in the file, such as `notify#2`. */
+  readonly defaultName: string;
+  /** What a gap causes: a run, a warning, or nothing. It is always `run` for batches and webhooks. */
+  readonly onGap: 'run' | 'warn' | 'skip';
   readonly position: Position;
   readonly prefix: string;
   /** What it follows. For an entry of `keys` that is a pattern, the directory before the first wildcard. */

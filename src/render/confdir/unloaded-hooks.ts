@@ -4,7 +4,7 @@ import { TOML_EXTENSION } from './directory.js';
 import type { Configuration } from './types.js';
 
 /**
- * How the names of the hooks begin that an error may keep from being loaded: `web#` for the file `web.toml`, `sub/` for a
+ * How the default names of the hooks begin that an error may keep from being loaded: `web#` for the file `web.toml`, `sub/` for a
  * subdirectory, and the empty string for `directory` itself, which is conf.d.
  */
 export function unloadedHookPrefixes(

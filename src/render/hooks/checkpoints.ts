@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
 import type { SourcePosition, StateFiles } from '../../backends/index.js';
-import { HOOKS_FILE, Mutex, messageOf } from '../../lib/index.js';
+import { HOOKS_FILE, Mutex, messageOf, STATE_FILE_VERSIONS } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
-import type { Hook } from '../confdir/index.js';
-import { GAP_CAUSES } from './input.js';
+import { type Hook, isNamed } from '../confdir/index.js';
+import { GAP_CAUSES, type Gap } from './input.js';
 
 /** A hook has received all changes of `subtrees` up to this position. */
 export interface Checkpoint extends SourcePosition {
@@ -27,6 +27,23 @@ export interface PartialRevision {
   readonly count: number;
   readonly digest: number;
 }
+
+const PartialSchema = v.object({ revision: v.number(), count: v.number(), digest: v.number() });
+
+export const AttemptCountSchema = v.object({
+  /** The change that the runs were for, or the first one of a batch. */
+  origin: v.string(),
+  revision: v.number(),
+  /** The runs that have begun, and not succeeded. */
+  runs: v.number(),
+  /** How many of them were before the last `retry`, and so don't count towards the limit. */
+  forgiven: v.number(),
+  /** With `once = "cluster"`: the earlier changes of the same revision. */
+  partial: v.optional(PartialSchema),
+});
+
+/** See `Attempts`. */
+export type AttemptCount = v.InferOutput<typeof AttemptCountSchema>;
 
 const LossSchema = v.object({
   /** The guard. `vanished`: the source may have lost the keys. `tooFew`: `min_entries`. */
@@ -71,7 +88,16 @@ export interface GuardState {
 export const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
 
 /** Stands in for the lost records of all hooks, until all of conf.d has been loaded. It matches no hook. */
-export const LOST_RECORD: HookRecord = { name: '', command: '', keys: '', checkpoint: LOST_CHECKPOINT };
+export const LOST_RECORD: HookRecord = {
+  id: '',
+  name: '',
+  command: '',
+  keys: '',
+  checkpoint: LOST_CHECKPOINT,
+};
+
+/** Like {@link LOST_RECORD}, if there is no file: this is either the very first start, or that of a new container. */
+export const FIRST_START_RECORD: HookRecord = { ...LOST_RECORD, id: 'first start' };
 
 /** Returns a checkpoint from which a hook starts even if its keys seem lost. */
 export function accepted(checkpoint: Checkpoint): Checkpoint {
@@ -80,18 +106,36 @@ export function accepted(checkpoint: Checkpoint): Checkpoint {
 
 /** What identifies a hook across edits of conf.d. */
 export interface HookIdentity {
+  /** `Hook.defaultName`. */
   readonly name: string;
+  /** The setting `name`. */
+  readonly givenName?: string | undefined;
   /** Digests, because a command or a URL may contain a token. */
   readonly command: string;
   readonly keys: string;
 }
 
-export interface HookRecord extends HookIdentity {
-  readonly checkpoint: Checkpoint;
+/** What a hook keeps across restarts and edits of conf.d. */
+export interface HookProgress {
+  /** Names the hook's pause, and never changes. It begins as the default name, unless another hook has that ID. */
+  readonly id: string;
+  /** Undefined until a new hook has seen the source. */
+  readonly checkpoint?: Checkpoint | undefined;
+  /** The last gap that the command didn't run for, until an operator accepts it. */
+  readonly skippedGap?: Gap | undefined;
+  readonly attempts?: AttemptCount | undefined;
 }
 
-export function identityOf({ name, target, subtrees, patterns = subtrees }: Hook): HookIdentity {
-  return { name, command: digest(target), keys: digest(patterns.toSorted()) };
+export type HookRecord = HookIdentity & HookProgress;
+
+export function identityOf(hook: Hook): HookIdentity {
+  const { name, defaultName, target, subtrees, patterns = subtrees } = hook;
+  return {
+    name: defaultName,
+    givenName: isNamed(hook) ? name : undefined,
+    command: digest(target),
+    keys: digest(patterns.toSorted()),
+  };
 }
 
 function digest(value: unknown): string {
@@ -99,12 +143,14 @@ function digest(value: unknown): string {
 }
 
 /**
- * The fields by which a hook is matched with its predecessor, the most reliable first. The name alone comes last: it
- * contains the hook's number in its file, which changes when another hook is inserted above it.
+ * The fields by which a hook is matched with its predecessor, the most reliable first. The default name alone comes
+ * last: it contains the hook's number in its file, which changes when another hook is inserted above it.
  */
 const MATCHES: readonly (readonly (keyof HookIdentity)[])[] = [
+  ['givenName', 'command', 'keys'],
   ['name', 'command', 'keys'],
   ['command', 'keys'],
+  ['givenName'],
   ['name', 'keys'],
   ['name', 'command'],
   ['keys'],
@@ -128,7 +174,7 @@ export function matchHooks<Previous extends HookIdentity>(
     for (const [hook, identity] of identities) {
       const found = [...unmatched].find(
         (other) =>
-          fields.every((field) => other[field] === identity[field]) &&
+          fields.every((field) => identity[field] !== undefined && other[field] === identity[field]) &&
           (fields.length > 1 || !isUnloaded(other)),
       );
       if (found === undefined) continue;
@@ -141,24 +187,32 @@ export function matchHooks<Previous extends HookIdentity>(
 }
 
 const FileSchema = v.object({
-  version: v.literal(1),
+  version: v.picklist([1, 2]),
   hooks: v.array(
     v.object({
+      id: v.optional(v.string()),
       name: v.string(),
+      givenName: v.optional(v.string()),
       command: v.string(),
       keys: v.string(),
-      checkpoint: v.object({
-        ...PositionSchema.entries,
-        subtrees: v.array(v.string()),
-        guard: v.optional(v.object({ populated: v.array(v.string()), blockage: v.optional(BlockageSchema) })),
-        partial: v.optional(v.object({ revision: v.number(), count: v.number(), digest: v.number() })),
-      }),
+      checkpoint: v.optional(
+        v.object({
+          ...PositionSchema.entries,
+          subtrees: v.array(v.string()),
+          guard: v.optional(
+            v.object({ populated: v.array(v.string()), blockage: v.optional(BlockageSchema) }),
+          ),
+          partial: v.optional(PartialSchema),
+        }),
+      ),
+      skippedGap: v.optional(v.object({ cause: v.picklist(GAP_CAUSES), revision: v.number() })),
+      attempts: v.optional(AttemptCountSchema),
     }),
   ),
 });
 
 function serialize(hooks: readonly HookRecord[]): string {
-  return `${JSON.stringify({ version: 1, hooks })}\n`;
+  return `${JSON.stringify({ version: STATE_FILE_VERSIONS[HOOKS_FILE], hooks })}\n`;
 }
 
 /** The checkpoints of all hooks, in one file, so that a rename is a single atomic write. */
@@ -173,41 +227,46 @@ export class CheckpointFile {
     this.#log = log;
   }
 
-  /** Resolves with `lost` if the file can't be used, or is missing and may have existed. For the settings, see `HookSetDeps`. */
+  /** For the settings, see `HookSetDeps`. */
   async load({
     acceptsSource,
     mayLoseState,
   }: {
     readonly acceptsSource?: boolean | undefined;
     readonly mayLoseState?: boolean | undefined;
-  }): Promise<readonly HookRecord[] | 'lost'> {
+  }): Promise<readonly HookRecord[]> {
     // A file that can't be read counts as damaged, not as missing: hooks then get a gap, instead of starting like new
     // ones.
     const text = await this.#stateFiles.readText(HOOKS_FILE).catch(() => '');
     if (text === undefined && !mayLoseState) return [];
     // A lost file is written even without hooks, so that the next process doesn't take its state for lost too.
     this.#saved = text ?? '';
-    if (text === undefined) return 'lost';
+    if (text === undefined) return [FIRST_START_RECORD];
     const parsed = v.safeParse(FileSchema, parseJson(text));
     if (parsed.success)
-      return parsed.output.hooks.map((hook) =>
-        acceptsSource ? { ...hook, checkpoint: accepted(hook.checkpoint) } : hook,
-      );
+      return parsed.output.hooks.map(({ id, checkpoint, ...hook }) => ({
+        ...hook,
+        // Version 1 has no IDs, and its pauses have the names of their hooks.
+        id: id ?? hook.name,
+        checkpoint: acceptsSource ? checkpoint && accepted(checkpoint) : checkpoint,
+      }));
     this.#log.warn({}, `${HOOKS_FILE} in the state directory can't be read: hooks may have missed changes`);
-    return 'lost';
+    return [LOST_RECORD];
   }
 
-  /** Never rejects: with an outdated checkpoint, a hook only gets some events twice. */
-  save(records: () => readonly HookRecord[]): Promise<void> {
+  /** Never rejects, but resolves with false: with an outdated checkpoint, a hook only gets some events twice. */
+  save(records: () => readonly HookRecord[]): Promise<boolean> {
     return this.#mutex.run(async () => {
       const text = serialize(records());
-      if (text === this.#saved) return;
+      if (text === this.#saved) return true;
       try {
         await this.#stateFiles.saveText(HOOKS_FILE, text);
         this.#saved = text;
+        return true;
       } catch (error) {
         const message = `the positions of hooks can't be saved, so a restart may repeat or miss changes: ${messageOf(error)}`;
         this.#log.error({}, message);
+        return false;
       }
     });
   }

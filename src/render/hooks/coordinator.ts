@@ -1,5 +1,6 @@
 import type { SourcePosition } from '../../backends/index.js';
 import { ConfetdError } from '../../lib/index.js';
+import type { AttemptCount } from './checkpoints.js';
 
 export interface SharedPosition extends SourcePosition {
   /** Whether the position is of another cluster or from before a restore, and so says nothing about this store's events. */
@@ -51,8 +52,8 @@ export interface HostsVerdict {
 }
 
 /**
- * What the hosts of a cluster share for each hook with `once = "cluster"`: a position, and a lock for running it.
- * `position`, `advance`, `advanced` and `lock` reject if the store can't be used.
+ * What the hosts of a cluster share for each hook with `once = "cluster"`: a position, a count of attempts, and a
+ * lock for running it. The methods that make a request reject if the store can't be used, except for `unlock`.
  */
 export interface HookCoordinator {
   /** The position up to which some host has delivered all events; undefined if none has saved one. */
@@ -61,6 +62,9 @@ export interface HookCoordinator {
   advance(id: string, position: SourcePosition): Promise<void>;
   /** Resolves when the position has passed `after`, or at `unlock`. */
   advanced(id: string, after: SourcePosition): Promise<void>;
+  /** The count that some host has saved last, which may be of a change that has since been delivered. */
+  attempts(id: string): Promise<AttemptCount | undefined>;
+  saveAttempts(id: string, count: AttemptCount): Promise<void>;
   /** Waits for the lock. The lock ends with `unlock`, after `limitMs`, or when this host loses the store. */
   lock(id: string, request: LockRequest): Promise<HookLock>;
   /** Resolves when this host no longer holds the lock, before another host can acquire it. */
@@ -82,6 +86,8 @@ export const NO_COORDINATOR: HookCoordinator = {
   position: unavailable,
   advance: unavailable,
   advanced: unavailable,
+  attempts: unavailable,
+  saveAttempts: unavailable,
   lock: unavailable,
   pollHosts: unavailable,
   lockEnded: () => Promise.resolve(),

@@ -54,18 +54,23 @@ export class Executor {
 
   /**
    * `origin` is that of the source, if it has a history. Resolves with undefined if the signal has ended the run, which
-   * is neither a success nor a failure. Never rejects: any error is a failed run, so that its events are kept.
+   * is neither a success nor a failure. Never rejects: any error is a failed run, so that its events are kept. With
+   * an `obstacle`, the run fails for that reason, without being started.
    */
   async execute(
     hook: Hook,
     input: HookInput,
     origin: string | undefined,
     signal: AbortSignal,
+    obstacle?: string,
   ): Promise<HookRun | undefined> {
     const { target, sensitive } = hook;
-    const result = await (isWebhook(target)
-      ? this.#webhook.post(hook, target, input, origin, signal)
-      : this.#runCommand(hook, target, input, signal));
+    const result =
+      obstacle !== undefined
+        ? notStarted(obstacle)
+        : await (isWebhook(target)
+            ? this.#webhook.post(hook, target, input, origin, signal)
+            : this.#runCommand(hook, target, input, signal));
     // A run that has succeeded just before the signal still counts, or its events would be delivered twice.
     if (result.is !== 'succeeded' && signal.aborted) return undefined;
     const output = maskCredentials(result.output).trim().slice(-MAX_OUTPUT_LENGTH);
@@ -119,8 +124,7 @@ export class Executor {
         omitted,
       };
     } catch (error) {
-      const exit = { type: 'notStarted', program: 'the hook', error: messageOf(error) } as const;
-      return { is: 'failed', outcome: describeExit(exit), exit, output: '', durationMs: 0 };
+      return notStarted(messageOf(error));
     }
   }
 
@@ -139,6 +143,11 @@ export class Executor {
     if (is === 'succeeded')
       log.info({ ...logFieldsOf(name, run), ...(output !== '' && { output }) }, 'hook ran');
   }
+}
+
+function notStarted(error: string): RunResult {
+  const exit = { type: 'notStarted', program: 'the hook', error } as const;
+  return { is: 'failed', outcome: describeExit(exit), exit, output: '', durationMs: 0 };
 }
 
 export function logFieldsOf(hook: string, { revision, count, result }: HookRun) {

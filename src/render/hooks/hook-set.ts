@@ -7,7 +7,9 @@ import {
   accepted,
   type Checkpoint,
   CheckpointFile,
+  FIRST_START_RECORD,
   type HookIdentity,
+  type HookProgress,
   type HookRecord,
   identityOf,
   LOST_RECORD,
@@ -34,11 +36,8 @@ interface AwaitedChange {
   readonly includesEarlier?: boolean;
 }
 
-/** A hook before an edit of conf.d. It either has a worker, or is stopped at a checkpoint. */
-interface PreviousHook extends HookIdentity {
-  readonly worker?: HookWorker;
-  readonly checkpoint?: Checkpoint | undefined;
-}
+/** A hook before an edit of conf.d. It either has a worker, which may yet make progress, or is stopped. */
+type PreviousHook = HookRecord & { readonly worker?: HookWorker };
 
 /** What a caller that waits for a revision learns about a hook that it concerns. */
 export interface HookOutcome {
@@ -74,7 +73,7 @@ export class HookSet {
   /**
    * Replaces the hooks. One that was renamed or redefined continues where it was. New hooks, and keys that were added to a
    * hook, start at `declaredAt`, or if that is undefined, at the present. A hook that is missing is forgotten, unless its
-   * name begins with one of `unloaded`: see `unloadedHookPrefixes`.
+   * default name begins with one of `unloaded`: see `unloadedHookPrefixes`.
    */
   setHooks(
     hooks: readonly Hook[],
@@ -105,8 +104,12 @@ export class HookSet {
     return this.#mutex.run(async () => {
       await this.#stop(0);
       return await accept().finally(() => {
-        this.#workers = this.#workers?.map(({ hook, checkpoint }) =>
-          this.#start(hook, checkpoint && accepted(checkpoint), undefined),
+        this.#workers = this.#workers?.map(({ hook, progress }) =>
+          this.#start(
+            hook,
+            { ...progress, checkpoint: progress.checkpoint && accepted(progress.checkpoint) },
+            undefined,
+          ),
         );
       });
     });
@@ -118,6 +121,11 @@ export class HookSet {
 
   has(name: string): boolean {
     return this.#find(name) !== undefined;
+  }
+
+  /** See `HookProgress.id`. Undefined if no hook has this name. */
+  idOf(name: string): string | undefined {
+    return this.#find(name)?.progress.id;
   }
 
   /** The output of a hook's last run, even if it is sensitive. */
@@ -137,6 +145,15 @@ export class HookSet {
     return (this.#workers ?? [])
       .filter(({ hook, guard }) => (name === undefined || hook.name === name) && guard?.accept())
       .map(({ hook }) => hook.name);
+  }
+
+  /** Ends the warning about a hook's gap, or all such warnings if `name` is undefined. Returns the names of the hooks. */
+  async acceptGap(name: string | undefined): Promise<readonly string[]> {
+    const names = (this.#workers ?? [])
+      .filter((worker) => (name === undefined || worker.hook.name === name) && worker.acceptGap())
+      .map(({ hook }) => hook.name);
+    if (names.length > 0) await this.#save();
+    return names;
   }
 
   /** See {@link HookWorker.release}. */
@@ -206,22 +223,17 @@ export class HookSet {
     return this.#workers?.find(({ hook }) => hook.name === name);
   }
 
-  async #load(): Promise<readonly HookRecord[]> {
-    const records = await this.#file.load(this.#deps);
-    return records === 'lost' ? [LOST_RECORD] : records;
-  }
-
   async #replace(
     hooks: readonly Hook[],
     declaredAt: SourcePosition | undefined,
     unloaded: readonly string[],
   ): Promise<void> {
     const workers = this.#workers ?? [];
-    const stopped = this.#stopped ?? (await this.#load());
+    const stopped = this.#stopped ?? (await this.#file.load(this.#deps));
     const isUnloaded = ({ name }: HookIdentity): boolean =>
       unloaded.some((prefix) => name.startsWith(prefix));
     const previous: readonly PreviousHook[] = [
-      ...workers.map((worker) => ({ ...identityOf(worker.hook), worker })),
+      ...workers.map((worker) => ({ ...recordOfWorker(worker), worker })),
       ...stopped,
     ];
     const matched = matchHooks(hooks, previous, isUnloaded);
@@ -235,43 +247,50 @@ export class HookSet {
     const lost = stopped.find(({ name }) => name === LOST_RECORD.name);
     const continued = new Set(matched.values());
     this.#stopped = [
-      ...previous.filter((one) => one !== lost && isUnloaded(one) && !continued.has(one)).flatMap(recordOf),
+      ...previous.filter((one) => one !== lost && isUnloaded(one) && !continued.has(one)).map(recordOf),
       ...(lost !== undefined && unloaded.length > 0 ? [lost] : []),
     ];
+    const takenIds = new Set(previous.map(({ id }) => id));
     this.#workers = hooks.map((hook) => {
-      const before = matched.get(hook) ?? lost;
-      const worker = matched.get(hook)?.worker;
-      if (worker === undefined || !kept.has(worker))
-        return this.#start(hook, resumePoint(hook, before && recordOf(before)[0], declaredAt), declaredAt);
-      worker.update(hook);
-      return worker;
+      const before = matched.get(hook);
+      if (before?.worker !== undefined && kept.has(before.worker)) {
+        before.worker.update(hook);
+        return before.worker;
+      }
+      const record = before === undefined ? firstRecord(hook, takenIds, lost) : recordOf(before);
+      return this.#start(hook, { ...record, checkpoint: resumePoint(hook, record, declaredAt) }, declaredAt);
     });
   }
 
-  #start(hook: Hook, checkpoint: Checkpoint | undefined, declaredAt: SourcePosition | undefined): HookWorker {
-    return new HookWorker(hook, checkpoint, declaredAt, { ...this.#deps, save: () => this.#save() });
+  #start(hook: Hook, progress: HookProgress, declaredAt: SourcePosition | undefined): HookWorker {
+    return new HookWorker(hook, progress, declaredAt, { ...this.#deps, save: () => this.#save() });
   }
 
-  async #save(): Promise<void> {
+  async #save(): Promise<boolean> {
     // Before the first hooks are set, saving would erase the checkpoints of the previous process.
-    if (this.#workers !== undefined) await this.#file.save(() => this.#records() ?? []);
+    return this.#workers !== undefined && (await this.#file.save(() => this.#records() ?? []));
   }
 
   #records(): readonly HookRecord[] | undefined {
-    const running = (this.#workers ?? []).flatMap((worker) =>
-      recordOf({ ...identityOf(worker.hook), worker }),
-    );
-    return this.#stopped && [...running, ...this.#stopped];
+    return this.#stopped && [...(this.#workers ?? []).map(recordOfWorker), ...this.#stopped];
   }
 }
 
-/** Empty if the hook is new, and has yet to see the source. */
-function recordOf({
-  worker,
-  checkpoint = worker?.checkpoint,
-  ...identity
-}: PreviousHook): readonly HookRecord[] {
-  return checkpoint === undefined ? [] : [{ ...identity, checkpoint }];
+function recordOfWorker({ hook, progress }: HookWorker): HookRecord {
+  return { ...identityOf(hook), ...progress };
+}
+
+function recordOf({ worker, ...record }: PreviousHook): HookRecord {
+  return worker === undefined ? record : recordOfWorker(worker);
+}
+
+/** The record of a hook without a predecessor. `lost` stands in for the records of an earlier process, if they are lost. */
+function firstRecord(hook: Hook, takenIds: ReadonlySet<string>, lost: HookRecord | undefined): HookRecord {
+  let id = hook.defaultName;
+  while (takenIds.has(id)) id += '+';
+  // A gap that may be none is worth a run that the hook has asked for, but no warning on every new host.
+  const isNew = lost?.id === FIRST_START_RECORD.id && hook.onGap !== 'run';
+  return { ...identityOf(hook), id, checkpoint: isNew ? undefined : lost?.checkpoint };
 }
 
 /**
@@ -280,11 +299,10 @@ function recordOf({
  */
 function resumePoint(
   hook: Hook,
-  previous: HookRecord | undefined,
+  { checkpoint, keys }: HookRecord,
   declaredAt: SourcePosition | undefined,
 ): Checkpoint | undefined {
-  const checkpoint = previous?.checkpoint;
-  if (checkpoint === undefined || previous?.keys === identityOf(hook).keys) return checkpoint;
+  if (checkpoint === undefined || keys === identityOf(hook).keys) return checkpoint;
   const isPast = declaredAt?.origin === checkpoint.origin && declaredAt.revision < checkpoint.revision;
   return isPast ? { ...checkpoint, revision: declaredAt.revision, partial: undefined } : checkpoint;
 }

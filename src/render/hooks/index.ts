@@ -3,7 +3,8 @@
  *
  * Each hook runs one command at a time, and receives its events in order, as JSON lines on standard input. A `[[hook]]`
  * gets each event at least once, so its command must be idempotent: a failed run is retried, and after a restart the hook
- * resumes from its checkpoint in the store's history. If that is impossible, it is notified of the gap.
+ * resumes from its checkpoint in the store's history. If that is impossible, it is notified of the gap,
+ * or an operator is, if the command hasn't asked for gaps. `attempts.ts` limits the repetitions.
  * Memory is bounded: a hook that falls far behind reads its backlog from the history. If the source has none, the hook
  * gets only the last event of each key, and is notified of that gap too.
  *
@@ -17,6 +18,7 @@
  * `webhook.ts`. `hook-set.ts` keeps one worker for each hook, and `input.ts` defines what a command gets.
  */
 
+export { type AttemptCount, AttemptCountSchema } from './checkpoints.js';
 export {
   type AwaitedHosts,
   type HookCoordinator,
@@ -32,6 +34,6 @@ export type { FilesVerdict, HookFiles, KeyReads, VerdictOptions } from './file-g
 export { type HookOutcome, HookSet, type HookSetDeps } from './hook-set.js';
 export { hookEnvironment } from './input.js';
 export { isHookKey } from './keys.js';
-export { failureOf, loopOf, reasonOfBlock, shownKey, situationOf } from './reasons.js';
+export { exhaustionOf, failureOf, loopOf, reasonOfBlock, shownKey, situationOf } from './reasons.js';
 export type { HookReport, HookRun, HookState } from './report.js';
 export type { HookPauses } from './worker.js';

@@ -4,7 +4,7 @@ import { printableLine, wellFormed } from '../../lib/text/index.js';
 import { backendOf, entryName } from '../guards/index.js';
 import type { HookChanges, HookLoop, Reason, Situation } from '../model/index.js';
 import type { HookInput } from './input.js';
-import type { HookBlock, HookReport, HookRun } from './report.js';
+import type { HookBlock, HookReport, HookRun, HookState } from './report.js';
 
 const MAX_KEY_LENGTH = 200;
 const MAX_NAMED_CHANGES = 3;
@@ -51,6 +51,11 @@ export function failureOf(
 ): Reason {
   if (is === 'refused') return { code: 'HookRefused', ...stuck, detail, output };
   return { code: 'HookFailed', ...stuck, output, ...(exit === undefined ? { detail } : { exit }) };
+}
+
+export function exhaustionOf({ run, stuck, runs }: Extract<HookState, { is: 'Exhausted' }>): Reason {
+  const { outcome: detail = '', output = '' } = run?.result ?? {};
+  return { code: 'HookRefused', ...stuck, detail: `${runs} attempts: ${detail}`, output };
 }
 
 export function loopOf(key: string): HookLoop {

@@ -72,11 +72,18 @@ export type HookState =
       readonly retryAt: number | undefined;
     }
   /** Like `Failed`, but only an operator, an edit or a restart causes a retry. */
-  | { readonly is: 'Refused'; readonly run: HookRun; readonly stuck: HookChanges };
+  | { readonly is: 'Refused'; readonly run: HookRun; readonly stuck: HookChanges }
+  /** The limit `attempts` is reached, until an operator acts. `run` is the last one that has failed in this process. */
+  | {
+      readonly is: 'Exhausted';
+      readonly run: HookRun | undefined;
+      readonly stuck: HookChanges;
+      readonly runs: number;
+    };
 
 /** Whether a hook has changes that it has tried to deliver, and can't. */
 export function isStuck({ is }: HookState): boolean {
-  return is === 'Failed' || is === 'Refused' || is === 'Held';
+  return is === 'Failed' || is === 'Refused' || is === 'Exhausted' || is === 'Held';
 }
 
 export interface HookReport {
@@ -91,6 +98,8 @@ export interface HookReport {
   /** The number of changes that have yet to be delivered. */
   readonly backlog: number;
   readonly lastRun: HookRun | undefined;
+  /** See `HookProgress.skippedGap`. */
+  readonly skippedGap?: Gap | undefined;
   /** Set if the hook seems to trigger itself: a key that changes during its runs. */
   readonly loopKey: string | undefined;
   /** Counts since the start. `skipped` counts changes. */

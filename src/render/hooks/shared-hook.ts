@@ -1,7 +1,7 @@
 import type { SourcePosition } from '../../backends/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
-import { type Checkpoint, identityOf } from './checkpoints.js';
+import { type AttemptCount, type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator, SharedPosition } from './coordinator.js';
 
 /** How long a lock outlasts the hook's timeout: the time to terminate the command and to save the position. */
@@ -11,9 +11,12 @@ const TURN_MS = LOCK_MARGIN_MS / 2;
 /** How often a position is published that has moved without a run. Rarely, since each write moves the other hooks' too. */
 const IDLE_PUBLISH_MS = 600_000;
 
-/** The name of a hook in the cluster. Hosts on which it has other keys don't share its events, nor its position. */
+/**
+ * The name of a hook in the cluster. Hosts on which it has other keys don't share its events, nor its position. The
+ * setting `name` has no part in it, because hosts get an edit at different times, and must take the same lock meanwhile.
+ */
 export function sharedId(hook: Hook): string | undefined {
-  return hook.once === 'cluster' ? `${hook.name}/${identityOf(hook).keys}` : undefined;
+  return hook.once === 'cluster' ? `${hook.defaultName}/${identityOf(hook).keys}` : undefined;
 }
 
 export interface TurnRequest {
@@ -67,6 +70,14 @@ export class SharedHook {
 
   publish(position: SourcePosition): Promise<void> {
     return this.#coordinator.advance(this.#id, position);
+  }
+
+  attempts(): Promise<AttemptCount | undefined> {
+    return this.#coordinator.attempts(this.#id);
+  }
+
+  saveAttempts(count: AttemptCount): Promise<void> {
+    return this.#coordinator.saveAttempts(this.#id, count);
   }
 
   /** Keeps the position of an idle hook ahead of compaction. */

@@ -4,18 +4,19 @@ import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, type Timer, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
 import { changesText, explain, type HookChanges, type Reason } from '../model/index.js';
+import { Attempts } from './attempts.js';
 import { Backlog } from './backlog.js';
 import { maxBatchOf } from './batch.js';
-import { type Checkpoint, identityOf } from './checkpoints.js';
+import { type Checkpoint, type HookProgress, identityOf } from './checkpoints.js';
 import type { HookCoordinator } from './coordinator.js';
 import { Executor, type ExecutorDeps, logFieldsOf } from './executor.js';
 import { FileGate, type HookFiles } from './file-gate.js';
 import { HostGate } from './host-gate.js';
-import { type Gap, type HookBatch, hasWork, lacksRevision } from './input.js';
+import { type Gap, type HookBatch, type HookInput, hasWork, lacksRevision } from './input.js';
 import { Intake, type IntakeDeps } from './intake.js';
 import { precedesStart, type RevisionsOfChange } from './missed.js';
 import { Pacer } from './pacer.js';
-import { changesOf, failureOf, loopOf, situationOf } from './reasons.js';
+import { changesOf, exhaustionOf, failureOf, loopOf, situationOf } from './reasons.js';
 import type { HookActivity, HookReport, HookRun, HookState } from './report.js';
 import { SharedHook, sharedId } from './shared-hook.js';
 import { type Delivery, splitDelivery } from './split.js';
@@ -34,7 +35,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 /** What keeps hooks from running on this host: an operator's pause, or a store that was restored or replaced. */
 export interface HookPauses {
-  reason(hook: string): Reason | undefined;
+  /** `id`: see `HookProgress`. */
+  reason(id: string): Reason | undefined;
   onChange(listener: () => void): void;
 }
 
@@ -43,15 +45,18 @@ export interface HookWorkerDeps extends ExecutorDeps, Pick<IntakeDeps, 'maxQueue
   readonly source: Source;
   readonly files: HookFiles;
   readonly coordinator: HookCoordinator;
-  /** Saves the worker's checkpoint on this host. Never rejects. */
-  readonly save: () => Promise<void>;
+  /** Saves the worker's progress on this host. Never rejects, but resolves with false. */
+  readonly save: () => Promise<boolean>;
   /** Called when the state has changed; with the run, if one has ended. */
   readonly onChange: (report: HookReport, run?: HookRun) => void;
 }
 
 /** Consecutive failed runs. */
 interface FailedRuns {
-  readonly run: HookRun;
+  /** The last one. Undefined if the hook is blocked for runs that were interrupted, or were those of another process. */
+  readonly run: HookRun | undefined;
+  /** Set while the limit `attempts` blocks the hook: the number of runs. */
+  readonly exhausted?: number | undefined;
   readonly count: number;
   /** See `WaitedHook.failedThrough`. */
   readonly through: number;
@@ -74,7 +79,8 @@ interface FailedRuns {
  * A checkpoint is a position in the store's history, and holds no events. If that history has been compacted by the
  * time of a restart, the hook gets a *gap*: a put with the present value of each key that has changed since, and a
  * notice that changes may be missing (without `batch`, in a last run of its own). Deletions and the values in between
- * are lost. A compaction doesn't affect the events that a running worker has already read.
+ * are lost. A compaction doesn't affect the events that a running worker has already read. A command that hasn't asked
+ * for such a last run doesn't get it: the worker passes the gap in its turn, and reports it until an operator accepts it.
  *
  * **States.** One loop, `#main`, starts all runs. `#activity` says what the loop is doing:
  *
@@ -97,6 +103,7 @@ interface FailedRuns {
  *   has skipped it. So a crash may repeat a run. Where the source can't repeat the events, the hook gets a gap.
  * - No event overtakes one that has failed. A later change of the same key doesn't replace it either.
  * - A run that is terminated, by a shutdown or the loss of the lock, is no failure. Its events stay in the backlog.
+ * - With `attempts`, a run starts only when it has been counted durably, and a terminated one counts too.
  * - A pause or a failure stops only the runs. The intake keeps reading, so that waits and the status stay exact.
  *
  * **Waits.** A wait for a change with events for the hook succeeds when the checkpoint has passed it. It fails when a
@@ -121,6 +128,8 @@ export class HookWorker {
   readonly #pacer: Pacer;
   readonly #executor: Executor;
   readonly #waits: HookWaits;
+  readonly #id: string;
+  readonly #attempts: Attempts;
   /** Undefined unless the hook runs once in the cluster. */
   readonly #shared: SharedHook | undefined;
   /**
@@ -143,6 +152,7 @@ export class HookWorker {
   #sharedStart: number | undefined;
   #hook: Hook;
   #checkpoint: Checkpoint | undefined;
+  #skippedGap: Gap | undefined;
   #activity: HookActivity = { is: 'Starting' };
   #failure: FailedRuns | undefined;
   #pause: Reason | undefined;
@@ -160,14 +170,16 @@ export class HookWorker {
   /** `declaredAt`: see `HookFeedOptions`. */
   constructor(
     hook: Hook,
-    checkpoint: Checkpoint | undefined,
+    { id: ownId, checkpoint, skippedGap, attempts }: HookProgress,
     declaredAt: SourcePosition | undefined,
     deps: HookWorkerDeps,
   ) {
     this.#declaredAt = declaredAt;
     this.#earlierSubtrees = checkpoint?.subtrees ?? [];
     this.#hook = hook;
+    this.#id = ownId;
     this.#checkpoint = checkpoint;
+    this.#skippedGap = hook.onGap === 'skip' ? undefined : skippedGap;
     this.#deps = deps;
     const common = { ...deps, hook: () => this.#hook, onChange: () => this.#notify() };
     const intake = new Intake({
@@ -187,7 +199,8 @@ export class HookWorker {
     this.#gate = new FileGate({ ...common, intake, hosts, onRelease: (batch) => this.#onReleased(batch) });
     this.#pacer = new Pacer(deps.clock);
     this.#executor = new Executor(deps, () => this.#intake.guard?.hasSecrets === true);
-    this.#split = (delivery) => splitDelivery(delivery, intake.canResume, checkpoint?.partial);
+    this.#split = (delivery) =>
+      splitDelivery(delivery, intake.canResume, this.#attempts.partial ?? checkpoint?.partial);
     this.#waits = new HookWaits({
       intake,
       gate: this.#gate,
@@ -206,6 +219,7 @@ export class HookWorker {
       }),
     });
     this.#shared = id === undefined ? undefined : new SharedHook(id, deps.coordinator, deps.clock);
+    this.#attempts = new Attempts(attempts, this.#shared);
     this.refreshPause();
     this.#done = this.#main();
   }
@@ -214,9 +228,9 @@ export class HookWorker {
     return this.#hook;
   }
 
-  /** Undefined until a new hook has seen the source. */
-  get checkpoint(): Checkpoint | undefined {
-    return this.#checkpoint;
+  get progress(): HookProgress {
+    const [id, checkpoint, skippedGap] = [this.#id, this.#checkpoint, this.#skippedGap];
+    return { id, checkpoint, skippedGap, attempts: this.#attempts.saved };
   }
 
   get guard(): Intake['guard'] {
@@ -237,21 +251,28 @@ export class HookWorker {
       wantedRevision: this.#intake.newestEventRevision,
       backlog: this.#undelivered,
       lastRun: this.#executor.lastRun,
+      skippedGap: this.#skippedGap,
       loopKey: this.#pacer.loopKey,
       totals: { ...this.#executor.totals, ...this.#totals },
     };
   }
 
-  /** Applies settings with the same keys and {@link sharedId} to later runs. A new command or URL is tried at once. */
+  /**
+   * Applies settings with the same keys and {@link sharedId} to later runs. A new command or URL is tried at once, if
+   * `attempts` allows another run.
+   */
   update(hook: Hook): void {
-    const isNewTarget = identityOf(hook).command !== identityOf(this.#hook).command;
+    const before = this.#hook;
+    const isNewTarget = identityOf(hook).command !== identityOf(before).command;
+    const isRenamed = hook.name !== before.name && hook.defaultName !== before.defaultName;
     // A hook with another name and another command is a different hook, which was matched with this worker only by its
     // keys. With `on_start`, its command has yet to get the keys that exist.
-    const isNew = hook.onStart !== this.#hook.onStart || (isNewTarget && hook.name !== this.#hook.name);
+    const isNew = hook.onStart !== before.onStart || (isNewTarget && isRenamed);
     this.#hook = hook;
     this.guard?.refresh(isNew);
     this.refreshPause();
-    if (isNewTarget) this.retry();
+    if (hook.onGap === 'skip') this.acceptGap();
+    if (isNewTarget || hook.attempts !== before.attempts) this.#endDelay();
     this.#gate.recheck();
     this.#wakeUp.abort();
   }
@@ -268,17 +289,31 @@ export class HookWorker {
     this.#notify();
   }
 
-  /** Ends the backoff after a failure, or the delay of a loop. Returns false if there is neither. */
+  /** Ends the backoff or the block after a failure, or the delay of a loop. Returns false if there is none. */
   retry(): boolean {
+    if (this.#failure?.exhausted !== undefined) this.#attempts.forgive();
+    return this.#endDelay();
+  }
+
+  #endDelay(): boolean {
     // Resetting `through` makes callers wait for the result of the retry, instead of getting the previous failure.
-    if (this.#failure !== undefined) this.#failure = { ...this.#failure, retryAtMs: 0, through: -1 };
+    if (this.#failure !== undefined)
+      this.#failure = { ...this.#failure, exhausted: undefined, retryAtMs: 0, through: -1 };
     else if (this.#pacer.loopKey !== undefined) this.#pacer.reset();
     else return false;
     this.#wakeUp.abort();
     return true;
   }
 
-  /** Like {@link retry}, but respects the receiver's `Retry-After`. Each wait calls this repeatedly. */
+  /** Ends the warning about a gap. Returns false if there is none. The caller saves the progress. */
+  acceptGap(): boolean {
+    if (this.#skippedGap === undefined) return false;
+    this.#skippedGap = undefined;
+    this.#notify();
+    return true;
+  }
+
+  /** Like {@link retry}, but ends no block, and respects the receiver's `Retry-After`. Each wait calls this repeatedly. */
   #retryForWait(): void {
     const failure = this.#failure;
     if (failure === undefined) return;
@@ -364,7 +399,9 @@ export class HookWorker {
     this.#gate.close();
     const terminate = (): void => {
       const changes = this.#attempted;
-      const sequel = this.#intake.canResume ? ': the run is repeated when the hook starts again' : '';
+      const isRepeated =
+        this.#intake.canResume && this.#attempts.exhausted(this.#hook.attempts) === undefined;
+      const sequel = isRepeated ? ': the run is repeated when the hook starts again' : '';
       if (this.#cancelRun !== undefined && changes !== undefined)
         this.#deps.log.warn(
           { hook: this.#hook.name },
@@ -402,12 +439,14 @@ export class HookWorker {
     const { clock } = this.#deps;
     const [activity, failure, gate] = [this.#activity, this.#failure, this.#gate.state];
     const dueInMs = this.#dueAtMs() - clock.monotonicMs();
-    if (failure !== undefined) {
-      const stuck = this.#attempted ?? failure.run.changes;
-      if (failure.run.result.is === 'refused') return { is: 'Refused', run: failure.run, stuck };
+    const { run, exhausted: runs } = failure ?? {};
+    const stuck = failure && (this.#attempted ?? run?.changes);
+    if (stuck !== undefined && runs !== undefined) return { is: 'Exhausted', run, stuck, runs };
+    if (stuck !== undefined && run !== undefined) {
+      if (run.result.is === 'refused') return { is: 'Refused', run, stuck };
       const retryAt =
         activity.is === 'Running' ? undefined : Math.round(clock.wallMs() + Math.max(0, dueInMs));
-      return { is: 'Failed', run: failure.run, stuck, retryAt };
+      return { is: 'Failed', run, stuck, retryAt };
     }
     if (this.#intake.outage !== undefined) return { is: 'Disconnected', ...this.#intake.outage };
     const awaited = this.#gate.hosts?.awaited;
@@ -512,11 +551,12 @@ export class HookWorker {
   }
 
   #reportGap({ cause, revision }: Gap): void {
-    const hook = this.#hook.name;
+    const { name: hook, onGap } = this.#hook;
     this.#totals.gaps++;
+    if (onGap === 'skip') return;
     this.#deps.log.warn(
       { hook, revision, cause },
-      explain({ code: 'HookGap', gap: cause }, situationOf(hook)),
+      explain({ code: 'HookGap', gap: cause, isDelivered: onGap === 'run' }, situationOf(hook)),
     );
   }
 
@@ -540,6 +580,7 @@ export class HookWorker {
     if (state.is === 'Open' && this.#activity.is !== 'Running') this.#pacer.reset();
     if (checkpoint === undefined || checkpoint === this.#checkpoint) return;
     this.#checkpoint = checkpoint;
+    if (!this.#intake.owesKeys) this.#attempts.discardThrough(checkpoint.revision);
     this.#idleSave ??= this.#deps.clock.schedule(IDLE_SAVE_MS, () => {
       this.#idleSave = undefined;
       void this.#deps.save();
@@ -552,11 +593,14 @@ export class HookWorker {
     return this.#checkpoint?.guard?.blockage === undefined ? this.#checkpoint : undefined;
   }
 
-  /** Moves the checkpoint, and saves it here and in the cluster. */
+  /** Saves that a delivery is done with, here and in the cluster. `checkpoint` is that of the delivery. */
   async #advance(checkpoint: Checkpoint | undefined): Promise<void> {
-    if (checkpoint === undefined) return;
-    this.#checkpoint = checkpoint;
-    await Promise.all([this.#deps.save(), this.#shared?.publish(checkpoint)]);
+    this.#checkpoint = checkpoint ?? this.#checkpoint;
+    await Promise.all([
+      this.#attempts.end(checkpoint),
+      this.#deps.save(),
+      checkpoint && this.#shared?.publish(checkpoint),
+    ]);
   }
 
   /**
@@ -597,7 +641,8 @@ export class HookWorker {
     const request = { after, onHeld, timeoutMs: this.#hook.timeoutMs, failures: this.#failure?.count ?? 0 };
     return shared.takeTurn(request, async ({ lost, hasTime }) => {
       // The previous holder may have finished since the position was read.
-      await this.#synchronize(shared);
+      const delivered = await this.#synchronize(shared);
+      if (this.#hook.attempts !== undefined) await this.#attempts.load(after.origin, delivered);
       // Finish a split delivery in this turn: the position has only whole revisions, so another host would repeat part of it.
       do await this.#run(lost);
       while (this.#backlog.hasBegun && this.#failure === undefined && hasTime() && this.#mayRun(lost));
@@ -619,24 +664,36 @@ export class HookWorker {
         ? this.#backlog.beginSingle(checkpoint, this.#split)
         : this.#backlog.beginBatch(checkpoint, size);
     if (delivery === undefined) return;
+    if (this.#blockIfExhausted()) {
+      this.#backlog.rollBack();
+      this.#activity = { is: 'Idle' };
+      this.#notify();
+      // Another host's count becomes this host's too: see `Attempts.load`.
+      await this.#deps.save();
+      return;
+    }
+    if (delivery.input.events.length === 0 && this.#hook.onGap !== 'run')
+      return await this.#skipGap(delivery);
     this.#cancelRun = new AbortController();
     const { signal } = this.#cancelRun;
     const cancelled = lockLost === undefined ? signal : AbortSignal.any([signal, lockLost]);
-    const origin = this.#intake.canResume ? checkpoint.origin : undefined;
     // While the hook is behind, a retry can't include the changes that are still in the history, so a failure counts
     // for them too. Otherwise, a wait for one of them would start one retry after another, without a backoff.
     const through = (this.#intake.isBehind ? this.#intake.received : undefined) ?? checkpoint;
     this.#setActivity({ is: 'Running' });
-    const run = await this.#executor.execute(this.#hook, delivery.input, origin, cancelled);
-    this.#pacer.endRun();
-    this.#cancelRun = undefined;
+    let run: HookRun | undefined;
     try {
+      run = await this.#execute(delivery.input, checkpoint.origin, cancelled).finally(() => {
+        this.#pacer.endRun();
+        this.#cancelRun = undefined;
+      });
       if (run?.result.is === 'succeeded') {
         this.#backlog.commit();
         this.#failure = undefined;
         await this.#advance(delivery.checkpoint);
       } else if (run?.result.is === 'tooLarge') {
         this.#backlog.shrink(delivery);
+        await this.#uncount();
       } else {
         const mayBeTooLarge = run?.result.isUnfinished === true && delivery.input.events.length > SMALL_BATCH;
         if (mayBeTooLarge) this.#backlog.shrink(delivery);
@@ -647,6 +704,60 @@ export class HookWorker {
       this.#activity = { is: 'Idle' };
       this.#notify(run?.result.is === 'tooLarge' ? undefined : run);
     }
+  }
+
+  /**
+   * Like `Executor.execute`, but with `attempts`, counts the run first. A run that a restart wouldn't know of must not
+   * start. Rejects if the coordinator does, and leaves the backlog as it was before the run.
+   */
+  async #execute(input: HookInput, origin: string, signal: AbortSignal): Promise<HookRun | undefined> {
+    const execute = (obstacle?: string) =>
+      this.#executor.execute(
+        this.#hook,
+        input,
+        this.#intake.canResume ? origin : undefined,
+        signal,
+        obstacle,
+      );
+    if (this.#hook.attempts === undefined) return await execute();
+    try {
+      await this.#attempts.begin(origin, input);
+      const isSaved = await this.#deps.save();
+      if (isSaved && this.#mayRun(signal)) return await execute();
+      await this.#uncount();
+      return isSaved
+        ? undefined
+        : await execute("its attempts can't be counted: make the state directory writable");
+    } catch (error) {
+      this.#backlog.rollBack();
+      throw error;
+    }
+  }
+
+  async #uncount(): Promise<void> {
+    await Promise.all([this.#attempts.undo(), this.#deps.save()]);
+  }
+
+  /** Passes a gap that the command hasn't asked for, and that would be a run without a key. */
+  async #skipGap({ input, checkpoint }: Delivery): Promise<void> {
+    this.#backlog.commit();
+    this.#failure = undefined;
+    if (this.#hook.onGap === 'warn') this.#skippedGap = input.gap;
+    const saved = this.#advance(checkpoint);
+    this.#notify();
+    await saved;
+  }
+
+  /** Returns whether `attempts` allows no further run for the events that the backlog has begun with. */
+  #blockIfExhausted(): boolean {
+    const [runs, stuck] = [this.#attempts.exhausted(this.#hook.attempts), this.#attempted];
+    if (runs === undefined || stuck === undefined) return false;
+    const { run, count = 0 } = this.#failure ?? {};
+    this.#failure = { run, count, exhausted: runs, through: NEVER, retryAtMs: NEVER, earliestRetryAtMs: 0 };
+    const { name } = this.#hook;
+    const reason = exhaustionOf({ is: 'Exhausted', run, stuck, runs });
+    this.#deps.log.error(run ? logFieldsOf(name, run) : { hook: name }, explain(reason, situationOf(name)));
+    return true;
   }
 
   #beginRound(): void {
@@ -665,6 +776,7 @@ export class HookWorker {
     // A receiver that has refused a request would refuse it again, so neither a timer nor a wait repeats it.
     const next = run.result.is === 'refused' ? { through: NEVER, retryAtMs: NEVER } : { through, retryAtMs };
     this.#failure = { run, count: count + 1, earliestRetryAtMs, ...next };
+    if (this.#blockIfExhausted()) return;
     const [{ name }, stuck] = [this.#hook, this.#attempted ?? run.changes];
     this.#deps.log.error(logFieldsOf(name, run), explain(failureOf(run, stuck), situationOf(name)));
   }

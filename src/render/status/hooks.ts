@@ -8,6 +8,7 @@ import type {
 } from '../../proto/generated/render.js';
 import type { ConfigError } from '../desired/index.js';
 import {
+  exhaustionOf,
   failureOf,
   type HookOutcome,
   type HookReport,
@@ -63,6 +64,7 @@ function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined
   const status = {
     reason: reasonOfHook(report),
     warnings: [
+      ...(report.skippedGap ? [{ code: 'HookGap', gap: report.skippedGap.cause } as const] : []),
       ...warningsOf(lastRun),
       ...(loopKey === undefined || state.is === 'Looping' ? [] : [loopOf(loopKey)]),
     ].map((warning) => graded(warning, hook)),
@@ -232,6 +234,8 @@ function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
       return { code: 'HookAwaitsHosts', hosts: state.awaited.names, count: state.awaited.count };
     case 'Held':
       return { code: 'HookHeld', by: state.by, keys: state.keys };
+    case 'Exhausted':
+      return exhaustionOf(state);
     case 'Refused':
     case 'Failed':
       return failureOf(state.run, state.stuck);
@@ -239,7 +243,7 @@ function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
 }
 
 function warningsOf(run: HookRun | undefined): readonly Warning[] {
-  if (run?.gap !== undefined) return [{ code: 'HookGap', gap: run.gap.cause }];
+  if (run?.gap !== undefined) return [{ code: 'HookGap', gap: run.gap.cause, isDelivered: true }];
   const omitted = run?.result.omitted;
   return omitted === undefined ? [] : [{ code: 'HookValueOmitted', keys: [shownKey(omitted)] }];
 }

@@ -18,7 +18,7 @@ test.each([
   '| `Applying` | – | all but `status`, `--check` |',
   '| `StartWouldFail` | critical | `status`; strict: all but readiness |',
   '| `KeysSkipped` | warning | `--wait`, `--check`; strict: `wait`, `wait --drain`, one-shots |',
-  '| `HookGap` | – | – |',
+  '| `HookValueOmitted` | – | – |',
   '| `WriteFailed` or `StateFailed` on a full disk | severity critical |',
   "| `Debouncing` of a hook | doesn't fail readiness |",
 ])('the generator words what a reason fails: %s', (cells) => {

@@ -212,7 +212,8 @@ const HOOKS: readonly Case[] = [
   }),
   { ...pendingHook('HookLoop', { is: 'Looping' }), variant: 'delayed' },
   hook('HookLoop', 'between its delays', (report) => ({ ...report, loopKey: '/web/a' })),
-  hook('HookGap', undefined, ({ lastRun, ...report }) => ({
+  hook('HookGap', undefined, (report) => ({ ...report, skippedGap: { cause: 'compacted', revision: 1 } })),
+  hook('HookGap', 'told to the hook', ({ lastRun, ...report }) => ({
     ...report,
     lastRun: lastRun && { ...lastRun, gap: { cause: 'compacted', revision: 1 } },
   })),

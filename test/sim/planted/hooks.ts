@@ -27,7 +27,7 @@ const dropFailedRun: PlantedBug = {
 const forgetPosition: PlantedBug = {
   ...OF_HOOKS,
   name: 'forget the position of a hook',
-  plant: () => wrap(CheckpointFile.prototype, 'save', () => () => Promise.resolve()),
+  plant: () => wrap(CheckpointFile.prototype, 'save', () => () => Promise.resolve(true)),
 };
 
 const ignoreFiles: PlantedBug = {

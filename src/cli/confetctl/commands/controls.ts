@@ -15,11 +15,13 @@ export const accept = command({
   description:
     'confetd blocks a file when replacing it looks unsafe: its keys are missing or older than the file, or it has an edit by hand that confetd keeps. Read the reason in `status` first. If the keys are right, accept writes the file from them. After a restore, or with another cluster, all files and hooks are blocked, and only --all releases them.\n\n' +
     'If the file is blocked by an invalid certificate, accept installs that certificate, but no later invalid one. If the file still has keys whose leases all expired together, accept drops those keys.\n\n' +
-    'For a HOOK, such as notify#1, the effect depends on what holds the hook up. If a run has failed or was refused, accept skips its changes and names them, and later ones are delivered. If a file has rejected the changes, accept does nothing, and says what to correct. If keys are missing, the hook gets their deletions, and is told of a gap. If the hook waits for the files of all hosts, it runs without waiting for them.\n\n' +
+    'For a HOOK, such as notify#1, the effect depends on what holds the hook up. If a run has failed, was refused or has used up its attempts, accept skips its changes and names them, and later ones are delivered. If a file has rejected the changes, accept does nothing, and says what to correct. If keys are missing, the hook gets their deletions, and resumes with a gap. If the hook waits for the files of all hosts, it runs without waiting for them. Otherwise, accept ends the warning about a gap.\n\n' +
     `${FILE_HELP}`,
   examples: [['confetctl accept /etc/app.conf', 'write the blocked file from the current keys']],
   flags: {
-    all: flag.boolean('release every file and hook that is blocked because its keys seem lost or outdated'),
+    all: flag.boolean(
+      'release every file and hook that is blocked because its keys seem lost or outdated, and end the warnings about gaps',
+    ),
     ...REACH_FLAGS,
   },
   async run(invocation, { all, ...reach }) {
@@ -31,7 +33,7 @@ export const accept = command({
 export const retry = command({
   synopsis: '[FILE | HOOK] [--local | --hosts GLOBS]',
   description:
-    'Use retry after you have fixed a cause outside of the keys and the template, such as a port in use. confetd refreshes its polled inputs, such as DNS, and tries even content that the service has rejected. Without an argument, all failed files and hooks are retried.\n\n' +
+    'Use retry after you have fixed a cause outside of the keys and the template, such as a port in use. confetd refreshes its polled inputs, such as DNS, and tries even content that the service has rejected. Without an argument, all failed files and hooks are retried. A hook that has used up its attempts gets them anew.\n\n' +
     `${FILE_HELP}`,
   flags: REACH_FLAGS,
   run: (invocation, reach) => sendControl(invocation, controlOf(invocation, 'retry'), reach),

@@ -70,6 +70,8 @@ export class RendererConnection {
       hookPosition: (id) => hooks.position(id),
       advanceHook: (id, position) => hooks.advance(id, position),
       hookAdvanced: (id, after) => hooks.advanced(id, after),
+      hookAttempts: (id) => hooks.attempts(id),
+      saveHookAttempts: (id, count) => hooks.saveAttempts(id, count),
       lockHook: (id, request) => hooks.lock(id, request),
       hookLockEnded: (id) => hooks.lockEnded(id),
       pollHookHosts: (id, question) => hooks.pollHosts(id, question),

@@ -109,6 +109,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       position: (id) => rpc.call('hookPosition', id),
       advance: (id, position) => rpc.call('advanceHook', id, position),
       advanced: (id, after) => rpc.call('hookAdvanced', id, after),
+      attempts: (id) => rpc.call('hookAttempts', id),
+      saveAttempts: (id, count) => rpc.call('saveHookAttempts', id, count),
       lock: (id, request) => rpc.call('lockHook', id, request),
       lockEnded: (id) => rpc.call('hookLockEnded', id),
       pollHosts: (id, question) => rpc.call('pollHookHosts', id, question),

@@ -10,6 +10,7 @@ import {
   command,
   DELIMITERS,
   duration,
+  HOOK_NAME,
   integer,
   MODE,
   NAME_OR_TABLE,
@@ -303,6 +304,10 @@ export const PLAIN_HOOK = {
     description:
       'Whether the command also gets the keys that exist, when the daemon starts and when the hook or its `keys` are new.',
   }),
+  attempts: setting('attempts', integer(1), {
+    description:
+      '[Blocks the hook](#attempts) after this many failed or interrupted runs of one change. By default, there is no limit.',
+  }),
   timeoutMs: setting('timeout', duration(), {
     default: 60_000,
     description: 'The maximum time for one run of the command, or for one request.',
@@ -331,6 +336,10 @@ export const PLAIN_HOOK = {
 };
 
 export const HOOK = {
+  name: setting('name', HOOK_NAME, {
+    description:
+      'The [name of the hook](#name) in commands and messages. By default, the hooks of a TOML file are numbered, as in `notify#1`.',
+  }),
   command: setting('command', command(), {
     description:
       'The command to run. It gets each change in environment variables, and as a line of JSON on standard input.',
@@ -343,6 +352,10 @@ export const HOOK = {
   }),
   headersFile: setting('headers_file', TEXT, {
     description: 'A file with further headers, one `Name: value` on each line. It is read for each request.',
+  }),
+  onGap: setting('on_gap', choice(['run', 'skip']), {
+    description:
+      'What a [gap](#gaps) does to a command without batches: `"run"` runs it without a key, and `"skip"` does nothing. By default, a gap is a warning, unless `command` names `CONFETD_GAP`.',
   }),
   ...PLAIN_HOOK,
 

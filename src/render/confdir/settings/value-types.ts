@@ -25,6 +25,21 @@ export const TEXT_OR_EMPTY: ValueType<string> = {
   schema: STRING,
 };
 
+/** Without `/` and `#`, a name can't be mistaken for the path of a file, or for a hook's default name. */
+const HOOK_NAME_PATTERN = /^\w[\w.-]{0,63}$/;
+
+export const HOOK_NAME: ValueType<string> = {
+  read(fields, key) {
+    const name = fields.string(key);
+    if (name === undefined || HOOK_NAME_PATTERN.test(name)) return name;
+    return fields.error(
+      key,
+      `${key} is not valid: expected up to 64 letters, digits, _, . and -, such as "migrate-db", with no . or - at the beginning`,
+    );
+  },
+  schema: { ...STRING, pattern: HOOK_NAME_PATTERN.source },
+};
+
 export const MODE: ValueType<number> = {
   read: (fields, key) => fields.mode(key),
   schema: { ...STRING, pattern: MODE_PATTERN },

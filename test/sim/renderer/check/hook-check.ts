@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util';
 import { inSubtrees } from '../../../../src/backends/subtree.js';
 import type { HookState } from '../../../../src/render/hooks/index.js';
+import type { Gap } from '../../../../src/render/hooks/input.js';
 import { parse, SHARED_KEY } from '../content.js';
 import type { SimulatedHook } from '../hooks/hook.js';
 import type { ManagedFile, Text } from '../managed-file.js';
@@ -57,6 +59,7 @@ export class HookCheck {
   /** The value of `#attempted` when a run last failed. */
   #failed: Received | undefined;
   #isRunning = false;
+  #warnedGap: Gap | undefined;
   /** With `on_start`: the revision at which this process began, and the keys that it has yet to give the receiver. */
   #startedAt = 0;
   #owed = new Set<string>();
@@ -139,6 +142,11 @@ export class HookCheck {
     const described = events.map(describeEvent).concat(gapRevision ? `gap ${gapRevision}` : []);
     this.#world.trace.add(this.hook.kind, `gets ${described.join(', ')}`);
     this.#check('one run of a hook at a time', !this.#isRunning, 'runs twice');
+    this.#check(
+      'a command runs without a key only if it asks for that',
+      events.length > 0 || this.hook.mayGetGaps,
+      'has no key',
+    );
     this.#isRunning = true;
     this.#attempted ??= input;
     const last = new Map(this.#last);
@@ -170,6 +178,14 @@ export class HookCheck {
   onProcessed(input: Received): void {
     if (input.gapRevision !== undefined) this.#world.count('gaps');
     this.#settle(input);
+  }
+
+  /** The status warns of a gap that the command didn't run for, so an operator makes up for it. */
+  onGapWarning(gap: Gap): void {
+    if (isDeepStrictEqual(gap, this.#warnedGap)) return;
+    this.#warnedGap = gap;
+    this.#attempted = undefined;
+    this.onProcessed({ events: [], gapRevision: gap.revision });
   }
 
   onBlockAccepted(): void {

@@ -63,6 +63,7 @@ export const INVARIANTS = [
 /** Those of hooks, which only the profile `hooks` has. */
 export const HOOK_INVARIANTS = [
   'one run of a hook at a time',
+  'a command runs without a key only if it asks for that',
   'a hook gets only puts that have happened',
   'a hook gets only deletions that have happened',
   'a put that changes nothing runs no hook',

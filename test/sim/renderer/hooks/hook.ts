@@ -27,6 +27,8 @@ export class SimulatedHook {
   readonly minEntries: number | undefined;
   fault: (typeof RECEIVER_FAULTS)[number] | undefined;
   readonly #selection: (typeof SELECTIONS)[number];
+  readonly #runsOnGap: boolean;
+  #hasHadBatches = false;
   #definition: Hook;
 
   constructor(kind: SimulatedHook['kind'], dice: Dice) {
@@ -35,6 +37,7 @@ export class SimulatedHook {
     this.afterFiles = dice.chance(0.4);
     this.runsOnUnchanged = dice.chance(0.3);
     this.runsOnStart = kind === 'command' && !this.afterFiles && dice.chance(0.6);
+    this.#runsOnGap = dice.chance(0.5);
     this.minEntries = dice.pick([undefined, undefined, undefined, 0, 2, 4]);
     this.#selection = dice.pick(SELECTIONS);
     this.#definition = this.#draw(dice);
@@ -42,6 +45,11 @@ export class SimulatedHook {
 
   get definition(): Hook {
     return this.#definition;
+  }
+
+  /** Whether any of its definitions has asked for gaps. A daemon may still have an earlier one. */
+  get mayGetGaps(): boolean {
+    return this.kind === 'webhook' || this.#runsOnGap || this.#hasHadBatches;
   }
 
   reads(key: string): boolean {
@@ -54,6 +62,8 @@ export class SimulatedHook {
   }
 
   #draw(dice: Dice): Hook {
+    const batch = dice.chance(0.5);
+    this.#hasHadBatches ||= batch;
     const lines = [
       '[[hook]]',
       this.kind === 'command' ? `command = "${HOOK_COMMAND}"` : 'url = "http://receiver.example/"',
@@ -62,7 +72,9 @@ export class SimulatedHook {
       `on_unchanged = "${this.runsOnUnchanged ? 'run' : 'skip'}"`,
       `on_start = "${this.runsOnStart ? 'run' : 'skip'}"`,
       ...(this.minEntries === undefined ? [] : [`min_entries = ${this.minEntries}`]),
-      `batch = ${dice.chance(0.5)}`,
+      ...(this.#runsOnGap ? ['on_gap = "run"'] : []),
+      ...dice.pick([[], [`name = "${this.kind}-named"`]]),
+      `batch = ${batch}`,
       `timeout = "${dice.pick(['2s', '60s'])}"`,
       ...dice.pick([[], [], ['debounce = "100ms"'], ['wait = { min = "1s", max = "5s" }']]),
     ];

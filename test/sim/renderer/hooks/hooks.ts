@@ -69,10 +69,11 @@ export class Hooks {
 
   /** The daemon has reported that the state of a hook has changed. */
   onChange(session: RendererSession, name: string): void {
-    for (const { hook, state, block } of session.hooks.reports()) {
+    for (const { hook, state, block, skippedGap } of session.hooks.reports()) {
       if (hook.name !== name) continue;
       const check = this.checkOf(hook.subtrees);
       check.onState(state);
+      if (skippedGap !== undefined) check.onGapWarning(skippedGap);
       if (block?.kind === 'vanished') check.onDoubt(false);
     }
   }

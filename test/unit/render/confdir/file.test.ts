@@ -66,6 +66,16 @@ describe('a hook', () => {
     expect(await load(root)).toMatchObject({ problems: [], hooks: [{ batch }] });
   });
 
+  test.each([
+    ['command = "test -n \\"$CONFETD_GAP\\""', 'run'],
+    ['command = ["sh", "-c", "a $CONFETD_GAP"]\non_gap = "skip"', 'skip'],
+    ['command = "a $CONFETD_GAPS"', 'warn'],
+    ['url = "http://a/"', 'run'],
+  ])('with %j answers a gap with %s', async (settings, onGap) => {
+    await write('h.toml', `[[hook]]\n${settings}`);
+    expect(await load(root)).toMatchObject({ problems: [], hooks: [{ onGap }] });
+  });
+
   test('posts single changes to a url, with secrets from the environment', async () => {
     await write('w.toml', `[[hook]]\nurl = "https://a/\${T}"\nheaders = ["X-Token: \${T}"]\ndebounce = "1s"`);
     expect((await load(root, { env: { T: 't' } })).hooks).toMatchObject([
@@ -75,6 +85,11 @@ describe('a hook', () => {
 
   test.each([
     ['command = "a"\nurl = "http://a/hunter2"', 'either a command or a url'],
+    ['command = "a"\nname = "a#1"', 'name is not valid'],
+    ['command = "a"\nname = "/etc/a"', 'name is not valid'],
+    ['command = "a"\nattempts = 0', 'attempts'],
+    ['url = "http://a/"\non_gap = "skip"', 'always gets gaps'],
+    ['command = "a"\nbatch = true\non_gap = "skip"', 'always gets gaps'],
     ['command = "a"\nheaders = ["A: hunter2"]', 'headers requires a url'],
     ['command = "a"\nwait = { min = "1s" }', 'a command with wait must state batch'],
     ['command = "a"\ndebounce = "1s"', 'a command with debounce must state batch'],

@@ -203,3 +203,37 @@ describe('which version of a file of conf.d is in effect', () => {
     expect(resources.map(({ dest }) => dest)).toEqual(numbers.map((index) => `/none/${index}`));
   });
 });
+
+describe('the name of a hook', () => {
+  const named = (name: string) => `[[hook]]\nname = "${name}"\ncommand = "true"\n`;
+
+  test('stays with the file that has had it, and can move to another', async () => {
+    const daemon = new Daemon();
+    await write('b.toml', named('x'));
+    await write('c.toml', named('y'));
+    await daemon.read();
+    await write('a.toml', named('x'));
+    await write('c.toml', named('x'));
+    await daemon.read();
+    expect(daemon.hooks).toEqual(['x', 'y']);
+    expect(daemon.errors).toEqual(
+      ['a', 'c'].map(
+        (file) => `${file}.toml:1: name = "x" is taken by the hook in /conf.d/b.toml:1: choose another`,
+      ),
+    );
+    await write('b.toml', named('y'));
+    await write('c.toml', named('z'));
+    await daemon.read();
+    expect([daemon.hooks.toSorted(), daemon.errors]).toEqual([['x', 'y', 'z'], []]);
+  });
+
+  test.each([
+    ['hook', named('web') + named('web')],
+    ['resource', at('/tmp/web.conf') + named('web')],
+  ])("can't be that of a %s in the same file", async (kind, text) => {
+    const daemon = new Daemon();
+    await write('web.toml', text);
+    await daemon.read();
+    expect([daemon.hooks, daemon.errors]).toEqual([[], [expect.stringContaining(`taken by the ${kind}`)]]);
+  });
+});

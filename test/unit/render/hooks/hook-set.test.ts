@@ -364,3 +364,13 @@ describe('a wait for a hook that was blocked', () => {
     },
   );
 });
+
+test('a hook with a name keeps its progress when its place, command and keys change at once', async () => {
+  const source = new HistorySource();
+  const named = (defaultName: string, target: string, subtrees: readonly string[]) =>
+    hook('named', subtrees, { defaultName, target });
+  const host = (await new Host(source).set(named('h#1', 'old', ['/a']))).crash();
+  await source.put('/a/1');
+  await host.set(hook('h#1', ['/a']), named('h#2', 'new', ['/a', '/b']));
+  expect(host.succeeded).toEqual(['new: /a/1']);
+});

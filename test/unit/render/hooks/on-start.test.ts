@@ -85,7 +85,7 @@ test('only an edit that makes the hook or its keys new gives it the keys', async
   expect(await edit({ onStart: 'skip' })).toEqual([]);
   expect(await edit({})).toEqual(['h: /a/1']);
   expect(await edit({ target: 'edited' })).toEqual([]);
-  expect(await edit({ target: 'edited', name: 'renamed' })).toEqual([]);
+  expect(await edit({ target: 'edited', name: 'renamed', defaultName: 'renamed' })).toEqual([]);
   expect(await edit({})).toEqual(['h: /a/1']);
   expect(await edit({}, ['/a', '/b'])).toEqual(['h: /a/1', 'h: /b/1']);
 });

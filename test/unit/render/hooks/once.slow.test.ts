@@ -54,6 +54,18 @@ test('a wait fails for a change that precedes the start of the hook on the first
   expect(keysOf([...first.succeeded, ...second.succeeded])).toEqual(['/a/late']);
 });
 
+test('hosts on which the hook has gained a name share its lock with the others, and no run is interrupted', async () => {
+  const { source, clock, hosts, delivered } = await cluster();
+  await source.put('/a/1');
+  await clock.advance(170);
+  expect(hosts[0].running).toBe(1);
+  await hosts[0].hooks.setHooks([{ ...ONCE, name: 'named' }]);
+  expect(hosts[0].running).toBe(1);
+  await source.put('/a/2');
+  await clock.advance(5_000);
+  expect(delivered()).toEqual(['/a/1', '/a/2']);
+});
+
 test('another host repeats the run of one that dies', async () => {
   const { source, clock, hosts, delivered } = await cluster();
   await source.put('/a/1');

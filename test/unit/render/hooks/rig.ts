@@ -23,7 +23,7 @@ const BASE_HOOK = parsedHook('batch = true\nsensitive = false');
 
 export function hook(name: string, subtrees: readonly string[], more: Partial<Hook> = {}): Hook {
   const position = { file: 'h.toml', line: 1, column: 1 };
-  return { ...BASE_HOOK, name, position, subtrees, target: name, ...more };
+  return { ...BASE_HOOK, name, defaultName: name, position, subtrees, target: name, ...more };
 }
 
 type Store = Awaited<ReturnType<typeof fleetStore>>;
@@ -62,8 +62,7 @@ export class HistorySource implements Source {
 
   /** Changes a key, or deletes it if the value is null. Returns the revision. */
   async put(key: string, value: string | null = 'v'): Promise<number> {
-    const stored = this.store && (await this.clock.until(this.store.member.put(put(key, value ?? ''))));
-    const modRevision = stored?.header?.revision ?? ++this.#revision;
+    const modRevision = this.store ? await this.#write(this.store, key, value ?? '') : ++this.#revision;
     const change: KeyUpdate =
       value === null
         ? { type: 'delete', key, modRevision }
@@ -75,9 +74,9 @@ export class HistorySource implements Source {
     return modRevision;
   }
 
-  /** Changes keys in one revision. Only without a store. */
+  /** Changes keys in one revision. */
   async putAll(keys: readonly string[]): Promise<void> {
-    const revision = ++this.#revision;
+    const revision = this.store ? await this.#write(this.store, keys[0] ?? '', 'v') : ++this.#revision;
     const changes = keys.map(
       (key): KeyUpdate => ({ type: 'put', pair: { key, value: 'v', modRevision: revision } }),
     );
@@ -126,6 +125,10 @@ export class HistorySource implements Source {
     deletedAt: async () => undefined,
   };
   close = (): Promise<void> => Promise.resolve();
+
+  async #write({ member }: Store, key: string, value: string): Promise<number> {
+    return (await this.clock.until(member.put(put(key, value)))).header?.revision ?? 0;
+  }
 
   #at(revision: number): Snapshot {
     const pairs = new Map<string, Pair>();
