@@ -17,6 +17,8 @@ interface KeySink {
   readonly checkName?: (name: string, parent: string | undefined) => void;
   /** Gets each list, as a directory with a final slash. */
   readonly setList?: (directory: string, length: number) => void;
+  /** Gets each map or list without entries. */
+  readonly setEmpty?: (key: string) => void;
 }
 
 /**
@@ -39,6 +41,7 @@ function walk(value: unknown, key: string, depth: number, into: KeySink): void {
     return;
   }
   if (Array.isArray(value)) into.setList?.(posix.join(key, '/'), value.length);
+  if (isEmptyCollection(value)) into.setEmpty?.(cleanKey(key));
   const children = childEntries(value);
   if (children !== undefined) {
     for (const [name, child] of children) {
@@ -53,6 +56,10 @@ function walk(value: unknown, key: string, depth: number, into: KeySink): void {
   }
   const text = formatScalar(value);
   if (text !== undefined) into.set(cleanKey(key), text);
+}
+
+export function isEmptyCollection(value: unknown): boolean {
+  return value instanceof Map ? value.size === 0 : Array.isArray(value) && value.length === 0;
 }
 
 function childEntries(value: unknown): Iterable<[unknown, unknown]> | undefined {

@@ -31,16 +31,13 @@ export class Mirror {
   #valueRevisions = new WeakMap<Pair, number>();
   #origin = '';
   #revision = 0;
-  #restoredAt: number | undefined;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
   #since = 0;
+  #version = 0;
   #epoch = 0;
   #layers: readonly LayerKeys[] | undefined;
-  #denials: Snapshot['denials'];
-  #unfiltered: Snapshot['unfiltered'];
-  #isIntact: boolean | undefined;
-  #hasBlankFile: boolean | undefined;
-  #ignored: string | undefined;
+  /** What the last snapshot has said about the source. */
+  #facts: Omit<Snapshot, 'pairs' | 'layers'> | undefined;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
   /** The source has reported that its keys can't be trusted, as the embedded store does during a CORRUPT alarm. */
@@ -61,7 +58,7 @@ export class Mirror {
 
   /** See `SourcePosition.restoredAt`. */
   get restoredAt(): number | undefined {
-    return this.#restoredAt;
+    return this.#facts?.restoredAt;
   }
 
   /** All changes since this revision have been applied one by one. */
@@ -69,10 +66,12 @@ export class Mirror {
     return this.#since;
   }
 
-  /**
-   * Counts the snapshots. A key that disappears within one epoch was deleted. A key that is missing at the beginning of
-   * the next one may have been lost with the store's data.
-   */
+  /** Counts the snapshots and the batches. Unlike the revision, it grows with every layer and every store. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** The {@link version} of the last snapshot. Within one epoch, the source has delivered every change. */
   get epoch(): number {
     return this.#epoch;
   }
@@ -83,40 +82,40 @@ export class Mirror {
   }
 
   get denials(): Snapshot['denials'] {
-    return this.#denials;
+    return this.#facts?.denials;
   }
 
   get unfiltered(): Snapshot['unfiltered'] {
-    return this.#unfiltered;
+    return this.#facts?.unfiltered;
   }
 
   get isIntact(): boolean | undefined {
-    return this.#isIntact;
+    return this.#facts?.isIntact;
   }
 
   get hasBlankFile(): boolean | undefined {
-    return this.#hasBlankFile;
+    return this.#facts?.hasBlankFile;
+  }
+
+  get emptyDirectories(): Snapshot['emptyDirectories'] {
+    return this.#facts?.emptyDirectories;
   }
 
   get ignored(): string | undefined {
-    return this.#ignored;
+    return this.#facts?.ignored;
   }
 
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
-    this.#build(snapshot.pairs);
+    const { pairs, layers, ...facts } = snapshot;
+    this.#build(pairs);
     this.#directories = new DirectoryCache();
     this.#origin = snapshot.origin;
-    this.#restoredAt = snapshot.restoredAt;
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
-    this.#layers = snapshot.layers;
-    this.#denials = snapshot.denials;
-    this.#unfiltered = snapshot.unfiltered;
-    this.#isIntact = snapshot.isIntact;
-    this.#hasBlankFile = snapshot.hasBlankFile;
-    this.#ignored = snapshot.ignored;
-    this.#epoch++;
+    this.#layers = layers;
+    this.#facts = facts;
+    this.#epoch = ++this.#version;
     this.newest = undefined;
   }
 
@@ -134,6 +133,7 @@ export class Mirror {
       this.#directories.invalidate(name);
     }
     this.#revision = batch.revision;
+    this.#version++;
     this.#layers = batch.layers ?? this.#layers;
     return changed;
   }
@@ -243,15 +243,11 @@ export class Mirror {
     copy.#directories = this.#directories.clone();
     copy.#valueRevisions = this.#valueRevisions;
     copy.#origin = this.#origin;
-    copy.#restoredAt = this.#restoredAt;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
     copy.#layers = this.#layers;
-    copy.#denials = this.#denials;
-    copy.#unfiltered = this.#unfiltered;
-    copy.#hasBlankFile = this.#hasBlankFile;
-    copy.#ignored = this.#ignored;
-    copy.#isIntact = this.#isIntact;
+    copy.#facts = this.#facts;
+    copy.#version = this.#version;
     copy.#epoch = this.#epoch;
     copy.newest = this.newest;
     copy.isCorrupt = this.isCorrupt;

@@ -56,6 +56,7 @@ export function withPolling(
   return {
     name: source.name,
     detectRestores: (restoreDeps) => source.detectRestores?.(restoreDeps),
+    checkLastLoad: async (restoreDeps, signal) => await source.checkLastLoad?.(restoreDeps, signal),
     history: source.history,
     load: (subtrees, signal) => source.load(subtrees, signal),
     subscribe,

@@ -32,7 +32,7 @@ export interface RelistOptions {
 }
 
 /** All keys of some subtrees, and a way to learn that they may have changed. */
-export interface Listing extends Pick<Snapshot, 'unfiltered'> {
+export interface Listing extends Pick<Snapshot, 'unfiltered' | 'emptyDirectories'> {
   /** The values, by clean key name. */
   readonly keys: ReadonlyMap<string, string>;
   /** The keys to mark with `Pair.isConverted`. */
@@ -47,7 +47,7 @@ export interface Listing extends Pick<Snapshot, 'unfiltered'> {
    */
   readonly changed: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** Why a key of this listing is missing from the next one; undefined if the store hasn't revealed that. */
-  readonly causeOfDeletion?: (key: string, next: Listing) => DeletionCause | undefined;
+  readonly causeOfDeletion?: (key: string) => DeletionCause | undefined;
   /** The version of each subtree that was listed, if the store reports versions. */
   readonly versions?: ReadonlyMap<Subtree, StoreVersion>;
 }
@@ -115,9 +115,9 @@ export class RelistingSource implements Source {
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     const revisions = new LocalRevisions(localOrigin(this.#store));
-    const { keys, converted, denials, unfiltered } = await this.#list(subtrees, false, signal);
-    revisions.update(keys, converted);
-    return { ...revisions.snapshot(), denials, unfiltered };
+    const listing = await this.#list(subtrees, false, signal);
+    revisions.update(listing.keys, listing.converted);
+    return snapshotOf(revisions, listing);
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
@@ -175,19 +175,21 @@ export class RelistingSource implements Source {
     revisions: LocalRevisions,
     listener: SourceListener,
   ): void {
-    const { denials, unfiltered } = listing;
+    const { denials, unfiltered, emptyDirectories } = listing;
+    const changes = revisions.update(listing.keys, listing.converted);
     const startsOver =
       previous === undefined ||
-      !isDeepStrictEqual([previous.listing.denials, previous.listing.unfiltered], [denials, unfiltered]);
+      !isDeepStrictEqual([previous.listing.denials, previous.listing.unfiltered], [denials, unfiltered]) ||
+      // A new `{}` changes no key, and still releases what was blocked.
+      (changes.length === 0 && !isDeepStrictEqual(previous.listing.emptyDirectories, emptyDirectories));
     const last = followsOutage ? undefined : previous;
-    const changes = revisions.update(listing.keys, listing.converted);
     const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
     const isContinuous =
       last?.disconnects === this.#store.disconnects &&
       hasAdvanced(last.listing.versions, listing.versions, deleted);
-    const deletions = deletionsOf(changes, (key) => last?.listing.causeOfDeletion?.(key, listing));
+    const deletions = deletionsOf(changes, (key) => last?.listing.causeOfDeletion?.(key));
     if (startsOver || (deleted.length > 0 && !isContinuous))
-      listener.snapshot({ ...revisions.snapshot(), denials, unfiltered });
+      listener.snapshot(snapshotOf(revisions, listing));
     else if (changes.length > 0)
       listener.changes({ revision: revisions.revision, changes, deletions, committedAtMs: undefined });
   }
@@ -208,6 +210,10 @@ export class RelistingSource implements Source {
     const { name, nodes } = this.#store;
     return new ConfetdError('source', `${name} (${nodes}): ${messageOf(error)}`, { cause: error });
   }
+}
+
+function snapshotOf(revisions: LocalRevisions, { denials, unfiltered, emptyDirectories }: Listing): Snapshot {
+  return { ...revisions.snapshot(), denials, unfiltered, emptyDirectories };
 }
 
 /** Whether each subtree with a deleted key has a later version of the same data. */

@@ -41,6 +41,8 @@ export function withRetries(source: Source, timing: SourceTiming, deps: RetryDep
   return {
     name: source.name,
     detectRestores: (restoreDeps) => source.detectRestores?.(restoreDeps),
+    checkLastLoad: (restoreDeps, signal) =>
+      retried(async () => await source.checkLastLoad?.(restoreDeps, signal), signal),
     history: history && {
       isOwnMember: history.isOwnMember,
       loadAt: (subtrees, revision, signal) =>

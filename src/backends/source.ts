@@ -81,6 +81,8 @@ export interface Snapshot extends SourcePosition {
   readonly isIntact?: boolean | undefined;
   /** One of the local files is blank, so the keys of the others don't show that nothing is lost. */
   readonly hasBlankFile?: boolean | undefined;
+  /** For files and commands: the directories that are written as `{}` or `[]`. The root is ''. */
+  readonly emptyDirectories?: readonly string[] | undefined;
   /** For local files: the place of the first content that gives no key, such as a second document, and the remedy. */
   readonly ignored?: string | undefined;
   /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
@@ -95,7 +97,10 @@ export interface Snapshot extends SourcePosition {
 
 /** The keys of one of several backends, including those that a higher layer overrides. They never change. */
 export interface LayerKeys
-  extends Pick<Snapshot, 'origin' | 'denials' | 'unfiltered' | 'isIntact' | 'hasBlankFile' | 'ignored'> {
+  extends Pick<
+    Snapshot,
+    'origin' | 'denials' | 'unfiltered' | 'isIntact' | 'hasBlankFile' | 'emptyDirectories' | 'ignored'
+  > {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;
@@ -219,6 +224,12 @@ export interface Source {
   load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot>;
   /** Has the source remember what it reads from now on, and set {@link SourcePosition.restoredAt}. */
   detectRestores?(deps: RestoreDeps): void;
+  /**
+   * Like {@link detectRestores}, for a one-shot run, which loads its keys before it may open the state directory. Checks
+   * and remembers only the last load, and resolves with its {@link SourcePosition.restoredAt}.
+   * @throws `source` if the store can't be read.
+   */
+  checkLastLoad?(deps: RestoreDeps, signal: AbortSignal): Promise<number | undefined>;
   /** Runs a task that keeps loading the subtrees. As with a subscription, they stop counting for restores after its end. */
   whileReading?(subtrees: readonly Subtree[], task: () => Promise<void>): Promise<void>;
   /** Delivers a snapshot and then every change. While the store can't be reached, it retries with backoff. */

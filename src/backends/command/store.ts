@@ -48,7 +48,7 @@ export class CommandStore implements KeyStore {
     const text = await this.#output(signal);
     // JSON that was cut off may still be valid YAML, so it isn't left to the YAML parser.
     const isJson = /^\s*[{[]/.test(text);
-    const { keys, converted, ignored, error } = await parseKeysFile(text, {
+    const { keys, converted, emptyDirectories, ignored, error } = await parseKeysFile(text, {
       name: 'its output',
       isJson,
       isList: true,
@@ -58,6 +58,7 @@ export class CommandStore implements KeyStore {
     return {
       keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
       converted,
+      emptyDirectories,
       description: this.nodes,
       changed: undefined,
       causeOfDeletion: () => 'deleted',

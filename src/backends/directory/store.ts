@@ -44,8 +44,7 @@ export class DirectoryStore implements KeyStore {
         keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
         description: root,
         changed: watch && ((stop) => watch.changes.after(0, stop).finally(() => this.#end(watch))),
-        // A directory that was emptied as a whole, such as a volume that is being filled again, shows no intent.
-        causeOfDeletion: (_key, next) => (next.keys.size > 0 ? 'deleted' : undefined),
+        causeOfDeletion: () => 'deleted',
         versions: new Map([['', { id: `${dev}:${ino}` }]]),
       };
     } catch (error) {

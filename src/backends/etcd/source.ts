@@ -124,6 +124,10 @@ export class EtcdSource implements Source {
     this.#v3.detectRestores?.(deps);
   }
 
+  async checkLastLoad(deps: RestoreDeps, signal: AbortSignal): Promise<number | undefined> {
+    return await this.#v3.checkLastLoad?.(deps, signal);
+  }
+
   async close(): Promise<void> {
     await this.#subscriptions.close();
     await this.#v3.close();

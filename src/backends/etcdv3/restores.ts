@@ -58,6 +58,8 @@ export class RestoreDetector {
   #isClosed = false;
   #restoredAt = 0;
   #saveTimer: Timer | undefined;
+  /** The text of the file, as it was read or last written. */
+  #saved: string | undefined;
   /** Each is called when a restore has been noticed. */
   readonly listeners = new Set<() => void>();
 
@@ -169,6 +171,7 @@ export class RestoreDetector {
       );
       return [];
     }
+    this.#saved = text;
     this.#restoredAt = parsed.output.restoredAt;
     return parsed.output.observations;
   }
@@ -179,12 +182,17 @@ export class RestoreDetector {
     this.#saveTimer = undefined;
     return this.#saving.run(async () => {
       const state = { restoredAt: this.#restoredAt, observations: [...this.#observations.values()] };
-      await stateFiles.saveText(FILE_NAME, `${JSON.stringify(state)}\n`).catch((error: unknown) => {
+      const text = `${JSON.stringify(state)}\n`;
+      if (text === this.#saved) return;
+      try {
+        await stateFiles.saveText(FILE_NAME, text);
+        this.#saved = text;
+      } catch (error) {
         log.warn(
           {},
           `${FILE_NAME} can't be saved, so a restore of the store may go unnoticed: ${messageOf(error)}`,
         );
-      });
+      }
     });
   }
 }

@@ -56,6 +56,8 @@ export class EtcdV3Source implements Source {
   readonly #cluster: EtcdV3Options;
   readonly #subscriptions = new Subscriptions();
   #restores: Promise<RestoreDetector> | undefined;
+  /** The last load, unless it was checked for a restore at once. */
+  #unchecked: { readonly subtrees: readonly Subtree[]; readonly snapshot: Snapshot } | undefined;
   /** The most pages that a load has received before it failed. */
   #pagesBeforeFailure = 0;
 
@@ -68,25 +70,41 @@ export class EtcdV3Source implements Source {
   }
 
   detectRestores(deps: RestoreDeps): void {
+    this.#restores = this.#createDetector(deps);
+  }
+
+  async checkLastLoad(deps: RestoreDeps, signal: AbortSignal): Promise<number | undefined> {
+    if (this.#unchecked === undefined) return undefined;
+    const { subtrees, snapshot } = this.#unchecked;
+    const restores = await this.#createDetector(deps);
+    try {
+      return (await restores.check(subtrees, snapshot, signal)).restoredAt;
+    } catch (error) {
+      throw this.#failure(messageOf(error), error);
+    } finally {
+      await restores.close();
+    }
+  }
+
+  async #createDetector(deps: RestoreDeps): Promise<RestoreDetector> {
     const cluster = this.#cluster;
-    // Imported on demand, because a one-shot run doesn't need it.
-    this.#restores = import('./restores.js').then(
-      ({ RestoreDetector }) =>
-        new RestoreDetector({
-          ...deps,
-          clock: cluster.clock,
-          read: async (subtrees, at, signal) =>
-            (
-              (await readAtPosition(cluster, subtrees, at, signal)) ??
-              (await readNewest(cluster, subtrees, signal))
-            ).snapshot,
-        }),
-    );
+    // Imported on demand, because a run without a state directory doesn't need it.
+    const { RestoreDetector } = await import('./restores.js');
+    return new RestoreDetector({
+      ...deps,
+      clock: cluster.clock,
+      read: async (subtrees, at, signal) =>
+        (
+          (await readAtPosition(cluster, subtrees, at, signal)) ??
+          (await readNewest(cluster, subtrees, signal))
+        ).snapshot,
+    });
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     try {
       const loaded = await this.#withProgress((deps) => readNewest(deps, subtrees, signal));
+      if (this.#restores === undefined) this.#unchecked = { subtrees, snapshot: loaded.snapshot };
       return (await checked(await this.#restores, subtrees, loaded, signal)).snapshot;
     } catch (error) {
       const message = messageOf(error);

@@ -8,7 +8,7 @@
 import { type Data, DocumentError, readJson, readYaml, Unquoted } from '../../lib/documents/index.js';
 import { messageOf } from '../../lib/index.js';
 import { byteText, goQuote } from '../../lib/text/index.js';
-import { flatten } from '../flatten.js';
+import { flatten, isEmptyCollection } from '../flatten.js';
 import { cleanKey } from '../subtree.js';
 import type { FileContents } from './lists.js';
 import { plainScalar } from './scalars.js';
@@ -47,6 +47,8 @@ export interface ParsedKeysFile extends FileContents {
   readonly ignored: string | undefined;
   /** The text has no key, and doesn't say so with `[]` or `{}`. A failed generator leaves nothing, or `web:`. */
   readonly isBlank: boolean;
+  /** See `Snapshot.emptyDirectories`. */
+  readonly emptyDirectories: readonly string[];
 }
 
 export type KeysFile =
@@ -70,7 +72,8 @@ export async function parseKeysFile(text: string, options: KeysFileOptions): Pro
     const document = isJson ? readJson(text) : readYaml(text);
     if (strict && document.ignored !== undefined) throw document.ignored;
     const { root } = document;
-    const { keys, lists, nulls, converted, repeated } = contentsOf(root, options);
+    const { repeated, ...contents } = contentsOf(root, options);
+    const { keys, lists, nulls } = contents;
     if (strict && repeated !== undefined) throw repeated;
     if (strict && options.acceptsName === undefined && root instanceof Map) rejectValueBesideChildren(keys);
     if (isList && keys.size + (mayRemove ? lists.size + nulls.size : 0) === 0 && !isEmptyCollection(root)) {
@@ -79,7 +82,7 @@ export async function parseKeysFile(text: string, options: KeysFileOptions): Pro
     }
     const ignored = document.ignored ?? repeated;
     const isBlank = keys.size === 0 && !hasOnlyCollections(root);
-    return { name, keys, lists, nulls, converted, ignored: ignored && describe(ignored), isBlank };
+    return { name, ...contents, ignored: ignored && describe(ignored), isBlank };
   } catch (error) {
     return { error: describe(error) };
   }
@@ -102,6 +105,7 @@ function contentsOf(
   const lists = new Map<string, number>();
   const nulls = new Set<string>();
   const converted = new Set<string>();
+  const emptyDirectories: string[] = [];
   let repeated: Error | undefined;
   let totalLength = 0;
   const textOf = (value: string | Unquoted): string => {
@@ -115,7 +119,8 @@ function contentsOf(
     if (value instanceof Unquoted && value.text !== text) converted.add(key);
     else converted.delete(key);
   };
-  if (Array.isArray(root)) {
+  if (isEmptyCollection(root)) emptyDirectories.push('');
+  else if (Array.isArray(root)) {
     for (const [index, item] of root.entries()) {
       const [key, value] = flatEntry(item, `item ${index + 1} of the list`);
       if (acceptsName?.(key) !== false) set(key, value);
@@ -128,6 +133,7 @@ function contentsOf(
         else if (value.text !== '') nulls.add(key);
       },
       setList: (list, length) => lists.set(list, length),
+      setEmpty: (key) => emptyDirectories.push(key),
       acceptsName,
       checkName(name, parent) {
         totalLength += (parent?.length ?? 0) + name.length;
@@ -142,11 +148,7 @@ function contentsOf(
     });
   } else if (!(root instanceof Unquoted && root.isNull))
     throw new Error('expected a map of keys at the top, in YAML or JSON');
-  return { keys, lists, nulls, converted, repeated };
-}
-
-function isEmptyCollection(data: Data): boolean {
-  return data instanceof Map ? data.size === 0 : Array.isArray(data) && data.length === 0;
+  return { keys, lists, nulls, converted, emptyDirectories, repeated };
 }
 
 /** True for `{}` and `{deny: []}`, but not for `{web: null}`. */

@@ -14,6 +14,7 @@ export type ReadKeysResult =
       /** The files that aren't blank: see `KeysFile`. */
       readonly documents: ReadonlySet<string>;
       readonly hasBlankFile: boolean;
+      readonly emptyDirectories: readonly string[];
       /** See `ParsedKeysFile`. */
       readonly ignored: string | undefined;
       readonly error?: never;
@@ -72,6 +73,7 @@ function combine(files: readonly ParsedKeysFile[], above: readonly ParsedKeysFil
     converted,
     documents: new Set(documents.map(({ name }) => name)),
     hasBlankFile: documents.length < files.length,
+    emptyDirectories: files.flatMap(({ emptyDirectories }) => emptyDirectories),
     ignored: files.find(({ ignored }) => ignored !== undefined)?.ignored,
   };
 }

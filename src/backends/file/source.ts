@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, compileGlob, type Glob, Mutex, messageOf } from '../../lib/index.js';
 import { type Clock, unlessAborted } from '../../lib/io/index.js';
 import { deletionsOf, LocalRevisions } from '../local-revisions.js';
@@ -38,6 +39,8 @@ interface FileSubscriber {
   isIntact?: boolean;
   hasBlankFile?: boolean;
   ignored?: string | undefined;
+  /** As at the last read. */
+  emptyDirectories?: readonly string[];
 }
 
 /**
@@ -67,6 +70,7 @@ export class FileSource implements Source {
   #maxDocuments = 0;
   #isIntact = false;
   #hasBlankFile = false;
+  #emptyDirectories: readonly string[] = [];
   #ignored: string | undefined;
   #closed = false;
 
@@ -127,6 +131,7 @@ export class FileSource implements Source {
       ...this.#revisions.snapshot(subtrees),
       isIntact: this.#isIntact,
       hasBlankFile: this.#hasBlankFile,
+      emptyDirectories: this.#emptyDirectories,
       ignored: this.#ignored,
     };
   }
@@ -174,6 +179,7 @@ export class FileSource implements Source {
     this.#documents = documents;
     this.#maxDocuments = Math.max(this.#maxDocuments, documents.size);
     this.#hasBlankFile = hasBlankFile;
+    this.#emptyDirectories = result.emptyDirectories;
     this.#ignored = result.ignored;
     this.#isIntact = documents.size > 0 && !hasBlankFile && documents.size === this.#maxDocuments;
     for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);
@@ -192,7 +198,10 @@ export class FileSource implements Source {
     const mayHaveLost = (disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete');
     // A repair may change no key, and still release what was blocked.
     const isRepaired =
-      (this.#isIntact && !subscriber.isIntact) || (subscriber.hasBlankFile && !this.#hasBlankFile);
+      (this.#isIntact && !subscriber.isIntact) ||
+      (subscriber.hasBlankFile && !this.#hasBlankFile) ||
+      (changes.length === 0 && !isDeepStrictEqual(subscriber.emptyDirectories, this.#emptyDirectories));
+    subscriber.emptyDirectories = this.#emptyDirectories;
     if (!started || mayHaveLost || isRepaired || subscriber.ignored !== this.#ignored) {
       subscriber.ignored = this.#ignored;
       subscriber.hasBlankFile = this.#hasBlankFile;

@@ -78,6 +78,10 @@ export class LayeredSource implements Source {
     this.#store?.detectRestores?.(deps);
   }
 
+  async checkLastLoad(deps: RestoreDeps, signal: AbortSignal): Promise<number | undefined> {
+    return await this.#store?.checkLastLoad?.(deps, signal);
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#subscriptions].map((subscription) => subscription.close()));
     await Promise.all(this.#sources.map((source) => source.close()));

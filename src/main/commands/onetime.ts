@@ -125,7 +125,7 @@ function prefetch(
   { resources }: Configuration,
   signal: AbortSignal,
   startTimeout: () => Timer,
-): Pick<Source, 'load' | 'history'> & { readonly loadAgain: () => Promise<Snapshot> } {
+): Pick<Source, 'load' | 'history' | 'checkLastLoad'> & { readonly loadAgain: () => Promise<Snapshot> } {
   const requested = subtreesToRequest(source, resources);
   const request = (): Promise<Snapshot> => {
     const timeout = startTimeout();
@@ -140,6 +140,14 @@ function prefetch(
     loadAgain() {
       snapshot = request();
       return snapshot;
+    },
+    async checkLastLoad(deps) {
+      const timeout = startTimeout();
+      try {
+        return await source.checkLastLoad?.(deps, signal);
+      } finally {
+        timeout.cancel();
+      }
     },
     history: source.history,
   };

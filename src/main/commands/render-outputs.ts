@@ -47,7 +47,8 @@ export async function writeOutputs(
     {
       templates: undefined,
       stateDirectory: undefined,
-      options: { strict },
+      // The command is asked for the text of these keys, and has no option that would release a file.
+      options: { strict, acceptSource: true },
       onEvent,
       signal,
     },

@@ -3,7 +3,7 @@
  * objection. They are listed in the order in which they apply.
  */
 
-import { inSubtree, type SourcePosition } from '../../backends/index.js';
+import type { SourcePosition } from '../../backends/index.js';
 import type { PauseOrigin } from '../../lib/text/index.js';
 import type { Resource } from '../confdir/index.js';
 import { hasHistory } from '../guards/index.js';
@@ -71,11 +71,6 @@ export function unfitOutput(resource: Resource, content: Uint8Array): GuardReaso
   const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
   if (resource.refuseEmpty && content.every(isSpace)) return { code: 'EmptyOutput' };
   return undefined;
-}
-
-/** Whether a key or directory is in a subtree, or above it. */
-export function overlaps(subtree: string, name: string): boolean {
-  return inSubtree(subtree, name) || subtree.startsWith(`${name}/`);
 }
 
 export interface DriftInput {

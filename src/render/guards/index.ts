@@ -2,20 +2,11 @@
  * What files and hooks share to tell keys that were lost from keys that were deleted, and to detect a task that
  * triggers itself (`loop.ts`). Nothing here has I/O or a clock.
  *
- * `lost-keys.ts` examines the entries of `keys` in each layer. What follows from a loss is decided in
- * `desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook. `lease-guard.ts` detects leases that
- * expire together, only for files with `keep_expired`.
+ * `loss.ts` decides whether keys are lost, and `layers.ts` examines the entries of `keys` in each layer for it. What
+ * follows from a loss is in `desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook.
+ * `lease-guard.ts` detects leases that expire together, only for files with `keep_expired`.
  */
 
-export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.js';
-export {
-  isRelatedToLoop,
-  isSelfTriggered,
-  LOOP_THRESHOLD,
-  type Loop,
-  loopEndsAtMs,
-  nextLoopCount,
-} from './loop.js';
 export {
   backendOf,
   countKeys,
@@ -29,4 +20,14 @@ export {
   populatedIn,
   sourceOf,
   wasPopulated,
-} from './lost-keys.js';
+} from './layers.js';
+export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.js';
+export {
+  isRelatedToLoop,
+  isSelfTriggered,
+  LOOP_THRESHOLD,
+  type Loop,
+  loopEndsAtMs,
+  nextLoopCount,
+} from './loop.js';
+export { type Evidence, isLost, overlaps, unexplainedDeletions } from './loss.js';

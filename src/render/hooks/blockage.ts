@@ -70,10 +70,12 @@ export class Blockage {
   }
 
   /** Ends losses, and removes their deletions from the changes. */
-  discardLosses(hasEnded: (cause: LossCause) => boolean): void {
-    for (const { cause, keys } of this.#missing.values())
-      if (hasEnded(cause)) for (const key of keys) this.#changes.delete(key);
-    this.endLosses(hasEnded);
+  discardLosses(hasEnded: (loss: Loss) => boolean): void {
+    for (const { keys } of this.losses.filter(hasEnded))
+      for (const key of keys) {
+        this.#changes.delete(key);
+        this.#removeMissing(key);
+      }
   }
 
   /** Stops waiting for single keys. */

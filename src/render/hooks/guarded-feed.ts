@@ -1,7 +1,7 @@
 import {
   type ChangeBatch,
   cleanKey,
-  ENVIRONMENT,
+  inSubtrees,
   type LayerKeys,
   Mirror,
   type Pair,
@@ -13,10 +13,19 @@ import {
 import type { Log } from '../../lib/io/index.js';
 import { isSecretPair } from '../../lib/text/index.js';
 import type { Hook } from '../confdir/index.js';
-import { countKeys, entryIn, hasHistory, populatedIn, wasPopulated } from '../guards/index.js';
+import {
+  countKeys,
+  type Evidence,
+  entryIn,
+  hasKeys,
+  isLost,
+  populatedIn,
+  unexplainedDeletions,
+  wasPopulated,
+} from '../guards/index.js';
 import { explain } from '../model/index.js';
 import { Blockage, type LossCause } from './blockage.js';
-import type { Checkpoint } from './checkpoints.js';
+import type { Checkpoint, Loss } from './checkpoints.js';
 import { eventsToRun, type HookEvent } from './event.js';
 import { differences, HookFeed } from './feed.js';
 import { type HookBatch, hasWork } from './input.js';
@@ -27,8 +36,16 @@ import type { HookBlock } from './report.js';
 /** `min_entries` waits for no more deleted keys than this: keys could come and go below the minimum without end. */
 const MAX_MISSING_FOR_MINIMUM = 100_000;
 
+/** How keys have gone whose loss is already doubted. */
+const UNSEEN: Evidence = { from: 'snapshot', isInHistory: false };
+
 /** The events that confetd doubts, and why. */
 type Causes = ReadonlyMap<HookEvent, LossCause>;
+
+interface LostEntries {
+  readonly layer: LayerKeys;
+  readonly entries: readonly string[];
+}
 
 export interface GuardedFeedOptions {
   /** Returns the hook's current settings, in which `keys` never changes. */
@@ -47,8 +64,8 @@ export interface GuardedFeedOptions {
 }
 
 /**
- * A {@link HookFeed} that leaves out puts that change nothing, and blocks the hook while its keys seem lost: a layer has
- * none of them left and confetd hasn't seen their deletion, or there are fewer than `min_entries`. A blocked hook gets no
+ * A {@link HookFeed} that leaves out puts that change nothing, and blocks the hook while its keys seem lost, as
+ * {@link isLost} decides for each layer, or there are fewer than `min_entries`. A blocked hook gets no
  * events, and its checkpoint doesn't move. When there are keys again, or an operator accepts the loss, the hook resumes
  * with a gap. The block is part of the checkpoint, so it survives a restart. With `on_start`, the feed also passes on
  * the keys that exist, as soon as it has caught up with the store and isn't blocked.
@@ -64,7 +81,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
    * Entries of `keys`, as {@link entryIn} names them, whose layer has lost all keys without events: while confetd was
    * stopped, or with its store. The names of those keys are unknown, so the blockage can't list them as missing.
    */
-  #emptied: readonly (LossCause & { readonly id: string })[] = [];
+  #emptied: readonly (LossCause & { readonly subtree: string; readonly id: string })[] = [];
   #checkpoint: Checkpoint | undefined;
   #block: HookBlock | undefined;
   #hasGivenKeys = false;
@@ -131,16 +148,13 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     // A snapshot is behind the checkpoint if the member lags, or if the store has lost its data.
     const isBehind = snapshot.revision < batch.revision;
     const hasGap = isBehind || batch.gap !== undefined || (this.#blockage?.gap ?? 'blocked') !== 'blocked';
-    // A store is trusted if there is no gap, because its history has then shown each deletion.
-    const doubted = this.#doubtedLayers(
-      ({ origin, isIntact }) => isIntact ?? (hasHistory(origin) && (isOwnMember || (isFirst && !hasGap))),
-    );
+    // Without a gap, the store's history has shown each deletion.
+    const doubted = this.#lostEntries({ from: 'snapshot', isInHistory: isOwnMember || !hasGap });
     // Such a snapshot yields no deletions, so only the checkpoint shows that an entry of `keys` used to have keys.
     if (isFirst || isBehind || batch.gap?.cause === 'replaced')
-      this.#emptied = doubted.flatMap((layer) =>
-        this.#options
-          .hook()
-          .subtrees.map((subtree) => ({ ...vanished(layer), id: entryIn(layer, this.#keys, subtree) }))
+      this.#emptied = doubted.flatMap(({ layer, entries }) =>
+        entries
+          .map((subtree) => ({ ...vanished(layer), subtree, id: entryIn(layer, this.#keys, subtree) }))
           .filter(({ id }) => wasPopulated(saved?.populated ?? [], id)),
       );
     // A lagging member may still have keys that were deleted later, so its snapshot shows no return.
@@ -160,18 +174,16 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   changes(changes: ChangeBatch): void {
-    const mayRemove = changes.layers !== undefined || changes.changes.some(({ type }) => type === 'delete');
-    const before = mayRemove ? this.#keys.clone() : this.#keys;
+    const gone = unexplainedDeletions(this.#keys, changes);
+    const before = gone.size > 0 ? this.#keys.clone() : this.#keys;
     this.#keys.apply(changes);
     this.#hasSecrets ||= changes.changes.some((one) => one.type === 'put' && this.#isSecret(one.pair));
     const batch = this.#feed.changes(changes);
     if (batch === undefined) return;
-    // A source that can only be listed reports a flush like deletions, so only known causes are trusted.
-    const unexplained = batch.events.filter(({ key }) => changes.deletions?.get(key) === undefined);
-    const doubted = unexplained.length > 1 ? this.#doubtedLayers(({ origin }) => hasHistory(origin)) : [];
-    const lost = this.#causes(doubted, before, unexplained);
-    // A single key that vanishes counts as deleted, or removing the last key would always block the hook.
-    this.#deliver(batch, lost.size > 1 ? lost : undefined);
+    const unexplained = batch.events.filter(({ key }) => gone.has(cleanKey(key)));
+    const doubted =
+      gone.size > 0 ? this.#lostEntries({ from: 'changes', unexplained: unexplained.length }) : [];
+    this.#deliver(batch, this.#causes(doubted, before, unexplained));
   }
 
   /** Resumes the hook although keys are missing. Returns false if it isn't blocked. */
@@ -198,29 +210,50 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     return isSecretPair(pair) && isHookKey(this.#options.hook(), pair.key);
   }
 
-  /** The layers that have no key left for the hook, and may have lost their data. */
-  #doubtedLayers(isTrusted: (layer: LayerKeys) => boolean): readonly LayerKeys[] {
+  /** For each layer, the entries of `keys` that have no key in it, and may have lost their keys. */
+  #lostEntries(evidence: Evidence): readonly LostEntries[] {
     const { subtrees, minEntries } = this.#options.hook();
     if (minEntries === 0) return [];
-    return this.#keys.layers.filter(
-      (layer) => layer.origin !== ENVIRONMENT && !isTrusted(layer) && countKeys(layer, subtrees, 1) === 0,
-    );
+    return this.#keys.layers.map((layer) => {
+      const empty = subtrees.filter((subtree) => !hasKeys(layer, subtree));
+      const hasOtherKeys = empty.length < subtrees.length;
+      return { layer, entries: isLost(layer, { paths: empty, hasOtherKeys }, evidence) ? empty : [] };
+    });
   }
 
-  /** Finds the events whose keys were in one of the `doubted` layers. Such an event is a put if it uncovers a default. */
-  #causes(doubted: readonly LayerKeys[], before: Mirror, events: readonly HookEvent[]): Causes {
+  /** Finds the events whose keys were in one of the `doubted` entries. Such an event is a put if it uncovers a default. */
+  #causes(doubted: readonly LostEntries[], before: Mirror, events: readonly HookEvent[]): Causes {
     return new Map(
-      doubted.flatMap((layer) => {
+      doubted.flatMap(({ layer, entries }) => {
         const former = before.layers[this.#keys.layers.indexOf(layer)];
-        const gone = events.filter(({ key }) => former?.get(cleanKey(key)) !== undefined);
+        const gone = events.filter(
+          ({ key }) => inSubtrees(entries, key) && former?.get(cleanKey(key)) !== undefined,
+        );
         return gone.map((event) => [event, vanished(layer)] as const);
       }),
     );
   }
 
+  /** The entries of `keys` in which a loss goes on: no key has come back, and the source hasn't confirmed it. */
+  #stillLost({ origin }: LossCause): readonly string[] {
+    const doubted = this.#lostEntries(UNSEEN);
+    return doubted.find(({ layer }) => layer.origin === origin)?.entries ?? [];
+  }
+
   /** The keys among which a loss has to end. A default in a lower layer isn't the return of a key. */
   #layerOf({ kind, origin }: LossCause): LayerKeys {
     return this.#keys.layers.find((layer) => kind === 'vanished' && layer.origin === origin) ?? this.#keys;
+  }
+
+  /** Whether the source now says that the keys are gone on purpose, as a blank file does once it is repaired. */
+  #isConfirmed(cause: LossCause): boolean {
+    const absence = { paths: this.#options.hook().subtrees, hasOtherKeys: false };
+    return !isLost(this.#layerOf(cause), absence, UNSEEN);
+  }
+
+  #isInUseAgain(loss: Loss): boolean {
+    const entries = this.#stillLost(loss);
+    return this.#hasKeyAgain(loss) && !loss.keys.some((key) => inSubtrees(entries, key));
   }
 
   #hasKeyAgain(cause: LossCause): boolean {
@@ -243,23 +276,21 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   /** Passes on a batch unless the hook is blocked. The batch may itself begin or end the block. */
   #deliver(arrived: HookBatch, lost?: Causes): void {
     const { hook, onChanges, onBatch } = this.#options;
-    const { subtrees, minEntries } = hook();
-    this.#emptied = this.#emptied.filter(
-      (cause) => minEntries !== 0 && countKeys(this.#layerOf(cause), subtrees, 1) === 0,
-    );
+    const { subtrees } = hook();
+    this.#emptied = this.#emptied.filter((cause) => this.#stillLost(cause).includes(cause.subtree));
     const blockage = this.#updateBlockage(arrived, lost);
-    const isLost = blockage !== undefined && blockage.missingCount + this.#emptied.length > 0;
-    this.#blockage = isLost ? blockage : undefined;
+    const isHeld = blockage !== undefined && blockage.missingCount + this.#emptied.length > 0;
+    this.#blockage = isHeld ? blockage : undefined;
     this.#checkpoint = this.#currentCheckpoint(populatedIn(this.#keys, subtrees));
 
     const { revision, events } = arrived;
     // If this batch ends the block, the hook gets the sum of the changes during the block instead, with a gap.
     const batch =
-      blockage === undefined || isLost
+      blockage === undefined || isHeld
         ? { ...arrived, events: eventsToRun(events, hook()) }
         : { revision, events: blockage.changes, gap: { cause: blockage.gap, revision } };
     if (hasWork(batch)) onChanges(batch);
-    onBatch(isLost ? { revision, events: [] } : batch);
+    onBatch(isHeld ? { revision, events: [] } : batch);
     this.#updateBlock();
     this.#giveKeys();
   }
@@ -289,11 +320,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     blockage.gap = gap?.cause ?? blockage.gap;
     for (const [index, event] of events.entries()) blockage.add(event, causes[index]);
     if (!hasEnough) return blockage;
-    blockage.endLosses(({ kind }) => kind === 'tooFew' || minEntries === 0);
+    blockage.endLosses((cause) => cause.kind === 'tooFew' || minEntries === 0 || this.#isConfirmed(cause));
     // A new key shows that the layer is in use again, but not that the lost keys were deleted on purpose. What a
     // command does for a deletion can't be undone, so the hook resumes without those deletions. The keys of a member
     // that lags behind the checkpoint may be the lost ones, and don't count as new.
-    if (this.#keys.revision >= revision) blockage.discardLosses((cause) => this.#hasKeyAgain(cause));
+    if (this.#keys.revision >= revision) blockage.discardLosses((loss) => this.#isInUseAgain(loss));
     return blockage;
   }
 

@@ -10,8 +10,11 @@ export interface Policy {
   readonly scansInSlices: boolean;
   /** Whether a change takes a slot in its rollout and reports its result. If not, it only respects a halt. */
   readonly joinsRollouts: boolean;
-  /** Whether an existing file stays while the store has none of its keys, unless its record shows that it never had any. */
-  readonly distrustsEmptyStore: boolean;
+  /**
+   * Whether an existing file without a record stays while the store has none of its keys. `forLists`: only if its
+   * template has a list, because a script may well render single values from their defaults alone.
+   */
+  readonly distrustsEmptyStore: 'always' | 'forLists' | 'never';
   /**
    * Set in a one-shot run with the default state directory, which its script hasn't asked for. The run may have other
    * variables or files of keys than the last one, is the script's only way to retry, and may become part of an image.

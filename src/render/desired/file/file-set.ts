@@ -1,4 +1,5 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
+import { inSubtree } from '../../../backends/index.js';
 import { ConfetdError } from '../../../lib/index.js';
 import { filesNamed, truncatedList } from '../../../lib/text/index.js';
 import type { ResourceCounters } from '../../../proto/index.js';
@@ -129,6 +130,19 @@ export class FileSet {
     const found: Map<ManagedFile, ReadonlySet<string>> = this.#byKey.lookup(names);
     for (const file of this.#unindexed) found.set(file, names);
     return [...found].sort(([a], [b]) => this.#compare(a, b));
+  }
+
+  /** Tells each file how many of its keys were deleted without a cause. For an item, those of its `for_each` count too. */
+  onUnexplained({ names, version }: NonNullable<KeysChanged['unexplained']>): void {
+    for (const [file, candidates] of this.candidates(names))
+      file.guard.onUnexplained(file.reads.needsRender(candidates).length, version);
+    const counts = new Map<string, number>();
+    for (const { resource, guard } of this) {
+      const root = resource.pattern?.root;
+      if (root === undefined) continue;
+      if (!counts.has(root)) counts.set(root, [...names].filter((name) => inSubtree(root, name)).length);
+      guard.onUnexplained(counts.get(root) ?? 0, version);
+    }
   }
 
   /**

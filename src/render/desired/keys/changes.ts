@@ -25,6 +25,8 @@ export interface KeysChanged {
   readonly names: ReadonlySet<string> | undefined;
   /** The changed names, grouped by revision; undefined if they all belong to one revision, or if their revisions aren't known. */
   readonly namesByRevision?: ReadonlyMap<number, ReadonlySet<string>> | undefined;
+  /** The names that were deleted without a known cause, and the `Mirror.version` since then. */
+  readonly unexplained?: { readonly names: ReadonlySet<string>; readonly version: number } | undefined;
   /** The revisions don't continue the previous ones, because the source is another one or was restored. */
   readonly isOtherHistory: boolean;
   /** Commit time as far as this host knows: Clock.monotonicMs(), and Unix milliseconds. */

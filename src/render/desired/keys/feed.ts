@@ -11,6 +11,7 @@ import {
 } from '../../../backends/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { ChangedKey } from '../../../proto/generated/render.js';
+import { unexplainedDeletions } from '../../guards/index.js';
 import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 
@@ -165,17 +166,26 @@ export class KeyFeed {
     const { revision } = batch;
     const range = { from: Math.min(this.#mirror.revision + 1, revision), to: revision };
     if (batch.layers !== undefined && revision === this.#mirror.revision) this.#layersChangedAt = revision;
+    const gone = unexplainedDeletions(this.#mirror, batch);
     const names = this.#mirror.apply(batch);
+    const unexplained = gone.size === 0 ? undefined : { names: gone, version: this.#mirror.version };
     this.#observer.apply(batch);
     const of = (name: string): ChangedKey => changedKey(name, batch, this.#mirror);
     this.#changed(
-      { range, names, namesByRevision: namesByRevision(batch, range), isOtherHistory: false, of },
+      {
+        range,
+        names,
+        namesByRevision: namesByRevision(batch, range),
+        unexplained,
+        isOtherHistory: false,
+        of,
+      },
       batch.committedAtMs,
     );
   }
 
   #changed(
-    changes: Pick<KeysChanged, 'range' | 'names' | 'namesByRevision' | 'isOtherHistory' | 'of'>,
+    changes: Omit<KeysChanged, 'type' | 'committedAtMs' | 'committedAt'>,
     atMs = this.#clock.monotonicMs(),
   ): void {
     this.state.onRevision(changes.range.to);

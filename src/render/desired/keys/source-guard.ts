@@ -123,12 +123,18 @@ export class SourceGuard {
 
   /**
    * Examines the keys of a one-shot run, and returns those to render. Another run may have seen newer ones while this one
-   * waited for the state directory, so it takes a second read to show that the store has gone back.
+   * waited for the state directory, so it takes a second read to show that the store has gone back. `findRestore` returns
+   * the `restoredAt` of the last read.
    */
-  async examine(first: Snapshot, readAgain: () => Promise<Snapshot>): Promise<Snapshot> {
+  async examine(
+    first: Snapshot,
+    readAgain: () => Promise<Snapshot>,
+    findRestore: () => Promise<number | undefined>,
+  ): Promise<Snapshot> {
     const earlier = this.seen;
     const isOlder = first.origin === this.#history.store.origin && first.revision < earlier.revision;
-    const snapshot = isOlder ? await readAgain() : first;
+    const read = isOlder ? await readAgain() : first;
+    const snapshot = { ...read, restoredAt: (await findRestore()) ?? read.restoredAt };
     this.onSnapshot(snapshot, earlier);
     this.onNewest(snapshot.revision, earlier);
     return snapshot;

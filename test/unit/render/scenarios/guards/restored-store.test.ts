@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Source } from '../../../../../src/backends/index.js';
 import { type Hook, NO_DEFINITIONS } from '../../../../../src/render/confdir/index.js';
 import { NO_COORDINATOR } from '../../../../../src/render/hooks/index.js';
-import { renderOnce } from '../../../../../src/render/once.js';
+import { type OnceSettings, renderOnce } from '../../../../../src/render/once.js';
 import { RendererSession } from '../../../../../src/render/session.js';
 import { HistorySource, hook } from '../../hooks/rig.js';
 import type { MemoryFiles } from '../support/memory-files.js';
@@ -132,23 +132,34 @@ describe.each([
     },
   );
 
-  test('a one-shot creates no file until the source is accepted', async () => {
+  /** Runs a one-shot on a host that has rendered `x` from the previous store. */
+  async function afterOneShot() {
     const rig = new Rig().template('x', '$/a').template('y', '$/a');
-    const once = (source: Source, name: string, acceptSource = false) =>
-      renderOnce([resource(name)], source, rig.deps, {
-        templates: '/c/templates',
-        stateDirectory: '/state',
-        options: { acceptSource },
-        signal: new AbortController().signal,
-      });
-    await once(Object.assign(sourceOf({ '/a': 'new' }, 12), { origin: 'c' }), 'x');
-    for (const revision of [5, 20]) {
-      const { ok } = await once(Object.assign(sourceOf({ '/a': 'old' }, revision), { origin }), 'y');
-      expect([ok, rig.out('y')]).toEqual([false, undefined]);
-    }
-    const restored = Object.assign(sourceOf({ '/a': 'old' }, 6), { origin });
-    expect([(await once(restored, 'y', true)).ok, rig.out('y')]).toEqual([true, 'old']);
-    expect((await once(restored, 'y')).ok).toBe(true);
+    const once = async (source: Source, names: readonly string[], more: Partial<OnceSettings> = {}) => {
+      const resources = names.map((name) => resource(name));
+      const { signal } = new AbortController();
+      const settings = { templates: '/c/templates', stateDirectory: '/state', signal, ...more };
+      return (await renderOnce(resources, source, rig.deps, settings)).ok;
+    };
+    await once(Object.assign(sourceOf({ '/a': 'new' }, 12), { origin: 'c' }), ['x']);
+    const restored = (revision: number) => Object.assign(sourceOf({ '/a': 'old' }, revision), { origin });
+    return { rig, once, restored };
+  }
+
+  test('a one-shot creates no file beside an existing one until the source is accepted', async () => {
+    const { rig, once, restored } = await afterOneShot();
+    for (const revision of [5, 20])
+      expect([await once(restored(revision), ['x', 'y']), rig.out('y')]).toEqual([false, undefined]);
+    expect(await once(restored(6), ['y'], { declared: [resource('x'), resource('y')] })).toBe(false);
+    expect(await once(restored(6), ['x', 'y'], { options: { acceptSource: true } })).toBe(true);
+    expect([await once(restored(6), ['x', 'y']), rig.out('y')]).toEqual([true, 'old']);
+  });
+
+  test("a one-shot whose destinations don't exist accepts the source", async () => {
+    const { rig, once, restored } = await afterOneShot();
+    await rig.files.remove('/out/x');
+    expect([await once(restored(5), ['x', 'y']), rig.out('x')]).toEqual([true, 'old']);
+    expect(await once(restored(6), ['x', 'y'])).toBe(true);
   });
 
   test('--accept-source is needed only once, also for a file that stays the same', async () => {

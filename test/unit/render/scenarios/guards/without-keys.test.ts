@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
+import type { RenderOptions } from '../../../../../src/render/model/options.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { WEB } from '../support/service-pair.js';
@@ -133,6 +134,79 @@ describe('an existing file whose keys the store lacks', () => {
   });
 });
 
+describe('a one-shot that has no record of an existing file', () => {
+  async function once(rig: Rig, options: Partial<RenderOptions> = {}, more: Partial<Resource> = {}) {
+    const { signal } = new AbortController();
+    const settings = { templates: '/c/templates', stateDirectory: '/state', options, signal };
+    return [(await renderOnce([resource('x', more)], rig.source, rig.deps, settings)).ok, rig.out('x')];
+  }
+
+  test('keeps it and fails if its template has a list and finds no key', async () => {
+    expect(await once(wiped({ '/other': '1' }))).toEqual([false, 'servers: 10.0.0.1']);
+  });
+
+  test.each<[string, Partial<RenderOptions>, Partial<Resource>]>([
+    ['a command follows', { startsCommand: true }, {}],
+    ['the source is accepted', { acceptSource: true }, {}],
+    ['min_entries is 0', {}, { mayBeEmpty: true }],
+  ])('replaces it if %s', async (_what, options, more) => {
+    expect(await once(wiped(), options, more)).toEqual([true, 'servers: ']);
+  });
+
+  test('replaces it if its template has no list, or finds any key', async () => {
+    expect(await once(wiped().template('x', '[?/name]'))).toEqual([
+      true,
+      expect.not.stringContaining('servers'),
+    ]);
+    expect(await once(wiped({ '/name': 'n' }).template('x', '?/name */s/*'))).toEqual([true, 'n ']);
+  });
+
+  test('keeps it, although the default directory has its record from under another prefix', async () => {
+    const rig = wiped({ '/prod/s/a': '1' });
+    const under = (prefix: string) => once(rig, { stateKind: 'default' }, { prefix, subtrees: [prefix] });
+    expect(await under('/prod')).toEqual([true, 'servers: 1']);
+    expect(await under('/prdo')).toEqual([false, 'servers: 1']);
+  });
+});
+
+describe('keys that a store without a history deletes without a cause', () => {
+  const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true, mayBeEmptied: true };
+  const redis = () => {
+    const source = Object.assign(sourceOf({ '/s/x': '1', '/s/y': '2', '/t/a': '' }), { origin: 'redis:x' });
+    return new Rig({ source }).template('x', '*/s/*');
+  };
+
+  test('keep the files of a for_each until that is accepted', async () => {
+    const rig = redis().template('x', 'fixed');
+    await rig.start(resource('x', { dest: '/out/{{name}}', subtrees: ['/s'], minEntries: 1, forEach }));
+    await rig.put({ '/s/x': null, '/s/y': null });
+    expect(rig.statuses()).toMatchObject([{ state: 'blocked' }, { state: 'blocked' }]);
+    expect([rig.out('x'), rig.out('y')]).toEqual(['fixed', 'fixed']);
+    await rig.renderer.controls.accept(undefined);
+    await rig.renderer.idle();
+    expect([rig.out('x'), rig.out('y')]).toEqual([undefined, undefined]);
+  });
+
+  test('block a file, whose status names both ways out, also if it was paused meanwhile', async () => {
+    const rig = await redis().start(resource('x'));
+    await rig.renderer.controls.pause('/out/x', 0);
+    await rig.put({ '/s/x': null, '/s/y': null });
+    await rig.put({ '/t/a': null });
+    await rig.renderer.controls.resume('/out/x');
+    await rig.renderer.idle();
+    expect([rig.status('x').state, rig.out('x')]).toEqual(['blocked', '1,2']);
+    for (const advice of [RELEASE, ALLOW_EMPTY]) expect(JSON.stringify(rig.status('x'))).toContain(advice);
+  });
+
+  test("don't count against the last key, if it goes later, or together with keys of other files", async () => {
+    const rig = await redis().start(resource('x'));
+    await rig.put({ '/s/z': '3' });
+    await rig.put({ '/s/x': null, '/s/y': null });
+    await rig.put({ '/s/z': null, '/t/a': null });
+    expect([rig.status('x').state, rig.out('x')]).toEqual(['up_to_date', '']);
+  });
+});
+
 describe('a file without keys is written', () => {
   test.each([
     ['there is none yet', (rig: Rig) => rig.files.remove('/out/x'), 'servers: '],
@@ -148,17 +222,6 @@ describe('a file without keys is written', () => {
     await rig.start(resource('x'));
     expect(rig.out('x')).toBe(text);
     expect(rig.status('x').state).toBe('up_to_date');
-  });
-
-  test('by a one-shot, as confd does', async () => {
-    const rig = wiped();
-    const options = {
-      templates: '/c/templates',
-      stateDirectory: '/state',
-      signal: new AbortController().signal,
-    };
-    expect(await renderOnce([resource('x')], rig.source, rig.deps, options)).toMatchObject({ ok: true });
-    expect(rig.out('x')).toBe('servers: ');
   });
 
   test('without a warning, if min_entries is 0', async () => {
