@@ -245,6 +245,8 @@ export class Waits {
     if (!this.#controller.files.has(file)) return false;
     if (file.finished === undefined || (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision)
       return true;
+    // Just after a start, the member has yet to learn whether it has the newest keys.
+    if (file.reason?.code === 'SourceBehind' && file.reason.kind === 'changedWhileStopped') return true;
     const { dueReload, condition } = this.#controller.scheduleOf(file);
     // confetd may be restarting the service for another file. The look at the end of that reload tells whether it runs.
     if (condition?.isReloading && (condition.health?.status ?? 'running') !== 'running') return true;

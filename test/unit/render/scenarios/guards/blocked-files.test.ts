@@ -74,6 +74,30 @@ describe('guards', () => {
       expect(rig.out('x')).toBe('newest');
     });
 
+    test('a wait goes on until the member has caught up, which decides about the file', async () => {
+      const rig = await startOldCopy();
+      let isAnswered = false;
+      const answer = rig.renderer.wait(5, 10_000, { includesEarlier: true }).finally(() => {
+        isAnswered = true;
+      });
+      await rig.advance(100);
+      await rig.advance(100);
+      expect(isAnswered).toBe(false);
+      rig.source.confirm();
+      expect(await answer).toMatchObject({ timedOut: false, problems: [{ reason: { code: 'Modified' } }] });
+    });
+
+    test('a wait that times out without a leader says why the file is kept', async () => {
+      const rig = await startOldCopy();
+      const answer = rig.renderer.wait(5, 1_000, { includesEarlier: true });
+      await rig.advance(100);
+      await rig.advance(1_000);
+      expect(await answer).toMatchObject({
+        timedOut: true,
+        problems: [{ reason: { code: 'SourceBehind' } }],
+      });
+    });
+
     /** A single member is always up to date with itself. */
     async function restartAlone(change: (files: MemoryFiles) => void): Promise<Rig> {
       const source = sourceOf({ '/a': 'old' }, 5);
@@ -108,11 +132,11 @@ describe('guards', () => {
       expect(rig.status('x').lastError).toContain('edited by hand');
     });
 
-    test('repairs an older file that was put there while confetd was stopped', async () => {
+    test('takes a file for an edit even if it is older than the last version', async () => {
       const rig = await restartAlone((files) =>
-        files.put('/out/x', 'of a package', 0o644, files.wallMs() - 1_000),
+        files.put('/out/x', 'prepared', 0o644, files.wallMs() - 1_000),
       );
-      expect(rig.out('x')).toBe('old');
+      expect([rig.out('x'), rig.status('x').state]).toEqual(['prepared', 'blocked']);
     });
 
     test('replaces the file when that is accepted', async () => {
