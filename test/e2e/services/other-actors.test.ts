@@ -1,5 +1,6 @@
 // confetd isn't alone on its host: people and programs edit its files, and reload their service.
 
+import { execFileSync } from 'node:child_process';
 import {
   chownSync,
   lstatSync,
@@ -54,6 +55,25 @@ describe.skipIf(peer('nginx') === undefined)('with an nginx that others work on 
     expect((await sites.settle()).code).toBe(0);
     expect(await sites.serves('a')).toBe('1');
   });
+
+  test.each(['an earlier version', 'a prepared file'])(
+    '%s outlasts a start, as an emergency edit',
+    async (what) => {
+      const sites = await startSites();
+      const prepared = join(sites.directory, 'prepared');
+      const text = what === 'a prepared file' ? 'maintenance' : '1';
+      writeFileSync(prepared, site('a', text));
+      expect((await sites.put('a', '2')).code).toBe(0);
+      await sites.daemon.stop();
+      execFileSync('cp', [...(what === 'a prepared file' ? ['-p'] : []), prepared, sites.dest('a')]);
+      await sites.reloadByHand();
+
+      await sites.daemon.restart();
+      await eventually(async () => expect((await sites.status('a')).reason?.code).toBe('Modified'));
+      expect([(await sites.settle()).code, await sites.serves('a')]).toEqual([1, text]);
+      expect([(await sites.put('a', '3')).code, await sites.serves('a')]).toEqual([0, '3']);
+    },
+  );
 
   test('a link that was switched to another file, reloaded, and switched back is reloaded again', async () => {
     const sites = await startSites();

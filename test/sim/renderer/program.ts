@@ -96,6 +96,11 @@ export class Program {
     this.restartByHand();
   }
 
+  /** Whether its processes show that it can't have read the file as it is. */
+  isOlderThan(_file: ManagedFile): boolean {
+    return false;
+  }
+
   protected read(named: readonly string[] = []): Contents {
     return new Map(this.files(named).map((file) => [file, file.text]));
   }

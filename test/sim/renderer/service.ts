@@ -190,6 +190,14 @@ export class SimulatedService extends Program {
     return second?.contents.get(file) === file.text ? undefined : second?.process.startedAtMs;
   }
 
+  /** See docs/guarantees.md: confetd can tell that by the age of the workers, to within 10 ms. */
+  override isOlderThan({ dest }: ManagedFile): boolean {
+    const { disk, clock } = this.world;
+    if (this.#worker === undefined || this.#reload !== undefined) return false;
+    const fileAgeMs = clock.wallMs() - (disk.inode(dest)?.changedAtMs ?? 0);
+    return clock.monotonicMs() - this.#worker.startedAtMs > fileAgeMs + 10;
+  }
+
   /** Ends what somebody else has left running. */
   settle(): void {
     this.#starting?.finish();

@@ -333,7 +333,10 @@ export class LivenessCheck {
     const { destinations, host, otherAdmin, clock, keys } = this.#world;
     const file = destinations.find(({ treatment, text, isItem }) => isMovable(treatment) && text && !isItem);
     if (file === undefined) return;
-    const edit = 'edit-in-emergency';
+    // The likeliest edit takes the last change back, and so gives an earlier version.
+    const earlier = file.text;
+    await this.#change('a change is applied', { [file.key]: String(keys.revision + 1) });
+    const edit = this.#dice.pick(['edit-in-emergency', earlier]);
     await host.restart(10_000);
     otherAdmin.write(file, edit);
     await this.#daemon();

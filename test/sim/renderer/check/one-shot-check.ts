@@ -22,8 +22,10 @@ export class OneShotCheck {
       world.trace.add('log', `${level}: ${message.split('\n')[0]}`);
       this.#lines.push(`${JSON.stringify(fields)} ${message}`);
     }, 'warn');
-    // See docs/guarantees.md: without a state directory, nothing is known about earlier reloads.
-    if (!world.host.hasState) for (const file of world.destinations) file.believed.add(file.text);
+    // See docs/guarantees.md: without a state directory, only a service's workers tell of earlier reloads.
+    for (const file of world.host.hasState ? [] : world.destinations)
+      if (file.program?.isOlderThan(file) === true) file.believed.delete(file.text);
+      else file.believed.add(file.text);
   }
 
   onExit(result: OnceResult, isInterrupted: boolean): void {
