@@ -56,14 +56,13 @@ export class ConfigReloader {
 
   /** Makes the first attempt to load the configuration. Hooks without a checkpoint start at `position`. */
   async start(position: SourcePosition | undefined): Promise<void> {
-    const { confdir, watchFiles, log } = this.#deps;
+    const { confdir, watchFiles } = this.#deps;
     this.#noticed = { position: Promise.resolve(position), attempt: new AbortController() };
     // Start watching before reading, so that no change in between is missed.
     if (watchFiles) {
       this.#confdirWatcher = await confdir.watch({
         onNotice: () => void this.#notice(),
         onChange: () => void this.reload(),
-        onError: (message) => log.warn({}, message),
       });
     }
     await this.reload();

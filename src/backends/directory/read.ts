@@ -22,6 +22,8 @@ export interface ReadOptions {
   readonly isWanted: (key: string) => boolean;
   /** Called before a directory is listed, with a path that refers to it during the call, and a test for the names that are read. */
   readonly onDirectory: (handle: string, isRead: (name: string) => boolean) => void;
+  /** Called before a file or a directory below the root is read. */
+  readonly onEntry?: (path: string, stats: Stats) => void;
   /** If set, gets the path of each skipped backup, and no file is opened. */
   readonly onBackup?: (path: string) => void;
   readonly signal: AbortSignal;
@@ -83,6 +85,7 @@ class DirectoryReader {
         continue;
       }
       const stats = inspect(entry);
+      if (stats?.isDirectory() || stats?.isFile()) this.#options.onEntry?.(entry, stats);
       if (stats?.isDirectory()) pairs.push(await this.read(entry, entryKey, depth + 1, isInVolume));
       // Sockets, pipes and devices have no content.
       else if (stats?.isFile() && this.#options.onBackup === undefined)
@@ -100,7 +103,8 @@ class DirectoryReader {
       [this.#entries, this.#bytes] = [entries, bytes];
       const before = version();
       try {
-        inspect(link);
+        const stats = inspect(link);
+        if (stats !== undefined) this.#options.onEntry?.(link, stats);
         const pairs = await this.read(link, key, depth + 1, true);
         if (version() === before) return pairs;
       } catch (error) {

@@ -18,6 +18,7 @@ export { isOnRemoteMount, isolate } from './mounts/isolate.js';
 export { type Mount, parseMountInfo } from './mounts/mountinfo.js';
 export type { PathOperation } from './mounts/protocol.js';
 export { serveOperations } from './mounts/serve.js';
+export { PathVersions } from './path-versions.js';
 export { readSmallFile } from './read-small-file.js';
 export { readToEnd } from './read-to-end.js';
 export { REAL_PATH, realPath, realPaths } from './real-path.js';

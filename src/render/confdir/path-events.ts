@@ -11,31 +11,22 @@ const MAX_LINKS = 40;
 /**
  * Reports when a path may have come to name something else: one of the directories or links that lead to it has been
  * created, deleted or replaced. A watch on the path itself stays with the old file or directory. After an event, the
- * route may be another one, so it takes a new instance.
+ * route may be another one, so it takes a new instance. A directory that can't be watched is left out.
  */
 export class PathEvents {
   readonly #clock: Clock;
   readonly #onEvent: () => void;
   readonly #watchers: { close(): void }[] = [];
-  #isComplete = true;
 
   constructor(clock: Clock, onEvent: () => void) {
     this.#clock = clock;
     this.#onEvent = onEvent;
   }
 
-  /** False if a directory can't be watched, for example on a network mount, or because this user may not list it. */
-  get isComplete(): boolean {
-    return this.#isComplete;
-  }
-
   /** Watches the route to a path as far as it exists, and the file or the entries of the directory at its end. */
   async add(path: string): Promise<void> {
     // Other hosts' changes cause no events there, and adding a watch would block this thread while the mount hangs.
-    if (isOnRemoteMount(path)) {
-      this.#isComplete = false;
-      return;
-    }
+    if (isOnRemoteMount(path)) return;
     const names = resolve(path).split('/');
     let directory = '/';
     let links = 0;
@@ -70,7 +61,6 @@ export class PathEvents {
       );
     } catch (error) {
       if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return false;
-      this.#isComplete = false;
     }
     return true;
   }

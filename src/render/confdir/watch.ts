@@ -1,8 +1,7 @@
-import { stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { FSWatcher } from 'chokidar';
-import { completeFiles, Debouncer } from '../../lib/fs/index.js';
-import { Mutex, mapConcurrently, messageOf } from '../../lib/index.js';
+import { completeFiles, Debouncer, PathVersions, readdir } from '../../lib/fs/index.js';
+import { Mutex } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { PathEvents } from './path-events.js';
 
@@ -15,11 +14,6 @@ export interface ConfdirWatchOptions {
   readonly onChange: () => void;
   /** Called at the earliest sign of each change, before anything has been read. `onChange` always follows. */
   readonly onNotice?: () => void;
-  /**
-   * Called once when watching fails, for example because of too many watches or missing permission. Until it works
-   * again, `onChange` is called periodically, whether or not anything has changed.
-   */
-  readonly onError: (message: string) => void;
 }
 
 export interface PathWatcher {
@@ -27,14 +21,8 @@ export interface PathWatcher {
   close(): Promise<void>;
 }
 
-/** Interval for checking the paths themselves. Mounting a file system over one of them causes no event. */
-const CHECK_MS = 60_000;
-/** The interval if there are no events at all: for a network mount, or below a directory that can't be watched. */
-const CHECK_WITHOUT_EVENTS_MS = 2_000;
-/**
- * Interval for rereading everything while watching fails, because changes inside files would go unnoticed.
- */
-const CHECK_WHILE_FAILING_MS = 30_000;
+/** Bounds for one tree. Its readers refuse more than 10,000 files, but skip some. */
+const MAX_ENTRIES = 20_000;
 const MAX_DEPTH = 32;
 
 /** Watches conf.d, templates, helpers and services. */
@@ -46,6 +34,9 @@ export function watchConfdir(confdir: string, options: ConfdirWatchOptions): Pro
 /**
  * Watches files, and directories with all of their contents. Links are followed, and missing paths may be created
  * later. Resolves once every later change will be reported.
+ *
+ * An event is only a hint that saves time. All files are also compared every few seconds, so a change is reported even if
+ * it causes no event, or nothing can be watched.
  */
 export async function watchPaths(
   paths: readonly string[],
@@ -61,63 +52,74 @@ class DebouncedWatcher implements PathWatcher {
   readonly #options: ConfdirWatchOptions;
   #watcher: FSWatcher | undefined;
   #pathEvents: PathEvents | undefined;
-  #isCheckQueued = false;
-  #states: readonly PathState[] = [];
-  #checkTimer: Timer | undefined;
+  #trees: Trees | undefined;
+  #compareTimer: Timer | undefined;
   readonly #debouncer: Debouncer;
-  #failing = false;
   /** Whether one of the paths was deleted, or the watcher failed, since the watcher was created. */
   #isWatchLost = false;
   #closed = false;
-  readonly #checkMutex = new Mutex();
+  readonly #mutex = new Mutex();
+  #isCompareQueued = false;
   /** Closing a file causes no event, although one that was refused because of its writer can be loaded then. */
   readonly #removeListener = completeFiles.onComplete(() => this.#changed());
+  /** The comparisons go on, and the next change brings a new watcher. */
+  readonly #onWatchFailed = (): void => {
+    this.#isWatchLost = true;
+  };
 
   constructor(paths: readonly string[], options: ConfdirWatchOptions) {
     this.#paths = paths;
     this.#options = options;
-    this.#debouncer = new Debouncer(options.clock, () => {
-      if (this.#isWatchLost && !this.#failing) this.#check();
-      options.onChange();
-    });
+    this.#debouncer = new Debouncer(options.clock, () => void this.#report());
   }
 
   open(): Promise<void> {
-    return this.#checkMutex.run(async () => {
-      this.#states = await this.#observePaths();
-      await this.#restartWatcher();
-      this.#scheduleCheck();
-    });
+    return this.#mutex.run(() => this.#observe());
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     this.#removeListener();
-    this.#checkTimer?.cancel();
+    this.#compareTimer?.cancel();
     this.#debouncer.cancel();
-    await this.#checkMutex.idle();
+    await this.#mutex.idle();
     this.#pathEvents?.close();
     await this.#watcher?.close();
   }
 
-  /** Returns the states of the paths, and causes a check when one of them may have changed. */
-  async #observePaths(): Promise<readonly PathState[]> {
-    const events = new PathEvents(this.#options.clock, () => this.#check());
+  /** The versions are renewed before the caller reads the files, so that a comparison finds only what it hasn't read. */
+  async #report(): Promise<void> {
+    await this.#mutex.run(() => this.#observe());
+    if (!this.#closed) this.#options.onChange();
+  }
+
+  async #observe(): Promise<void> {
+    if (this.#closed) return;
+    await this.#watchRoutes();
+    const before = this.#trees?.roots;
+    const trees = await observeTrees(this.#paths, this.#options.clock);
+    this.#trees = trees;
+    const present = this.#paths.filter((_path, index) => trees.roots[index] !== MISSING);
+    if (this.#isWatchLost || trees.roots.some((root, index) => root !== before?.[index]))
+      await this.#restartWatcher(present).catch(this.#onWatchFailed);
+    this.#scheduleCompare();
+  }
+
+  async #watchRoutes(): Promise<void> {
+    const events = new PathEvents(this.#options.clock, () => this.#compare(true));
     await Promise.all(this.#paths.map((path) => events.add(path)));
     this.#pathEvents?.close();
     this.#pathEvents = events;
-    // One at a time: a mount that hangs must not take all threads of the pool, which also syncs the WAL.
-    return await mapConcurrently(this.#paths, 1, statPath);
   }
 
   /** Creates a new watcher, because a watcher whose directory was replaced would keep watching the old one. */
-  async #restartWatcher(): Promise<void> {
+  async #restartWatcher(paths: string[]): Promise<void> {
     await this.#watcher?.close();
-    const present = this.#paths.filter((_path, index) => this.#states[index]?.identity !== MISSING);
     this.#watcher = undefined;
-    if (present.length === 0) return;
+    this.#isWatchLost = false;
+    if (paths.length === 0) return;
     const { watch } = await import('chokidar');
-    const watcher = watch(present, { ignoreInitial: true, ignorePermissionErrors: true, depth: MAX_DEPTH });
+    const watcher = watch(paths, { ignoreInitial: true, ignorePermissionErrors: true, depth: MAX_DEPTH });
     this.#watcher = watcher;
     watcher.on('all', (event, path) => {
       // A directory that is recreated immediately may even get the same inode, but the watch on it is lost anyway.
@@ -126,48 +128,32 @@ class DebouncedWatcher implements PathWatcher {
     });
     // The events above come only after the changed directory has been read.
     if (this.#options.onNotice !== undefined) watcher.on('raw', () => this.#changed());
-    watcher.on('error', (error) => this.#fail(messageOf(error)));
+    watcher.on('error', this.#onWatchFailed);
     await new Promise<void>((ready) => {
       watcher.once('ready', () => ready());
       watcher.once('error', () => ready());
     });
   }
 
-  #scheduleCheck(): void {
-    this.#checkTimer?.cancel();
-    if (this.#closed) return;
-    const usualMs = this.#pathEvents?.isComplete === true ? CHECK_MS : CHECK_WITHOUT_EVENTS_MS;
-    this.#checkTimer = this.#options.clock.schedule(this.#failing ? CHECK_WHILE_FAILING_MS : usualMs, () =>
-      this.#check(),
+  #scheduleCompare(): void {
+    this.#compareTimer?.cancel();
+    if (this.#closed || this.#trees === undefined) return;
+    this.#compareTimer = this.#options.clock.schedule(this.#trees.versions.intervalMs, () =>
+      this.#compare(false),
     );
   }
 
-  /** Checks the paths now, and then schedules the next check. If a check is in progress, another one follows it. */
-  #check(): void {
-    if (this.#isCheckQueued || this.#closed) return;
-    this.#isCheckQueued = true;
-    void this.#checkMutex.run(async () => {
-      this.#isCheckQueued = false;
-      this.#checkTimer?.cancel();
-      await this.#compare().catch((error: unknown) => this.#fail(messageOf(error)));
-      this.#scheduleCheck();
+  /** `hasNewRoute`: a directory or a link that leads to one of the paths has changed. */
+  #compare(hasNewRoute: boolean): void {
+    if (this.#isCompareQueued) return;
+    this.#isCompareQueued = true;
+    void this.#mutex.run(async () => {
+      this.#isCompareQueued = false;
+      if (this.#closed) return;
+      if (hasNewRoute) await this.#watchRoutes();
+      if (await this.#trees?.versions.hasChanged()) this.#changed();
+      else this.#scheduleCompare();
     });
-  }
-
-  async #compare(): Promise<void> {
-    const before = this.#states;
-    const states = await this.#observePaths();
-    if (this.#closed) return;
-    this.#states = states;
-    const replaced =
-      this.#isWatchLost || states.some(({ identity }, index) => identity !== before[index]?.identity);
-    if (!this.#isWatchLost) this.#failing = false;
-    this.#isWatchLost = false;
-    if (replaced) {
-      this.#changed();
-      await this.#restartWatcher();
-    }
-    if (replaced || states.some(({ version }, index) => version !== before[index]?.version)) this.#changed();
   }
 
   #changed(): void {
@@ -175,30 +161,35 @@ class DebouncedWatcher implements PathWatcher {
     this.#options.onNotice?.();
     this.#debouncer.notify();
   }
-
-  #fail(message: string): void {
-    // The next check creates a new watcher.
-    this.#isWatchLost = true;
-    if (this.#failing || this.#closed) return;
-    this.#failing = true;
-    this.#scheduleCheck();
-    this.#options.onError(`can't watch ${this.#paths.join(' and ')}: ${message}`);
-  }
 }
 
-/** Identifies the file or directory at a path, and its version. */
-interface PathState {
-  readonly identity: string;
-  readonly version: string;
+interface Trees {
+  /** Identifies the file or directory at each of the paths. */
+  readonly roots: readonly string[];
+  /** Of the paths and all that is below them, except in hidden directories, which nobody reads. */
+  readonly versions: PathVersions;
 }
 
 const MISSING = 'missing';
 
-async function statPath(path: string): Promise<PathState> {
-  try {
-    const { dev, ino, birthtimeMs, mtimeMs, size } = await stat(path);
-    return { identity: `${dev}:${ino}:${birthtimeMs}`, version: `${mtimeMs}:${size}` };
-  } catch {
-    return { identity: MISSING, version: '' };
+async function observeTrees(paths: readonly string[], clock: Clock): Promise<Trees> {
+  const versions = new PathVersions(clock);
+  const roots: string[] = [];
+  for (const root of paths) {
+    const limit = versions.size + MAX_ENTRIES;
+    // Links can form a cycle.
+    const visited = new Set<string>();
+    const visit = async (path: string, depth: number, isHidden: boolean): Promise<string> => {
+      const stats = await versions.add(path);
+      if (stats === undefined) return MISSING;
+      const identity = `${stats.dev}:${stats.ino}:${stats.birthtimeMs}`;
+      if (!stats.isDirectory() || isHidden || depth > MAX_DEPTH || visited.has(identity)) return identity;
+      visited.add(identity);
+      for (const name of await readdir(path).catch(() => []))
+        if (versions.size < limit) await visit(join(path, name), depth + 1, name.startsWith('.'));
+      return identity;
+    };
+    roots.push(await visit(root, 0, false));
   }
+  return { roots, versions };
 }

@@ -26,22 +26,19 @@ afterEach(async () => {
 });
 
 /**
- * Runs the debounce twice as fast, and never a periodic check, so that only events are reported. A quicker debounce would
+ * Runs the debounce twice as fast, and never a periodic comparison, so that only events are reported. A quicker debounce would
  * end within the 50 ms in which chokidar drops further changes of a file.
  */
 const quickClock = new QuickClock(2, QUIET_PERIOD_MS);
 
 async function start(clock: NodeClock = new NodeClock(), confdir = root): Promise<void> {
-  const errors: string[] = [];
   watching = await watchConfdir(confdir, {
     clock,
     onChange: () => {
       calls++;
       wake();
     },
-    onError: (message) => errors.push(message),
   });
-  expect(errors).toEqual([]);
 }
 
 /** Resolves when the callback has been called after `change`. */
