@@ -128,7 +128,8 @@ test.each(['yaml', 'json'] as const)('any keys are read back from %s exactly', a
     if (keys.size > 0) forms.add(flatBecause === undefined ? 'nested' : 'flat');
     const read = await parseKeysFile(text, { name: 'keys', isJson: language === 'json', strict });
     const nothingElse = { nulls: new Set(), converted: new Set(), ignored: undefined, isBlank: false };
-    expect(read).toEqual({ name: 'keys', keys, lists: expect.any(Map), ...nothingElse });
+    const emptyDirectories = keys.size === 0 ? [''] : [];
+    expect(read).toEqual({ name: 'keys', keys, lists: expect.any(Map), emptyDirectories, ...nothingElse });
   });
   await fc.assert(property, { numRuns: 1_000 });
   expect(forms.size).toBe(2);
