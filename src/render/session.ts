@@ -63,7 +63,7 @@ export interface SessionWaitOptions extends WaitOptions {
   readonly refreshes?: boolean;
 }
 
-export type SessionSettings = Omit<RendererSettings, 'isHook'>;
+export type SessionSettings = Omit<RendererSettings, 'hookId'>;
 
 /**
  * The top of a daemon's renderer. The session gives the configuration to the files (`renderer`) and to the hooks, and joins
@@ -85,7 +85,7 @@ export class RendererSession {
     this.#source = source;
     this.#deps = deps;
     this.#settings = settings;
-    this.renderer = new Renderer(source, deps, { ...settings, isHook: (name) => this.hooks.has(name) });
+    this.renderer = new Renderer(source, deps, { ...settings, hookId: (name) => this.hooks.idOf(name) });
     this.hooks = new HookSet({
       ...deps,
       source: this.renderer.source,

@@ -106,6 +106,13 @@ function readOnGap(
   return 'run';
 }
 
+/** Whether a command would take an unset variable for its key. One that asks for gaps is prepared for that. */
+export function needsKeyVariable(command: CommandSpec, { onGap }: Pick<Hook, 'onGap'>): boolean {
+  return (
+    onGap !== 'run' && wordsOf(command).some((word) => word === 'CONFETD_KEY' || word === 'ETCD_WATCH_KEY')
+  );
+}
+
 function wordsOf(command: CommandSpec): readonly string[] {
   return [command].flat().join(' ').split(/\W+/);
 }

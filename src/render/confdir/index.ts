@@ -20,7 +20,7 @@ export { draftOfResource, unknownDraft } from './draft.js';
 export { readExec } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
 export { isHelperFile } from './helper-files.js';
-export { CHANGE_VARIABLES, type ChangeVariable, isWebhook, parseHeader } from './hook.js';
+export { CHANGE_VARIABLES, type ChangeVariable, isWebhook, needsKeyVariable, parseHeader } from './hook.js';
 export { isNamed } from './hook-names.js';
 export { assumedConfigOf } from './instances.js';
 export { type KeyMatching, PREFIX_MODES } from './keys.js';

@@ -14,18 +14,18 @@ const CONCURRENCY = 16;
  */
 export class FileControls {
   readonly #parts: DaemonParts;
-  readonly #isHook: (name: string) => boolean;
+  readonly #hookId: (name: string) => string | undefined;
 
-  constructor(parts: DaemonParts, isHook: (name: string) => boolean = () => false) {
+  constructor(parts: DaemonParts, hookId: (name: string) => string | undefined = () => undefined) {
     this.#parts = parts;
-    this.#isHook = isHook;
+    this.#hookId = hookId;
   }
 
   /** Pauses for `forMs` milliseconds; 0 means until it is resumed. Survives restarts. If this fails, nothing is paused. */
   async pause(dest: string | undefined, forMs: number, by = ''): Promise<RenderPauseResponse> {
     const { controller, pauses, directory, options } = this.#parts;
     const files = this.#pausable(dest);
-    await pauses.pause(dest, forMs, by);
+    await pauses.pause(this.#pauseKey(dest), forMs, by);
     this.scheduleEndOfPause();
     controller.markDirty(files, { trigger: 'pause' });
     return { keptIn: (options.stateKind === 'default' && directory.path) || '' };
@@ -38,6 +38,7 @@ export class FileControls {
   async resume(dest: string | undefined): Promise<void> {
     const { pauses, controller } = this.#parts;
     const [file] = this.#pausable(dest);
+    const key = this.#pauseKey(dest);
     if (dest !== undefined && pauses.reason(dest)?.all)
       throw new ConfetdError(
         'failed_precondition',
@@ -52,9 +53,9 @@ export class FileControls {
       await file.record.save();
       if (!pauses.has(dest)) return;
     }
-    if (!pauses.has(dest))
+    if (!pauses.has(key))
       throw new ConfetdError('not_found', `${dest === undefined ? 'nothing is' : `${dest} is not`} paused`);
-    await pauses.resume(dest);
+    await pauses.resume(key);
     this.#onResumed();
   }
 
@@ -175,9 +176,14 @@ export class FileControls {
     this.#parts.progress.onPending();
   }
 
+  /** The name of a hook can change, so its pause is kept under its ID. */
+  #pauseKey(dest: string | undefined): string | undefined {
+    return dest === undefined ? undefined : (this.#hookId(dest) ?? dest);
+  }
+
   /** The files that a pause concerns, which are none if it is that of a hook. Fails with `not_found`. */
   #pausable(dest: string | undefined): readonly ManagedFile[] {
-    return dest !== undefined && this.#isHook(dest) ? [] : this.#filesOf(dest);
+    return dest !== undefined && this.#hookId(dest) !== undefined ? [] : this.#filesOf(dest);
   }
 
   #filesOf(dest: string | undefined): readonly ManagedFile[] {

@@ -29,7 +29,7 @@ export interface PausesDeps {
 /** The files and hooks that an operator has paused. Pauses survive restarts, since an incident may outlast one. */
 export class Pauses {
   readonly #deps: PausesDeps;
-  /** By the path of the file, or the name of the hook. The pause of everything has the key undefined. */
+  /** By the path of the file, or the ID of the hook. The pause of everything has the key undefined. */
   #pauses = new Map<string | undefined, Pause>();
   #onChange = (): void => {};
   readonly #saving = new Mutex();

@@ -3,7 +3,7 @@ import { messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
 import { hasPrivateKey, isSecretPair, shellOperand } from '../../lib/text/index.js';
-import { CHANGE_VARIABLES, type Hook, isWebhook } from '../confdir/index.js';
+import { CHANGE_VARIABLES, type Hook, isWebhook, needsKeyVariable } from '../confdir/index.js';
 import { explain } from '../model/index.js';
 import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.js';
 import { mayShareKeys } from './keys.js';
@@ -103,13 +103,17 @@ export class Executor {
   }
 
   async #runCommand(
-    { timeoutMs, batch }: Hook,
+    { timeoutMs, batch, onGap }: Hook,
     command: CommandSpec,
     input: HookInput,
     signal: AbortSignal,
   ): Promise<RunResult> {
     try {
       const env = batch ? batchEnvironment(input) : hookEnvironment(input);
+      if (env.CONFETD_KEY === undefined && needsKeyVariable(command, { onGap }))
+        return notStarted(
+          "the key has a NUL, isn't UTF-8 or is longer than 64 KiB, so CONFETD_KEY can't be set",
+        );
       const options = { timeoutMs, env: { ...UNSET, ...env }, input: toJsonLines(input), signal };
       const { ok, exit, output, durationMs } = await this.#deps.run(command, options);
       const isComplete = batch || (env.CONFETD_KEY !== undefined && env.CONFETD_VALUE !== undefined);

@@ -55,7 +55,7 @@ export function failureOf(
 
 export function exhaustionOf({ run, stuck, runs }: Extract<HookState, { is: 'Exhausted' }>): Reason {
   const { outcome: detail = '', output = '' } = run?.result ?? {};
-  return { code: 'HookRefused', ...stuck, detail: `${runs} attempts: ${detail}`, output };
+  return { code: 'HookRefused', ...stuck, runs, detail, output };
 }
 
 export function loopOf(key: string): HookLoop {

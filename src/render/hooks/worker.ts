@@ -281,7 +281,7 @@ export class HookWorker {
   refreshPause(): void {
     const { pauses, log } = this.#deps;
     const { name } = this.#hook;
-    const pause = pauses.reason(name);
+    const pause = pauses.reason(this.#id);
     if (isDeepStrictEqual(pause, this.#pause)) return;
     this.#pause = pause;
     if (pause !== undefined) log.warn({ hook: name }, explain(pause, situationOf(name)));

@@ -28,6 +28,7 @@ ${['host', 'cluster']
 [[hook]]
 keys = ["/services", "/counter"]
 command = "sh /home/hook ${once}"
+on_gap = "run"
 once = "${once}"`,
   )
   .join('\n')}`;

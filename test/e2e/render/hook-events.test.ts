@@ -118,7 +118,7 @@ test('a truncated file blocks a hook, also after a restart, until it has a key a
   writeFiles(cwd, { 'keys.yaml': 'app: {d: four}' });
   await eventually(() => expect(events()).toMatchObject([{ key: '/app/c' }, { key: '/app/d' }]));
   expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
-  expect((await daemon.confetctl('status', '--local')).stdout).toContain('CONFETD_GAP=blocked');
+  expect((await daemon.confetctl('status', '--local')).stdout).toContain('because it was blocked');
 
   writeFiles(cwd, { 'keys.yaml': '' });
   await blocked('(1 missing)');

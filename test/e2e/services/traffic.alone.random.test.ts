@@ -157,7 +157,10 @@ describe.skipIf(!peers('nginx', 'haproxy'))('three hosts with nginx and HAProxy 
     });
     // A new hook starts at the present, so the first change must wait for it.
     for (const { dataDir } of cluster.members)
-      await waitForFile(join(dataDir, 'render/hooks.json'), (text) => JSON.parse(text).hooks.length === 2);
+      await waitForFile(
+        join(dataDir, 'render/hooks.json'),
+        (text) => text.match(/"checkpoint"/g)?.length === 2,
+      );
     await put('/web/always', always);
     for (const key of ['/nginx', '/haproxy']) await put(key, '');
     for (const half of ['crt', 'key'] as const) await putHalf(half, pair);

@@ -118,7 +118,7 @@ test.each(archivesOf('blocked'))('the host in %s stays blocked until its keys ar
   expect(await daemon.confetctl('wait', '--local')).toMatchObject({ code: 0 });
   expect(read(cwd, 'app.conf')).toBe('port 80\n');
   expect(
-    warningsOf(daemon.process).filter((line) => !/was restored|CONFETD_GAP=replaced/.test(line)),
+    warningsOf(daemon.process).filter((line) => !/was restored|may have missed changes/.test(line)),
   ).toEqual([]);
 });
 

@@ -66,6 +66,42 @@ async function shutDownDuringLoad() {
   return { session, waited };
 }
 
+describe('a pause stays with its hook', () => {
+  const at = (number: number, key: string, more: Partial<Hook> = {}) =>
+    hook(`h#${number}`, [key], { target: key, ...more });
+  const pausedIn = ({ hooks }: RendererSession) =>
+    hooks.reports().flatMap(({ hook, state }) => (state.is === 'Paused' ? hook.name : []));
+
+  test.each([false, true])(
+    'if one is inserted above it, or it gains a name (source reached: %s)',
+    async (isUp) => {
+      const rig = new Rig({ source: sourceOf({}) });
+      let hooks = [at(1, '/a')];
+      const start = async () => {
+        const started = await startSession(rig, async () => ({ hooks }));
+        await settle(rig);
+        if (isUp) rig.source.sendSnapshot();
+        await settle(rig);
+        return started;
+      };
+      const first = await start();
+      await first.renderer.controls.pause('h#1', 0);
+      hooks = [at(1, '/b'), at(2, '/a')];
+      await first.reload();
+      await settle(rig);
+      expect(pausedIn(first)).toEqual(['h#2']);
+      await expect(first.renderer.controls.resume('h#1')).rejects.toThrow('h#1 is not paused');
+      await first.shutdown(0);
+
+      hooks = [at(1, '/c'), at(2, '/b'), at(3, '/a', { name: 'purge' })];
+      const second = await start();
+      expect(pausedIn(second)).toEqual(['purge']);
+      await second.renderer.controls.resume('purge');
+      expect(pausedIn(second)).toEqual([]);
+    },
+  );
+});
+
 test('no hook starts after a shutdown', async () => {
   const { session } = await shutDownDuringLoad();
   expect(session.hooks.reports()).toEqual([]);

@@ -60,3 +60,16 @@ test.each([
 ])('the settings %j mean %s', (settings, onGap) => {
   expect(parsedHook(settings)).toMatchObject({ onGap });
 });
+
+test.each([
+  ['rm $CONFETD_KEY', 'warn', 'Failed', 0],
+  ['rm $ETCD_WATCH_KEY', 'skip', 'Failed', 0],
+  ['rm $CONFETD_KEY', 'run', 'Idle', 1],
+  ['cat', 'warn', 'Idle', 1],
+] as const)('a key that fits into no variable, for %j with %s', async (target, onGap, state, runs) => {
+  const source = new HistorySource();
+  const host = await new Host(source).set({ ...single(onGap), target });
+  await source.put('/a/\0');
+  await source.clock.advance(500);
+  expect([host.state, host.attempts.length]).toEqual([state, runs]);
+});
