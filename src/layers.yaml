@@ -88,7 +88,7 @@ layers:
     - daemon/
     - wiring.ts
     - status/
-    - reconcile/ hooks/
+    - reconcile/ hooks/ releases/
     - desired/
     - disk/
     - model/
@@ -153,12 +153,13 @@ only:
   store/v2/: store/auth/ store/lease/ store/mvcc/ proto/
 
   render/: render/daemon/ render/status/ render/reconcile/ render/hooks/ render/desired/ render/disk/ render/model/
-    render/confdir/ templates/ render/guards/ services/ backends/ success/ proto/
+    render/releases/ render/confdir/ templates/ render/guards/ services/ backends/ success/ proto/
   render/preview/: render/status/ render/reconcile/ render/desired/ render/disk/ render/model/ render/confdir/
     templates/ services/ backends/ success/ proto/
   render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/confdir/ render/guards/
     services/ backends/ proto/
   render/reconcile/: render/ services/ templates/ backends/ proto/
+  render/releases/: render/desired/ render/disk/ render/model/ render/confdir/
   render/hooks/: render/model/ render/confdir/ render/guards/ backends/
   render/desired/: render/ services/ templates/ backends/ proto/
   render/disk/: render/model/ render/confdir/ services/

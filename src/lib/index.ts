@@ -123,7 +123,13 @@ export {
   SOURCE_FILE,
   storeOrigin,
 } from './store-history.js';
-export { refuseNewerFormat, STATE_FILE_VERSIONS, type StateFileName, versionOf } from './stored-formats.js';
+export {
+  LAST_RUN_FILE,
+  refuseNewerFormat,
+  STATE_FILE_VERSIONS,
+  type StateFileName,
+  versionOf,
+} from './stored-formats.js';
 export type { Thenable } from './thenable.js';
 export { startThreadPool, threadsForFiles } from './thread-pool.js';
 export { isTlsUrl, parseUnixUrl } from './unix-url.js';

@@ -2,6 +2,9 @@ import { ConfetdError } from './errors.js';
 import { HOOKS_FILE, SOURCE_FILE } from './store-history.js';
 import { fieldsOf } from './text/json.js';
 
+/** Says where the last run with a state directory has found its configuration. */
+export const LAST_RUN_FILE = 'last-run';
+
 /**
  * The newest version that this release reads of each JSON file with a fixed name in the state directory. Records and
  * journals have other names, and are checked when they are read.
@@ -13,6 +16,7 @@ export const STATE_FILE_VERSIONS = {
   pauses: 1,
   'retained-keys': 1,
   [SOURCE_FILE]: 1,
+  [LAST_RUN_FILE]: 1,
 } as const;
 
 export type StateFileName = keyof typeof STATE_FILE_VERSIONS;

@@ -20,6 +20,7 @@
  * - `status/` listens, and answers those who ask: the status, waits, the log and metrics.
  * - `hooks/` runs commands when keys change.
  * - `reconcile/` brings files and services up to date.
+ * - `releases/` keeps the state valid when the confdir moves to the directory of its next release.
  * - `desired/` finds out what each file should be, and whether it may be replaced.
  * - `disk/` reads and replaces destinations, and keeps the state directory.
  * - `model/` has the records, the reasons, and the rules for reloads and statuses. It does no I/O.
@@ -48,7 +49,15 @@ export {
   NodeRenderFiles,
   WORLD_READABLE,
 } from './disk/index.js';
-export type { Activity, RenderEvent, RenderOptions, RolloutStop, StateKind } from './model/index.js';
+export type {
+  Activity,
+  Release,
+  RenderEvent,
+  RenderOptions,
+  RolloutStop,
+  RunPlace,
+  StateKind,
+} from './model/index.js';
 export { describeReason, nextSteps } from './model/index.js';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.js';
 export type {
@@ -59,6 +68,7 @@ export type {
   SlotOutcome,
   SlotRequest,
 } from './reconcile/index.js';
+export { destinationOf, movedPath, parseLastRun, recordedFiles, type StateReader } from './releases/index.js';
 export { RendererSession, type SessionDeps, type SessionWaitOptions } from './session.js';
 export {
   type DrainQuery,

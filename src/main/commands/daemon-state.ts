@@ -1,21 +1,21 @@
 import { accessSync, constants } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { type DaemonFlags, dataDirectory, namedStateDirectory, usesBackend } from '../../config/index.js';
-import { defaultStateDirectory } from '../state-directory.js';
+import { findDefaultDirectory } from '../state-directory/index.js';
 
 /** The directories that the systemd units in packaging/ use. */
 const SYSTEM_CONFDIRS = ['/etc/confetd', '/etc/confd'];
 const SYSTEM_STATE_DIRECTORY = '/var/lib/confetd-render';
 
 /** The state directory of a daemon with these settings; undefined if there is none that this account can read. */
-export function findDaemonState(flags: DaemonFlags): string | undefined {
+export async function findDaemonState(flags: DaemonFlags): Promise<string | undefined> {
   if (flags['state-dir'] !== '') return namedStateDirectory(flags);
   if (flags.onetime) return undefined;
   const mayReadMember = (['embedded', 'etcd', 'etcdv3'] as const).some((name) => usesBackend(flags, name));
   return [
     ...(SYSTEM_CONFDIRS.includes(resolve(flags.confdir)) ? [SYSTEM_STATE_DIRECTORY] : []),
     ...(mayReadMember ? [join(dataDirectory(flags), 'render')] : []),
-    defaultStateDirectory(flags, process.env),
+    (await findDefaultDirectory(flags, process.env))?.path,
   ].find((directory) => directory !== undefined && isReadable(directory));
 }
 

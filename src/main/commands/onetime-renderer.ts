@@ -8,6 +8,7 @@ import type { RenderDeps } from '../../render/index.js';
 import { fileDeps } from '../adapters/file-deps.js';
 
 export { renderOnce, terminal } from '../../render/index.js';
+export { chooseStateDirectory } from '../state-directory/index.js';
 
 /** Loads the code that reloads services, a fifth of the renderer, only if a resource has a service. */
 export async function depsFor(

@@ -20,7 +20,6 @@ import {
   type Resource,
 } from '../../render/confdir/index.js';
 import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
-import { chooseStateDirectory } from '../state-directory.js';
 import { execAtExit } from './exec.js';
 import { commandLog, withRevealBeforeCommand } from './log.js';
 import type { openRollouts } from './onetime-rollouts.js';
@@ -70,7 +69,7 @@ async function renderAll(config: Config): Promise<number> {
   try {
     progress.loading(spec);
     const prefetched = prefetch(source, configuration, abort.signal, () => timeout.start());
-    const { renderOnce, depsFor, terminal } = await import('./onetime-renderer.js');
+    const { renderOnce, chooseStateDirectory, depsFor, terminal } = await import('./onetime-renderer.js');
     const store = storeOf(spec);
     if (store.type === 'etcdv3' && configuration.resources.some(({ rollout }) => rollout !== undefined))
       rollouts = await (await import('./onetime-rollouts.js')).openRollouts(store, clock, log);
@@ -78,13 +77,14 @@ async function renderAll(config: Config): Promise<number> {
       ...(await depsFor(configuration.resources, config.command, clock, log)),
       slots: rollouts?.slots,
     };
-    const state = chooseStateDirectory(flags, process.env);
+    const state = await chooseStateDirectory(flags, process.env, clock);
     const settings: OnceSettings = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: state.path,
       options: {
         ...renderOptions(flags),
         stateKind: state.kind,
+        release: state.release,
         diffs: isTerminal,
         diffContext: flags['diff-context'],
         startsCommand: hasCommand,

@@ -180,7 +180,7 @@ export async function runRender(
   const { strict } = flags;
   const readsLatest = mock.length === 0 && revision === 0 && between === undefined;
   // The renderer's saved state describes conf.d with the latest keys only.
-  const daemonState = !isFromArguments && readsLatest ? findDaemonState(flags) : undefined;
+  const daemonState = !isFromArguments && readsLatest ? await findDaemonState(flags) : undefined;
   // A state that the user hasn't named only shows lost keys, so that a paused or edited file still gets its diff.
   const namedState = flags['state-dir'] === '' ? undefined : daemonState;
   const requestFor = (

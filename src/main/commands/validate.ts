@@ -94,13 +94,13 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   }
 
   const checkBackend = (resources: readonly Resource[]) =>
-    withBackend((source, load, signal) => {
-      const stateDirectory = findDaemonState(flags);
+    withBackend(async (source, load, signal) => {
+      const stateDirectory = await findDaemonState(flags);
       const previewer =
         stateDirectory === undefined
           ? undefined
           : new Previewer({ deps, confdir, stateDirectory, source, strict: false, signal });
-      return checkBackendKeys({ load }, resources, previewer, signal);
+      return await checkBackendKeys({ load }, resources, previewer, signal);
     });
 
   /** `path` names the files of --mock; undefined for the backend. */

@@ -18,7 +18,7 @@ import { withTimeout } from '../../lib/io/index.js';
 import { usesColor } from '../../lib/text/index.js';
 import { type RenderEvent, terminal } from '../../render/index.js';
 import { clusterPosition, memberPosition, newestClusterRevision } from '../adapters/store-position.js';
-import { chooseStateDirectory } from '../state-directory.js';
+import { chooseStateDirectory } from '../state-directory/index.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { CommandSignals } from './command-signals.js';
 import type { DaemonContext } from './context.js';
@@ -45,6 +45,7 @@ export async function createRenderer(
   const { config, flags, clock, log, lifecycle, isInteractive, progress, unit } = context;
   const { member } = server;
   const { exec } = config;
+  const state = await chooseStateDirectory(server.rendererFlags, process.env, clock, server.dataDirectory);
   const supervised =
     exec && signals && (await createSupervisor(exec, signals, () => renderer.endOfReloads(), context));
   const source = storeOf(sourceSpec(server.rendererFlags));
@@ -85,7 +86,7 @@ export async function createRenderer(
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
-    state: chooseStateDirectory(server.rendererFlags, process.env, server.dataDirectory),
+    state,
     installationId:
       source.type === 'embedded' && member ? installationIdOf(member.identity, flags) : undefined,
     feed: server.feed,

@@ -29,5 +29,5 @@ export {
   tryReadDestination,
 } from './observe.js';
 export { type ReadonlyRecord, Records, StoredRecord } from './records.js';
-export { StateDirectory } from './state-directory.js';
+export { isNameOfId, nameOf, StateDirectory } from './state-directory.js';
 export { isWorldReadable, OTHERS_READ, WORLD_READABLE } from './world-readable.js';

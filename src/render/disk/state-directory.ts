@@ -19,10 +19,13 @@ export class StateDirectory {
   readonly path: string | undefined;
   readonly #files: RenderFiles;
   readonly #log: Log;
+  readonly #prepare: (() => Promise<void>) | undefined;
   /** Shared by all writes that found the directory missing. */
   #recreating: Promise<void> | undefined;
 
-  constructor(files: RenderFiles, path: string | undefined, log: Log) {
+  /** `prepare` runs at the end of {@link open}, before anybody else reads the directory. */
+  constructor(files: RenderFiles, path: string | undefined, log: Log, prepare?: () => Promise<void>) {
+    this.#prepare = prepare;
     this.#files = files;
     this.path = path;
     this.#log = log;
@@ -44,6 +47,7 @@ export class StateDirectory {
     await locks.lockStateDirectory(path);
     await this.refuseNewerFiles();
     for (const name of await this.list('.tmp')) await this.remove(name);
+    await this.#prepare?.();
   }
 
   /** Fails with `data_dir` if a newer release has written one of the files with a fixed name. */

@@ -1,8 +1,31 @@
+import type { LoadOptions } from '../confdir/index.js';
+
 /**
  * Where the state directory comes from. `named`: from --state-dir, a data directory or systemd. `default`: confetd has
  * chosen it, so a new container starts without it. `none`: the user has opted out. `unavailable`: no place is writable.
  */
 export type StateKind = 'named' | 'default' | 'none' | 'unavailable';
+
+/** Where a run has found its configuration. */
+export interface RunPlace {
+  /** Both are real paths, without links. */
+  readonly confdir: string;
+  readonly cwd: string;
+  /** The paths that lead to the confdir through a link, such as /srv/current. */
+  readonly aliases: readonly string[];
+  /** The kinds of backend, and the prefix. */
+  readonly source: string;
+}
+
+/** What a run needs to continue with the state of an earlier release of its confdir: see `releases/`. */
+export interface Release {
+  readonly place: RunPlace;
+  /** The last run, for a state directory that doesn't name it. */
+  readonly previous?: RunPlace | undefined;
+  /** The absolute paths of the files and directories of keys. */
+  readonly keyPaths: readonly string[];
+  readonly loadOptions: LoadOptions;
+}
 
 /** Settings from the command line that apply to all files. */
 export interface RenderOptions {
@@ -23,6 +46,7 @@ export interface RenderOptions {
   readonly startsCommand: boolean;
   /** Undefined in a preview, and in the library. */
   readonly stateKind?: StateKind;
+  readonly release?: Release | undefined;
   /** The host comes and goes, and its services start after confetd and stop before it. The log doesn't warn about that. */
   readonly isEphemeral?: boolean;
   /** For the commands that are suggested to an operator: see `Situation`. */

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readConfig } from '../../../src/config/config.js';
-import { chooseStateDirectory, defaultStateDirectory } from '../../../src/main/state-directory.js';
+import { chooseStateDirectory } from '../../../src/main/state-directory/index.js';
+import { defaultStateDirectory } from '../../../src/main/state-directory/name.js';
 
 function flagsOf(args: string) {
   const config = readConfig(args.split(' '), {});
@@ -44,14 +45,22 @@ describe('chooseStateDirectory', () => {
   function setUp() {
     const home = mkdtempSync(join(tmpdir(), 'confetd-test-'));
     onTestFinished(() => rmSync(home, { recursive: true }));
-    const choose = (args: string, dataDirectory?: string) =>
-      chooseStateDirectory(flagsOf(args), { CONFETD_STATE_HOME: join(home, 'state') }, dataDirectory);
+    const env = { CONFETD_STATE_HOME: join(home, 'state') };
+    const choose = async (args: string, dataDirectory?: string) => {
+      const { kind, path } = await chooseStateDirectory(
+        flagsOf(args),
+        env,
+        { wallMs: Date.now },
+        dataDirectory,
+      );
+      return { kind, path };
+    };
     return { home, choose };
   }
 
-  it('creates a private default', () => {
+  it('creates a private default', async () => {
     const { home, choose } = setUp();
-    const { kind, path = '' } = choose(`--backend env --confdir ${home}`);
+    const { kind, path = '' } = await choose(`--backend env --confdir ${home}`);
     expect([kind, dirname(path), statSync(path).mode & 0o777]).toEqual([
       'default',
       join(home, 'state'),
@@ -59,18 +68,18 @@ describe('chooseStateDirectory', () => {
     ]);
   });
 
-  it('creates none for a named directory, a member, `none`, or a missing confdir', () => {
+  it('creates none for a named directory, a member, `none`, or a missing confdir', async () => {
     const { home, choose } = setUp();
-    expect(choose(`--confdir ${home} --state-dir /s`, '/d')).toEqual({ kind: 'named', path: '/s' });
-    expect(choose(`--confdir ${home}`, '/d')).toEqual({ kind: 'named', path: '/d/render' });
-    expect(choose(`--confdir ${home} --state-dir none`, '/d')).toEqual({ kind: 'none' });
-    expect(choose(`--backend env --confdir ${home}/missing`)).toEqual({ kind: 'unavailable' });
+    expect(await choose(`--confdir ${home} --state-dir /s`, '/d')).toEqual({ kind: 'named', path: '/s' });
+    expect(await choose(`--confdir ${home}`, '/d')).toEqual({ kind: 'named', path: '/d/render' });
+    expect(await choose(`--confdir ${home} --state-dir none`, '/d')).toEqual({ kind: 'none' });
+    expect(await choose(`--backend env --confdir ${home}/missing`)).toEqual({ kind: 'unavailable' });
     expect(readdirSync(home)).toEqual([]);
   });
 
-  it("goes on without one that can't be created", () => {
+  it("goes on without one that can't be created", async () => {
     const { home, choose } = setUp();
     writeFileSync(join(home, 'state'), '');
-    expect(choose(`--backend env --confdir ${home}`)).toEqual({ kind: 'unavailable' });
+    expect(await choose(`--backend env --confdir ${home}`)).toEqual({ kind: 'unavailable' });
   });
 });

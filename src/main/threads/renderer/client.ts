@@ -27,7 +27,7 @@ import type { ExecSettings } from '../../../services/index.js';
 import { CurrentTemplate } from '../../../templates/index.js';
 import { startThread } from '../../adapters/start-thread.js';
 import { renderThreadOptions } from '../../adapters/thread-limits.js';
-import type { StateChoice } from '../../state-directory.js';
+import type { StateChoice } from '../../state-directory/index.js';
 import { PreviewClient } from '../preview/client.js';
 import type { RendererMethods, RendererSettings } from '../renderer-protocol.js';
 import type { WorkerHandle } from '../rpc.js';
@@ -366,6 +366,7 @@ export class RendererClient implements RenderControl {
         ...renderOptions(flags),
         storeFlags: storeFlags(flags),
         stateKind: state.kind,
+        release: state.release,
         diffs,
         startsCommand: exec !== undefined,
         installationId: this.#options.installationId,

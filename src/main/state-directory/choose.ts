@@ -1,0 +1,78 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { confdirOptions, type DaemonFlags, namedStateDirectory } from '../../config/index.js';
+import type { StateFileName } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { Release, StateKind } from '../../render/index.js';
+import { findDefaultDirectory } from './find.js';
+import type { Environment } from './name.js';
+import { placeOf } from './place.js';
+import { removeUnusedDirectories } from './remove-unused.js';
+
+/** Room for the record and the journal of a small change. */
+const MIN_FREE_BYTES = 32 * 1024;
+
+export interface StateChoice {
+  readonly kind: StateKind;
+  /** Both are undefined if nothing outlives the process. */
+  readonly path?: string | undefined;
+  readonly release?: Release;
+}
+
+/**
+ * The state directory of a run that changes files. Creates the default one, to learn whether it is writable, and removes
+ * obsolete ones beside it. `dataDirectory` is that of a member, or of a proxy that has one.
+ */
+export async function chooseStateDirectory(
+  flags: DaemonFlags,
+  env: Environment,
+  clock: Pick<Clock, 'wallMs'>,
+  dataDirectory?: string,
+): Promise<StateChoice> {
+  if (flags['state-dir'] === 'none') return { kind: 'none' };
+  const place = placeOf(flags, env);
+  const keyPaths = flags.layers
+    .flatMap(({ backend, location, file }) => (backend === 'directory' ? location : file))
+    .map((path) => resolve(path));
+  const release = { place, keyPaths, loadOptions: confdirOptions(flags) };
+  const named = namedStateDirectory(flags) ?? (dataDirectory && join(dataDirectory, 'render'));
+  if (named !== undefined) return { kind: 'named', path: named, release };
+  const found = existsSync(flags.confdir) ? await findDefaultDirectory(flags, env, place) : undefined;
+  if (found === undefined || !makePrivateDirectory(found.path)) return { kind: 'unavailable' };
+  const { path, previous } = found;
+  await removeUnusedDirectories(dirname(path), clock.wallMs());
+  return { kind: 'default', path, release: { ...release, previous } };
+}
+
+/** False if the directory is another account's, which could plant commands in it, or is read-only or full. */
+function makePrivateDirectory(path: string): boolean {
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    return lstatSync(path).uid === process.geteuid?.() && (isWritable(path) || protectsFiles(path));
+  } catch {
+    return false;
+  }
+}
+
+/** Only a write shows a full disk or a quota. Opening a state directory removes what a crash leaves of the attempt. */
+function isWritable(directory: string): boolean {
+  const path = join(directory, `${randomUUID()}.tmp`);
+  try {
+    writeFileSync(path, Buffer.alloc(MIN_FREE_BYTES), { flag: 'wx', mode: 0o600 });
+    return true;
+  } catch {
+    return false;
+  } finally {
+    if (existsSync(path)) rmSync(path, { force: true });
+  }
+}
+
+/** Whether the directory has a pause or an emergency edit, whose file a run without the directory would overwrite. */
+function protectsFiles(directory: string): boolean {
+  return readdirSync(directory).some(
+    (name) =>
+      name === ('pauses' satisfies StateFileName) ||
+      (name.endsWith('.json') && readFileSync(join(directory, name)).includes('"keptEdit":')),
+  );
+}
