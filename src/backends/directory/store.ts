@@ -1,8 +1,8 @@
 import { statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { Debouncer, watchEntry } from '../../lib/fs/index.js';
+import { Debouncer, PathVersions, watchEntry } from '../../lib/fs/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import type { Clock, Timer } from '../../lib/io/index.js';
 import { printableLine } from '../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
 import type { KeyStore, Listing, RelistOptions } from '../relisting.js';
@@ -34,12 +34,16 @@ export class DirectoryStore implements KeyStore {
     if (watch !== undefined) this.#watches.add(watch);
     try {
       // Another directory at this path, such as an empty mount point, doesn't show that keys were deleted.
-      const { dev, ino } = statSync(root);
+      const stats = statSync(root);
+      const { dev, ino } = stats;
+      watch?.versions.set(root, stats);
       const keys = await readDirectory(root, {
         isWanted: (key) => inSubtrees(subtrees, key) || subtrees.some((one) => one.startsWith(`${key}/`)),
         onDirectory: (handle, isRead) => watch?.add(handle, isRead),
+        onEntry: (path, found) => watch?.versions.set(path, found),
         signal,
       });
+      watch?.compareLater();
       return {
         keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
         description: root,
@@ -64,31 +68,56 @@ export class DirectoryStore implements KeyStore {
   }
 }
 
-/** Watches the directories of one listing. A recursive watcher would follow links that the listing has refused. */
+/**
+ * Watches the directories of one listing. A recursive watcher would follow links that the listing has refused. Events only
+ * save time: what was read is also compared every few seconds.
+ */
 class Watch {
   /** Notified at the end of each burst of changes. */
   readonly changes = new ChangeSignal();
+  readonly versions: PathVersions;
+  readonly #clock: Clock;
   readonly #debouncer: Debouncer;
   readonly #watchers: { close(): void }[] = [];
+  #compareTimer: Timer | undefined;
+  #isClosed = false;
 
   constructor(root: string, clock: Clock) {
+    this.versions = new PathVersions(clock);
+    this.#clock = clock;
     this.#debouncer = new Debouncer(clock, () => this.changes.notify());
     try {
       this.#watchers.push(watchEntry(dirname(root), basename(root), clock, () => this.#debouncer.notify()));
     } catch {
-      // The parent needn't be readable. A root that is replaced is then noticed at the next interval.
+      // The parent needn't be readable.
     }
   }
 
   /** Watches which entries a directory has, and the contents of those that are read. */
   add(directory: string, isRead: (name: string) => boolean): void {
-    const watcher = watch(directory, (event, name) => {
-      if (event === 'rename' || name === null || isRead(name)) this.#debouncer.notify();
-    });
-    this.#watchers.push(watcher.on('error', (error) => this.changes.fail(error)));
+    try {
+      const watcher = watch(directory, (event, name) => {
+        if (event === 'rename' || name === null || isRead(name)) this.#debouncer.notify();
+      });
+      this.#watchers.push(watcher.on('error', () => this.#debouncer.notify()));
+    } catch {
+      // The account may have no inotify watch left.
+    }
+  }
+
+  compareLater(): void {
+    if (this.#isClosed) return;
+    this.#compareTimer = this.#clock.schedule(this.versions.intervalMs, () => void this.#compare());
+  }
+
+  async #compare(): Promise<void> {
+    if (!(await this.versions.hasChanged())) this.compareLater();
+    else if (!this.#isClosed) this.#debouncer.notify();
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.#compareTimer?.cancel();
     for (const watcher of this.#watchers) watcher.close();
     this.#debouncer.cancel();
   }
@@ -97,7 +126,6 @@ class Watch {
 const ADVICE: Readonly<Record<string, string>> = {
   ENOENT: 'create it, or correct --backend',
   ENOTDIR: 'for a file of YAML or JSON, use --backend file',
-  ENOSPC: 'raise fs.inotify.max_user_watches, or use --watch=false',
 };
 
 /** Other accounts may choose the names of files, which must not add lines to a log. */

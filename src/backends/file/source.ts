@@ -25,7 +25,7 @@ export interface FileSpec {
  */
 export type WatchPaths = (
   paths: readonly string[],
-  listener: { readonly onChange: () => void; readonly onError: (message: string) => void },
+  listener: { readonly onChange: () => void },
 ) => Promise<{ close(): Promise<void> }>;
 
 interface FileSubscriber {
@@ -137,16 +137,11 @@ export class FileSource implements Source {
   }
 
   async #startWatching(): Promise<{ close(): Promise<void> }> {
-    const onError = (message: string): void => {
-      for (const subscriber of this.#subscribers) reportOutage(subscriber, message);
-    };
     try {
-      return await this.#watch([...this.#paths, ...this.#above], {
-        onChange: () => void this.#refresh(),
-        onError,
-      });
+      return await this.#watch([...this.#paths, ...this.#above], { onChange: () => void this.#refresh() });
     } catch (error) {
-      onError(`can't watch ${this.#paths.join(', ')}: ${String(error)}`);
+      const message = `can't watch ${this.#paths.join(', ')}: ${String(error)}`;
+      for (const subscriber of this.#subscribers) reportOutage(subscriber, message);
       return { close: () => Promise.resolve() };
     }
   }
@@ -237,7 +232,7 @@ function compileFilter(pattern: string): Glob {
   }
 }
 
-/** Also reports a possible change at every interval, because a watcher misses some, such as a switched link's. */
+/** Also reports a possible change at every interval, because a read can fail, or give other keys, while no file changes. */
 export function watchAndPoll(watch: WatchPaths, clock: Clock, intervalMs: number): WatchPaths {
   return async (paths, listener) => {
     const watcher = await watch(paths, listener);

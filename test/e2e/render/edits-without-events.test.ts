@@ -11,6 +11,8 @@ const resource = (src: string): string => `[template]\nsrc = "${src}"\ndest = "o
 test.skipIf(!canRunContainers()).each([
   ['file', 100, 'keys.yaml', 'a: '],
   ['file', 0, 'keys.yaml', 'a: '],
+  ['directory', 100, 'a', ''],
+  ['directory', 0, 'a', ''],
 ])(
   'mounted files are followed, with the backend %s and %i inotify watches',
   { timeout: 60_000 },
