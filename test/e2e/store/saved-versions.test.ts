@@ -1,5 +1,5 @@
 // Every later version must open the directories of a released one: see test/support/fixtures/versions/README.md.
-import { existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
@@ -123,19 +123,23 @@ test.each(archivesOf('blocked'))('the host in %s stays blocked until its keys ar
 });
 
 describe.each(archivesOf('default'))('the default state directory in %s', (name) => {
-  test.each([FIRST_RELEASE])("keeps records, a pause and a hook's progress for %s", async (confdir) => {
-    const cwd = unpack(name);
-    adoptDefaultDirectory(cwd);
-    const store = await startSingle(cwd, ['--no-render']);
-    const host = spawnHost(cwd, store, CHECKOUT, confdir);
-    const what = (): string => host.output;
-    await waitForFile(join(cwd, 'app.conf'), (text) => text === 'port 8080\n', { what });
-    await eventually(() => ctl(store, 'put --wait /events/new 1'), { what });
-    expect(read(cwd, 'hook.log')).toMatch(/^\/events\/missed\n(\/events\/new\n)+$/);
-    await eventually(() => expect(existsSync(join(cwd, 'bob.conf'))).toBe(false), { what });
-    expect([read(cwd, 'alice.conf'), read(cwd, 'paused.conf')]).toEqual(['user alice\n', 'port 80\n']);
-    expect(warningsOf(host).filter((line) => !line.includes('paused by'))).toEqual([]);
-  });
+  test.each([FIRST_RELEASE, 'releases/2'])(
+    "keeps records, a pause and a hook's progress for %s",
+    async (confdir) => {
+      const cwd = unpack(name);
+      adoptDefaultDirectory(cwd);
+      cpSync(join(cwd, FIRST_RELEASE), join(cwd, 'releases/2'), { recursive: true });
+      const store = await startSingle(cwd, ['--no-render']);
+      const host = spawnHost(cwd, store, CHECKOUT, confdir);
+      const what = (): string => host.output;
+      await waitForFile(join(cwd, 'app.conf'), (text) => text === 'port 8080\n', { what });
+      await eventually(() => ctl(store, 'put --wait /events/new 1'), { what });
+      expect(read(cwd, 'hook.log')).toMatch(/^\/events\/missed\n(\/events\/new\n)+$/);
+      await eventually(() => expect(existsSync(join(cwd, 'bob.conf'))).toBe(false), { what });
+      expect([read(cwd, 'alice.conf'), read(cwd, 'paused.conf')]).toEqual(['user alice\n', 'port 80\n']);
+      expect(warningsOf(host).filter((line) => !line.includes('paused by'))).toEqual([]);
+    },
+  );
 });
 
 /** Compares a store with `keys.json`, the list of all keys that the saved build has printed, and with what it lacks. */
