@@ -7,12 +7,14 @@ import { inSubtrees } from './subtree.js';
  */
 export class LocalRevisions {
   readonly #origin: string;
+  readonly #filter: string | undefined;
   #pairs: ReadonlyMap<string, Pair> = new Map();
   #revision = 0;
 
-  /** `origin` identifies the store in snapshots. */
-  constructor(origin: string) {
+  /** `origin` and `filter` identify the store in snapshots. */
+  constructor(origin: string, filter?: string) {
     this.#origin = origin;
+    this.#filter = filter;
   }
 
   /** The current revision; 0 before the first `update`. */
@@ -48,7 +50,8 @@ export class LocalRevisions {
   snapshot(subtrees?: readonly Subtree[]): Snapshot {
     const all = [...this.#pairs.values()];
     const pairs = subtrees === undefined ? all : all.filter(({ key }) => inSubtrees(subtrees, key));
-    return { origin: this.#origin, revision: this.#revision, pairs };
+    const filter = this.#filter;
+    return { origin: this.#origin, ...(filter && { filter }), revision: this.#revision, pairs };
   }
 
   /**

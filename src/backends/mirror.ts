@@ -30,6 +30,7 @@ export class Mirror {
   /** For the pairs that were put with the value that they already had, the revision that first stored it. */
   #valueRevisions = new WeakMap<Pair, number>();
   #origin = '';
+  #filter: string | undefined;
   #revision = 0;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
   #since = 0;
@@ -50,6 +51,10 @@ export class Mirror {
   /** Identifies the store that the revisions belong to; empty before the first snapshot. */
   get origin(): string {
     return this.#origin;
+  }
+
+  get filter(): string | undefined {
+    return this.#filter;
   }
 
   get revision(): number {
@@ -111,6 +116,7 @@ export class Mirror {
     this.#build(pairs);
     this.#directories = new DirectoryCache();
     this.#origin = snapshot.origin;
+    this.#filter = snapshot.filter;
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
     this.#layers = layers;
@@ -243,6 +249,7 @@ export class Mirror {
     copy.#directories = this.#directories.clone();
     copy.#valueRevisions = this.#valueRevisions;
     copy.#origin = this.#origin;
+    copy.#filter = this.#filter;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
     copy.#layers = this.#layers;

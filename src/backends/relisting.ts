@@ -61,7 +61,7 @@ export interface StoreVersion {
 }
 
 /** A store without revisions, which can only be listed as a whole. */
-export interface KeyStore extends Pick<Source, 'mayDeny'> {
+export interface KeyStore extends Pick<Source, 'mayDeny'>, Pick<Snapshot, 'filter'> {
   readonly name: string;
   /** The nodes, for messages. */
   readonly nodes: string;
@@ -114,7 +114,7 @@ export class RelistingSource implements Source {
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    const revisions = new LocalRevisions(localOrigin(this.#store));
+    const revisions = new LocalRevisions(localOrigin(this.#store), this.#store.filter);
     const listing = await this.#list(subtrees, false, signal);
     revisions.update(listing.keys, listing.converted);
     return snapshotOf(revisions, listing);
@@ -142,7 +142,7 @@ export class RelistingSource implements Source {
 
   #reader(subtrees: readonly Subtree[], listener: SourceListener, signal: AbortSignal): Reader<ListResult> {
     const { clock, random, intervalMs, watch, timing } = this.#options;
-    const revisions = new LocalRevisions(localOrigin(this.#store));
+    const revisions = new LocalRevisions(localOrigin(this.#store), this.#store.filter);
     let last: ListResult | undefined;
     return {
       read: async () => {

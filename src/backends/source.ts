@@ -73,6 +73,11 @@ export interface Denial {
 /** All pairs of the subtrees at one revision. */
 export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
+  /**
+   * The settings that select other keys from the same `origin`, such as a pattern of file names or a namespace. It is
+   * saved in the records of files, so it must have no credential.
+   */
+  readonly filter?: string | undefined;
   /** Outer subtrees first. With several backends, each layer has its own. */
   readonly denials?: readonly Denial[] | undefined;
   /** For a store that says when it hides keys from the token: the subtrees in which it has hidden none. */
@@ -99,7 +104,14 @@ export interface Snapshot extends SourcePosition {
 export interface LayerKeys
   extends Pick<
     Snapshot,
-    'origin' | 'denials' | 'unfiltered' | 'isIntact' | 'hasBlankFile' | 'emptyDirectories' | 'ignored'
+    | 'origin'
+    | 'filter'
+    | 'denials'
+    | 'unfiltered'
+    | 'isIntact'
+    | 'hasBlankFile'
+    | 'emptyDirectories'
+    | 'ignored'
   > {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */

@@ -85,6 +85,7 @@ interface BlockingQuery {
 export class ConsulStore implements KeyStore {
   readonly name = 'consul';
   readonly nodes: string;
+  readonly filter: string;
   readonly #http: HttpNodes;
   readonly #spec: ConsulSpec;
   readonly #clock: Clock;
@@ -98,6 +99,7 @@ export class ConsulStore implements KeyStore {
     this.#spec = spec;
     this.#clock = clock;
     this.nodes = nodes.map(withoutUserinfo).join(', ');
+    this.filter = `partition ${spec.partition ?? ''}, namespace ${spec.namespace ?? ''}`;
     this.#http = new HttpNodes(nodes, {
       scheme,
       clock,

@@ -91,7 +91,7 @@ export class FileSource implements Source {
     this.#watch = watch;
     this.#filter = filter === '*' ? undefined : compileFilter(filter);
     this.#strict = strict;
-    this.#revisions = new LocalRevisions(`file:${paths.join(',')}`);
+    this.#revisions = new LocalRevisions(`file:${paths.join(',')}`, this.#filter && filter);
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {

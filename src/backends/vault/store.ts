@@ -90,6 +90,7 @@ export class VaultStore implements KeyStore {
   readonly mayDeny = true;
   readonly limitsEachRequest = true;
   readonly nodes: string;
+  readonly filter: string;
   readonly #isLayer: boolean;
   readonly #http: HttpNodes;
   readonly #session: VaultSession;
@@ -100,6 +101,7 @@ export class VaultStore implements KeyStore {
     const { nodes, timing } = spec;
     const { clock } = deps;
     this.nodes = nodes.map(withoutUserinfo).join(', ');
+    this.filter = `namespace ${spec.headers?.['x-vault-namespace'] ?? ''}`;
     this.#isLayer = spec.isLayer === true;
     this.#http = new HttpNodes(nodes, {
       scheme: 'https',

@@ -9,7 +9,7 @@ import type { FileWriter, Restorable } from './file-writer.js';
 import { item, VERSION } from './record.js';
 import { nameOf, type StateDirectory } from './state-directory.js';
 
-const FORMAT = 3;
+const FORMAT = 4;
 const EXTENSION = '.journal';
 
 /**
@@ -35,8 +35,8 @@ export interface JournalEntry extends Restorable {
 
 /** A journal is a line with the SHA-256 of all that follows, a line of JSON, and the previous contents of its entries. */
 const HeaderSchema = v.object({
-  // Version 2 only lacks the optional fields that version 3 of a record lacks.
-  version: v.picklist([2, FORMAT]),
+  // Versions 2 and 3 only lack the optional fields that versions 3 and 4 of a record lack.
+  version: v.picklist([2, 3, FORMAT]),
   group: v.string(),
   entries: v.array(
     v.object({

@@ -9,7 +9,7 @@ import { isNameOfId, nameOf, type StateDirectory } from './state-directory.js';
 const FORMAT = 5;
 /**
  * Version 3 is migrated by `parseRecord`, and lacks optional fields such as `secrecy`, `isCreated`, `unfilteredCount` and
- * `unprovenBackends`. Version 4 lacks `root` and the digest of a kept edit.
+ * `unprovenBackends`. Version 4 lacks `root`, `itemFilter` and the digest of a kept edit.
  */
 const READABLE: readonly unknown[] = [3, 4, FORMAT];
 const EXTENSION = '.json';

@@ -18,7 +18,6 @@ export {
   isLocal,
   isVault,
   populatedIn,
-  sourceOf,
   wasPopulated,
 } from './layers.js';
 export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.js';

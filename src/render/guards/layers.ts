@@ -23,13 +23,6 @@ export function isLocal({ origin }: { readonly origin: string }): boolean {
   return [ENVIRONMENT, 'file', 'directory'].includes(backendOf(origin) ?? '');
 }
 
-/** The origin of a layer that has keys in the subtree. The environment counts only if no other layer has any. */
-export function sourceOf({ layers }: Mirror, subtree: string): string {
-  return (
-    layers.find((layer) => layer.origin !== ENVIRONMENT && hasKeys(layer, subtree))?.origin ?? ENVIRONMENT
-  );
-}
-
 export function isVault({ origin }: { readonly origin: string }): boolean {
   return backendOf(origin) === 'vault';
 }

@@ -23,7 +23,7 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
 }
 
 /** Where the resource of a version has looked for keys. */
-export function parseScope({ scope }: FileVersion): Pick<Resource, 'prefix' | 'subtrees'> {
+export function parseScope({ scope }: Pick<FileVersion, 'scope'>): Pick<Resource, 'prefix' | 'subtrees'> {
   const [, prefix = '', subtrees = []] = JSON.parse(scope || '[]');
   return { prefix, subtrees };
 }

@@ -1,26 +1,24 @@
 import { dirname, join } from 'node:path';
-import { ENVIRONMENT, type Mirror, type Subtree } from '../../../backends/index.js';
+import type { Mirror, Subtree } from '../../../backends/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { type Item, instantiate, type ReservedDirectory, type Resource } from '../../confdir/index.js';
 import type { RenderFiles } from '../../disk/index.js';
-import { isLocal } from '../../guards/index.js';
+import type { Policy } from '../../model/index.js';
 import { Claims } from './claims.js';
 import type { ConfigError } from './config-errors.js';
-import { scopeOf } from './definition.js';
+import { parseScope, scopeOf } from './definition.js';
+import { type ItemSource, otherSource } from './item-source.js';
 import { ItemSet, type SkipWarning } from './items.js';
 
 /** Maximum number of items of one `for_each`. More are probably a mistake in its glob, so no new one gets a file. */
 export const MAX_ITEMS = 10_000;
 /** Up to this many items over the limit are an error only for callers that wait for their keys. */
 const MAX_ATTRIBUTED = 100;
-/** A path such as that of a shell's `<(command)`, which names another file of keys in each run. */
-const DESCRIPTOR = /\/dev\/stdin|\/(?:dev|proc\/self)\/fd\//;
 
 export interface ExpansionDeps {
   readonly files: Pick<RenderFiles, 'resolve'>;
   readonly mirror: Mirror;
-  /** Whether variables and files of keys may differ from run to run. See `Policy.isStateImplicit`. */
-  readonly inputsMayVary?: boolean | undefined;
+  readonly policy: Pick<Policy, 'isDaemon' | 'isDryRun' | 'isStateImplicit'>;
   /** The files that earlier processes have created for items. */
   readonly knownItems: () => Promise<readonly KnownItem[]>;
 }
@@ -30,8 +28,7 @@ export interface KnownItem {
   readonly item: Item;
   /** See `scopeOf`; undefined if the file has never been applied, or was removed. */
   readonly scope: string | undefined;
-  /** See `FileVersion.itemSource`. */
-  readonly source?: string | undefined;
+  readonly source?: ItemSource | undefined;
   /** The file's swap or reload was interrupted, and must be finished without waiting for the keys. */
   readonly isUnfinished: boolean;
 }
@@ -40,7 +37,7 @@ export interface KnownItem {
 export interface Unpruned {
   readonly dest: string;
   /** What differs from the run that has written it: the resource's `dest` or keys, or the source of the item. */
-  readonly differs: 'resource' | 'source';
+  readonly differs: 'resource' | 'local' | 'remote';
 }
 
 export interface Expanded {
@@ -353,13 +350,13 @@ export class Expansion {
 
   /** What may keep this run from seeing the item of the file at `dest`. `item` is what this run would make of its key. */
   #otherInput(item: Resource, dest: string): Unpruned['differs'] | undefined {
-    const { inputsMayVary, mirror } = this.#deps;
-    const { scope, source = ENVIRONMENT } = this.#created.get(dest) ?? {};
-    if (!inputsMayVary || scope === undefined) return undefined;
-    if (item.dest !== dest || scopeOf(item) !== scope) return 'resource';
-    const isNamed = source !== ENVIRONMENT && !DESCRIPTOR.test(source);
-    const isRead = isNamed && mirror.layers.some(({ origin }) => origin === source);
-    return isLocal({ origin: source }) && !isRead ? 'source' : undefined;
+    const { policy, mirror } = this.#deps;
+    const { scope, source = {} } = this.#created.get(dest) ?? {};
+    if (policy.isDaemon || policy.isDryRun || scope === undefined) return undefined;
+    const hasOtherKeys = policy.isStateImplicit
+      ? scopeOf(item) !== scope
+      : item.prefix !== parseScope({ scope }).prefix;
+    return item.dest !== dest || hasOtherKeys ? 'resource' : otherSource(source, mirror.layers);
   }
 
   #hasTooFew({ resource, matches }: Parent): boolean {

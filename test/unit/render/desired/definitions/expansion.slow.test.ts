@@ -27,7 +27,12 @@ class Expander {
   last: Expanded = { resources: [], errors: [], warnings: [] };
 
   constructor(declared: readonly Resource[]) {
-    const deps = { files: this.disk, mirror: this.mirror, knownItems: async () => [] };
+    const deps = {
+      files: this.disk,
+      mirror: this.mirror,
+      policy: { isDaemon: true, isDryRun: false },
+      knownItems: async () => [],
+    };
     this.expansion = new Expansion(deps, [{ directory: '/reserved', name: 'conf.d' }]);
     this.expansion.declare(declared);
   }
