@@ -90,7 +90,7 @@ export const HostDetailsSchema = v.object({
   errors: StringsSchema,
   /** The first prefixes that no list sync keeps current; absent if there are none. */
   staleLists: v.optional(listOf(ReasonSchema)),
-  /** The first warnings of files. Errors, such as invalid lists, come first, and then doubts that a service has loaded its file. */
+  /** The first warnings of files and hooks. Errors, such as invalid lists, come first, and then doubts that a service has loaded its file. */
   warnings: listOf(v.object({ dest: v.string(), reason: ReasonSchema })),
   /** The first entries of the daemon's list that are about no file, hook or list, such as its member's; absent if none. */
   problems: v.optional(listOf(ProblemSchema)),
@@ -134,10 +134,8 @@ export function buildDetails(status: RenderStatusResponse): HostDetails {
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
   const weight = (warning: Pick<Problem, 'reason'>): number =>
     fails(warning, 'status') ? 2 : Number(isUnconfirmed(warning.reason));
-  const warnings = status.resources
-    .flatMap(({ dest, status }) =>
-      (status?.warnings ?? []).map((warning) => ({ dest, reason: abridgeReason(warning) })),
-    )
+  const warnings = reportedWarnings(status)
+    .map(({ dest, reason }) => ({ dest, reason: abridgeReason(reason) }))
     .sort((a, b) => weight(b) - weight(a));
   // Each list is sorted by severity, so its first entry beyond the bound is the most severe one that is left out.
   const unlisted = [
@@ -165,6 +163,16 @@ export function buildDetails(status: RenderStatusResponse): HostDetails {
     skipped: limitJsonLength(MAX_SKIPPED_LENGTH, status.skippedKeys),
     ...(unlistedProblem && { unlistedProblem }),
   };
+}
+
+/** A hook's warning without a severity is only about its last run, and no matter for the fleet. */
+export function reportedWarnings({ resources, hooks }: RenderStatusResponse) {
+  return [
+    ...resources.flatMap(({ dest, status }) => (status?.warnings ?? []).map((reason) => ({ dest, reason }))),
+    ...hooks.flatMap(({ name: dest, status }) =>
+      (status?.warnings ?? []).flatMap((reason) => (reason.severity === '' ? [] : { dest, reason })),
+    ),
+  ];
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { type BriefStatus, STATES } from '../../proto/index.js';
-import { buildDetails, type HostDetails, problemsOfDetails } from './details.js';
+import { buildDetails, type HostDetails, problemsOfDetails, reportedWarnings } from './details.js';
 import { countedState, isOfHost, isTolerated } from './problem.js';
 import { buildResources, type HostResources } from './resources.js';
 import type { HostSummary } from './summary.js';
@@ -17,7 +17,7 @@ export interface HostReport {
 
 /** The state and the revision come from the same status, so that the state is true of the revision. */
 export function buildReport(status: RenderStatusResponse, fileCount = status.resources.length): HostReport {
-  const { resources: files, hooks, skippedKeys, filesKnown, sourceError, changedRevision } = status;
+  const { hooks, skippedKeys, filesKnown, sourceError, changedRevision } = status;
   const details = buildDetails(status);
   const states = [
     ...problemsOfDetails('', details).filter(isOfHost).map(countedState),
@@ -25,9 +25,7 @@ export function buildReport(status: RenderStatusResponse, fileCount = status.res
   ];
   // A stale list is no failure of this host. The count tells readers that the details have something to say.
   const warnings =
-    status.staleLists.length +
-    details.hooks.filter(isTolerated).length +
-    files.reduce((sum, { status }) => sum + (status?.warnings.length ?? 0), 0);
+    status.staleLists.length + details.hooks.filter(isTolerated).length + reportedWarnings(status).length;
   return {
     summary: {
       state: STATES.find((state) => states.includes(state)) ?? 'up_to_date',

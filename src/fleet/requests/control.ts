@@ -70,6 +70,8 @@ export async function applyControl(
     try {
       const effect = await act(control, dest, host);
       results.push({ ...effect, affected: effect.affected.filter((one) => !edits.includes(one)) });
+      // A hidden hook of that name is only the second guess.
+      if (dest === control.target?.path) break;
     } catch (error) {
       // The command succeeds even if, for example, only some files of a resource were paused.
       if (codeOf(error) === 'not_found') absence ??= messageOf(error);
@@ -117,7 +119,7 @@ function destsOf(control: Control, status: RenderStatusResponse): readonly (stri
   // The status omits what has keys that the user may not read. The daemon decides what the user may do with that.
   if (status.hiddenHooks > 0 && DEFAULT_HOOK_NAME.test(argument)) return [argument];
   const mayBeHook = status.hiddenHooks > 0 && !argument.includes('/');
-  return [...(mayBeHook ? [argument] : []), ...(status.hidden > 0 ? [path] : [])];
+  return [...(status.hidden > 0 ? [path] : []), ...(mayBeHook ? [argument] : [])];
 }
 
 async function act(

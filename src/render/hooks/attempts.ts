@@ -88,12 +88,18 @@ export class Attempts {
 
   /** Ends the count, because its changes were delivered or skipped, which has led to `checkpoint` if there is one. */
   async end(checkpoint: Checkpoint | undefined): Promise<void> {
-    const count = this.#count;
+    const [count, shared] = [this.#count, this.#shared];
+    this.#count = undefined;
     this.#forgiven = 0;
     // A position that passes the revision ends the count for all hosts, without another write.
-    if (count === undefined || this.#shared === undefined || (checkpoint?.revision ?? 0) >= count.revision)
-      this.#count = undefined;
-    else await this.#set({ ...count, runs: 0, forgiven: 0, partial: checkpoint?.partial });
+    if (count === undefined || shared === undefined || (checkpoint?.revision ?? 0) >= count.revision) return;
+    const ended = { ...count, runs: 0, forgiven: 0, partial: checkpoint?.partial };
+    this.#count = ended;
+    await this.#mutex.run(async () => {
+      // A skip needs no lock, so another host may have skipped the same change, and counted a run of a later one.
+      const stored = await shared.attempts();
+      if (stored?.origin !== count.origin || !isPast(stored, ended)) await shared.saveAttempts(ended);
+    });
   }
 
   /** Forgets the count if the hook has got past its change without a run on this host. */
@@ -107,4 +113,10 @@ export class Attempts {
     this.#count = count;
     return this.#mutex.run(async () => await this.#shared?.saveAttempts(count));
   }
+}
+
+/** Whether a count is of the change that follows `ended`, or of a later one. */
+function isPast({ revision, partial }: AttemptCount, ended: AttemptCount): boolean {
+  if (revision !== ended.revision) return revision > ended.revision;
+  return partial !== undefined && partial.count >= (ended.partial?.count ?? 0);
 }

@@ -550,10 +550,13 @@ export class HookWorker {
     else this.#waits.update();
   }
 
-  #reportGap({ cause, revision }: Gap): void {
-    const { name: hook, onGap } = this.#hook;
+  #reportGap(gap: Gap): void {
     this.#totals.gaps++;
-    if (onGap === 'skip') return;
+    if (this.#hook.onGap === 'run') this.#logGap(gap);
+  }
+
+  #logGap({ cause, revision }: Gap): void {
+    const { name: hook, onGap } = this.#hook;
     this.#deps.log.warn(
       { hook, revision, cause },
       explain({ code: 'HookGap', gap: cause, isDelivered: onGap === 'run' }, situationOf(hook)),
@@ -742,7 +745,10 @@ export class HookWorker {
   async #skipGap({ input, checkpoint }: Delivery): Promise<void> {
     this.#backlog.commit();
     this.#failure = undefined;
-    if (this.#hook.onGap === 'warn') this.#skippedGap = input.gap;
+    if (this.#hook.onGap === 'warn' && input.gap !== undefined) {
+      this.#skippedGap = input.gap;
+      this.#logGap(input.gap);
+    }
     const saved = this.#advance(checkpoint);
     this.#notify();
     await saved;

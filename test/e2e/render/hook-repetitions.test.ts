@@ -62,6 +62,22 @@ test('a gap runs no command without a key, and is in the gauge until it is accep
   expect(existsSync(join(cwd, 'cache/a'))).toBe(true);
 });
 
+test('beside a failure, the warning of a gap advises no accept, which would skip a change', async () => {
+  const { daemon, ctl, settle } = await start({
+    'conf.d/h.toml': '[[hook]]\nkeys = ["/a"]\ncommand = "false"\n',
+  });
+  await daemon.stop();
+  writeFiles(daemon.dataDir, { 'render/hooks.json': 'damaged' });
+  await daemon.restart();
+  await settle();
+  const advice = async () => (await ctl('status', '--local')).stdout.includes('made up for');
+  expect(await advice()).toBe(true);
+  expect((await ctl('put', '--wait', '/a', 'x')).code).toBe(1);
+  expect(await advice()).toBe(false);
+  await ctl('accept', 'h#1');
+  expect(await advice()).toBe(true);
+});
+
 test('a pause from format 1 of hooks.json stays with its hook, which moves and gains a name', async () => {
   const hook = (key: string, more = '') =>
     `[[hook]]\nkeys = ["/${key}"]\ncommand = "echo ${key} >> log"\n${more}`;

@@ -219,6 +219,16 @@ test('the details have only those entries of the list that nothing else describe
   expect([summary.warnings, problemsOfDetails('a', details).map(({ dest }) => dest)]).toEqual([0, ['/x']]);
 });
 
+test("a hook's warning is reported if it is in the gauge", () => {
+  const withGap = (name: string, severity: string) => ({
+    name,
+    status: upToDate({ warnings: [{ code: 'HookGap', severity }] }),
+  });
+  const { summary, details } = report({ hooks: [withGap('purge', 'warning'), withGap('batch', '')] });
+  expect(summary).toMatchObject({ state: 'up_to_date', warnings: 1 });
+  expect(problemsOfDetails('a', details)).toMatchObject([{ dest: 'purge', state: 'warning' }]);
+});
+
 test('the failure of an optional hook is a warning of its host, and displaces no other failure', () => {
   const status = { ...failed(), reason: { code: 'HookFailed', isOptional: true } };
   const optional = many(12, (index) => ({ name: `chat#${index}`, status }));

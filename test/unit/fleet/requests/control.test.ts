@@ -55,6 +55,7 @@ test.each([
   ['notify#1', { hiddenHooks: 1, hidden: 1 }, 'accepted: notify#1'],
   ['c', { hiddenHooks: 1, hidden: 1 }, 'accepted: /c'],
   ['/c#1', { hiddenHooks: 1, hidden: 1 }, 'accepted: /c#1'],
+  ['migrate', { hiddenHooks: 1 }, 'accepted: migrate'],
   ['notify#1', {}, 'has no file or hook notify#1; there are: /a, /b'],
 ])('the daemon decides about %s if the user may not read everything: %o', async (argument, status, text) => {
   expect(await answer('accept', argument, status)).toMatchObject({ text });

@@ -185,6 +185,17 @@ describe('with once = "cluster"', () => {
     },
   );
 
+  test("a late accept on a second host doesn't reset the count of the transaction's next key", async () => {
+    const { source, clock, hosts, runs, states } = await cluster(1);
+    await source.putAll(['/a/1', '/a/10']);
+    await clock.advance(30_000);
+    await clock.until(hosts[0].hooks.skip('a'));
+    await clock.advance(30_000);
+    await clock.until(hosts[1].hooks.skip('a'));
+    await clock.advance(30_000);
+    expect([runs(), states()]).toEqual([['a: /a/1', 'a: /a/10'], ['Exhausted']]);
+  });
+
   test("the block outlasts a change of the hook's number, also for a new host", async () => {
     const { source, clock, once, hosts, join, runs, states } = await cluster(1);
     await source.put('/a/1');
