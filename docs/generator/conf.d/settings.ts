@@ -2,6 +2,7 @@
 import { Recipes } from '../../../src/render/confdir/recipes/recipes.js';
 import { confdSchema } from '../../../src/render/confdir/schema.js';
 import type { JsonSchema } from '../../../src/render/confdir/settings/json-schema.js';
+import { MODE } from '../../../src/render/confdir/settings/value-types.js';
 
 /** One key of one table. The texts are Markdown. */
 export interface Setting {
@@ -29,7 +30,7 @@ function typeOf(schema: JsonSchema): string {
   const choices = schema.enum?.map((choice) => `\`"${choice}"\``);
   if (choices !== undefined) return `${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`;
   if (schema.type === 'array') return schema.items?.type === 'object' ? 'tables' : 'list of texts';
-  if (schema.type === 'string' && schema.pattern !== undefined) return 'octal text';
+  if (schema.type === 'string' && schema.pattern === MODE.schema.pattern) return 'octal text';
   const name = TYPES[String(schema.type)];
   if (name === undefined) throw new Error(`the type ${String(schema.type)} has no name: add one to TYPES`);
   return name;
