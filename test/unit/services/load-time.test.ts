@@ -35,7 +35,13 @@ test('the main process shows the load of a file that is read only at a start', a
 test("nothing shows it if a reload replaces no process, if the file needs none, or if the service doesn't run", async () => {
   await wait();
   expect(await minutesSinceLoad({ id: 'other', proof: { type: 'sockets' } })).toBeUndefined();
-  const live = { reload: undefined, proof: { type: 'exit' }, proofTimeoutMs: 0, restartFor: [], listen: [] } as const;
+  const live = {
+    reload: undefined,
+    proof: { type: 'exit' },
+    proofTimeoutMs: 0,
+    restartFor: [],
+    listen: [],
+  } as const;
   expect(await minutesSinceLoad({ roles: { live } }, 'live')).toBeUndefined();
   web.crash();
   expect(await minutesSinceLoad()).toBeUndefined();
