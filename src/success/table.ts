@@ -70,7 +70,7 @@ export const TABLE = {
   SourceChanged:         [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
   SourceCorrupt:         [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
   KeysMissing:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  NotPruned:             [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
+  NotPruned:             [warning,  FAILS, no,    FAILS, FAILS, FAILS, FAILS, doubt, 'warning'],
   GroupBlocked:          [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
   RolloutHalted:         [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, 'halted'],
   Paused:                [warning,  no,    FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],

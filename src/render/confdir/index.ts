@@ -61,6 +61,7 @@ export { Positions } from './toml/positions.js';
 export {
   type ConfdFile,
   type Configuration,
+  type Declaration,
   type Draft,
   type Header,
   type Hook,
@@ -69,6 +70,7 @@ export {
   type OutputFormat,
   type Resource,
   type Rollout,
+  type Staying,
   type Wait,
   type Webhook,
 } from './types.js';

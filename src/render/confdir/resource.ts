@@ -53,7 +53,7 @@ export function readResource(
   const { env } = context;
   const src = readExpanded(fields, FILE.src, env);
   const srcPath = src === undefined ? undefined : sourcePath(fields, src, context.templates);
-  const { dest, destPath } = group?.destination ?? readDestination(fields, context);
+  const { dest, destPath, written } = group?.destination ?? readDestination(fields, context);
   const { prefix, subtrees } = readSubtrees(fields, context, src);
   const forEach = readForEach(fields, { prefix, subtrees }, dest, env);
   const stageDir = readExpanded(fields, FILE.stageDir, env);
@@ -96,6 +96,7 @@ export function readResource(
     forEach,
     item: undefined,
     absent: false,
+    declaration: written === undefined ? undefined : { file: context.name, name, dest: written },
   };
   if (resource.delimiters !== undefined && extname(src ?? '').toLowerCase() === '.hbs')
     fields.error(
@@ -188,13 +189,16 @@ export function sensitivityOf(
 
 /** `dest` as it is written, and as an absolute path. */
 interface DestSetting {
+  /** With its variables. */
+  readonly written: string | undefined;
   readonly dest: string | undefined;
   readonly destPath: string | undefined;
 }
 
 function readDestination(fields: Fields, { env, cwd }: FileContext): DestSetting {
-  const dest = readExpanded(fields, FILE.dest, env);
-  return { dest, destPath: dest === undefined ? undefined : destinationPath(fields, dest, cwd) };
+  const written = FILE.dest.read(fields);
+  const dest = expandVariables(fields, FILE.dest.key, written, env);
+  return { written, dest, destPath: dest === undefined ? undefined : destinationPath(fields, dest, cwd) };
 }
 
 function sourcePath(fields: Fields, src: string, templates: string): string | undefined {

@@ -108,8 +108,29 @@ export interface Resource extends Values<typeof PLAIN_FILE>, ReloadSettings {
   readonly item: Item | undefined;
   /** The `for_each` that has matched that item. */
   readonly pattern?: ForEach | undefined;
-  /** Whether the item has been removed, so that its file must be deleted as well. */
+  /** Whether the file is no longer wanted, as after the deletion of its item. confetd then deletes it. */
   readonly absent: boolean;
+  /** Set if confetd only reports that file instead. */
+  readonly stays?: Staying | undefined;
+  /** Undefined if the resource isn't from conf.d. */
+  readonly declaration?: Declaration | undefined;
+}
+
+/** Why a file stays that no resource or item claims. */
+export interface Staying {
+  readonly detail: string;
+  /** Its item may only be missing from the keys of this one-shot run. */
+  readonly mayBeWanted?: boolean;
+}
+
+/** What tells later whether the `dest` of a resource was edited. */
+export interface Declaration {
+  /** The path under conf.d, without `.toml`. */
+  readonly file: string;
+  /** The name of the resource, which for an item is that of its `for_each`. */
+  readonly name: string;
+  /** As written, with its variables and placeholders. */
+  readonly dest: string;
 }
 
 /**

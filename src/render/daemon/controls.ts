@@ -1,7 +1,7 @@
 import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
 import type { RenderPauseResponse } from '../../proto/generated/render.js';
 import { type ManagedFile, refusedContent, scan } from '../desired/index.js';
-import { describeReason, stateOf } from '../model/index.js';
+import { describeReason, isLeftover, stateOf } from '../model/index.js';
 import { editOf, type ReloadGroup } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
 
@@ -61,8 +61,9 @@ export class FileControls {
 
   /**
    * Accepts the source, even if it is behind the revision that a file was made from, has none of its keys, or has lost all
-   * of its leased ones. For one destination, it also accepts a certificate that was refused, replaces an edit by hand, and
-   * tries the new files again if their rollback can't be written. Returns those destinations, and leaves all others alone.
+   * of its leased ones. For one destination, it also accepts a certificate that was refused, replaces an edit by hand,
+   * forgets a file that was left behind, and tries the new files again if their rollback can't be written. Returns those
+   * destinations, and leaves all others alone.
    * A store that was restored or replaced can only be accepted for all files.
    */
   async accept(dest: string | undefined): Promise<readonly string[]> {
@@ -76,7 +77,9 @@ export class FileControls {
         `${dest} stays blocked, because the whole host is: ${describeReason(block, dest)}. Check the keys, then run \`confetctl accept --all\``,
       );
     }
-    if (isNamed) await scan(this.#filesOf(dest), this.#parts);
+    const [named] = isNamed ? this.#filesOf(dest) : [];
+    if (named !== undefined && isLeftover(named.reason)) return await this.#forget(named);
+    if (named !== undefined) await scan([named], this.#parts);
     const retaining = retention.dests;
     const isGuarded = (file: ManagedFile): boolean =>
       block !== undefined ||
@@ -157,6 +160,13 @@ export class FileControls {
     if (delayMs === undefined) timers.cancel('pauses');
     else
       timers.set('pauses', delayMs, () => (pauses.expire() ? this.#onResumed() : this.scheduleEndOfPause()));
+  }
+
+  /** Hands a file over to the operator. A reconcile that ran meanwhile would save its record again. */
+  async #forget(file: ManagedFile): Promise<readonly string[]> {
+    const { controller, loader } = this.#parts;
+    await controller.groupOf(file)?.exclusively(() => loader.prune(file.dest, () => isLeftover(file.reason)));
+    return controller.files.has(file) ? [] : [file.dest];
   }
 
   #onResumed(): void {

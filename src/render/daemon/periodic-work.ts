@@ -1,4 +1,12 @@
-import { isMissingOrReverted, LookupPoller, type ManagedFile, scan, usesDns } from '../desired/index.js';
+import {
+  isMissingOrReverted,
+  isRemovedLeftover,
+  LookupPoller,
+  type ManagedFile,
+  scan,
+  usesDns,
+} from '../desired/index.js';
+import { isLeftover } from '../model/index.js';
 import { editOf } from '../reconcile/index.js';
 import { currentRange, type DaemonParts } from './parts.js';
 
@@ -24,8 +32,8 @@ export class PeriodicWork {
   readonly #resyncIntervalMs: number;
   readonly #lookups: LookupPoller;
   readonly #running = new Map<Task, Promise<unknown>>();
-  /** The files with an emergency edit. They are polled like those with `on_drift = "report"`. */
-  readonly #keptEdits = new Set<ManagedFile>();
+  /** The files with an emergency edit, and those that were left behind. They are polled like those with `on_drift = "report"`. */
+  readonly #polled = new Set<ManagedFile>();
   #lookupsChangedAt = 0;
 
   /** A `resyncIntervalMs` of 0 disables resyncs, and the scans between them. */
@@ -75,7 +83,7 @@ export class PeriodicWork {
   }
 
   onReconciled(files: readonly ManagedFile[]): void {
-    for (const file of files) if (hasKeptEdit(file)) this.#keptEdits.add(file);
+    for (const file of files) if (isPolled(file)) this.#polled.add(file);
     this.#scheduleDns(files);
     this.schedulePoll();
   }
@@ -107,13 +115,12 @@ export class PeriodicWork {
     const { controller, timers } = this.#parts;
     const { files, polledGroups } = controller;
     if (timers.isSet('poll')) return;
-    for (const file of this.#keptEdits)
-      if (!files.has(file) || !hasKeptEdit(file)) this.#keptEdits.delete(file);
-    if (files.reportingDrift.size + this.#keptEdits.size + polledGroups.size === 0) return;
+    for (const file of this.#polled) if (!files.has(file) || !isPolled(file)) this.#polled.delete(file);
+    if (files.reportingDrift.size + this.#polled.size + polledGroups.size === 0) return;
     timers.set('poll', POLL_INTERVAL_MS, () => {
       this.schedulePoll();
       this.#runUnlessRunning('poll', () =>
-        Promise.all([this.#pollEdits([...files.reportingDrift, ...this.#keptEdits]), controller.poll()]),
+        Promise.all([this.#pollEdits([...files.reportingDrift, ...this.#polled]), controller.poll()]),
       );
     });
   }
@@ -183,6 +190,7 @@ export class PeriodicWork {
   #onScanned(file: ManagedFile): boolean {
     const { reporter, controller } = this.#parts;
     const [result, edit] = [file.reason, editOf(file)];
+    if (isLeftover(result)) return isRemovedLeftover(file);
     const { destination, emergencyEdit } = file;
     // The reconcile checks each new content, notices an edit that was undone, and repairs one that keeps a service down.
     if (!destination.isOverdue && (hasKeptEdit(file) || emergencyEdit.isKept)) {
@@ -200,6 +208,10 @@ export class PeriodicWork {
     reporter.onScanned(file, edit, isRepaired);
     return isRepaired;
   }
+}
+
+function isPolled(file: ManagedFile): boolean {
+  return hasKeptEdit(file) || isLeftover(file.reason);
 }
 
 function hasKeptEdit({ record }: ManagedFile): boolean {

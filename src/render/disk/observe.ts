@@ -78,6 +78,8 @@ async function realPath(resource: Resource, files: RenderFiles, isReadOnly: bool
     return await files.resolve(dest);
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw unreadable(resource, dest, error);
+    // A file that is no longer wanted has gone with its directory.
+    if (resource.absent) return dest;
     // If dest is a link, the missing directory is that of the file it points to.
     const directory = (error as NodeJS.ErrnoException).path ?? dirname(dest);
     if (!resource.createDestDirs) {

@@ -9,7 +9,7 @@ import { isNameOfId, nameOf, type StateDirectory } from './state-directory.js';
 const FORMAT = 5;
 /**
  * Version 3 is migrated by `parseRecord`, and lacks optional fields such as `secrecy`, `isCreated`, `unfilteredCount` and
- * `unprovenBackends`. Version 4 lacks `root`, `itemFilter` and the digest of a kept edit.
+ * `unprovenBackends`. Version 4 lacks `root`, `itemFilter`, `declaration`, `isLeftBehind` and the digest of a kept edit.
  */
 const READABLE: readonly unknown[] = [3, 4, FORMAT];
 const EXTENSION = '.json';
@@ -32,6 +32,7 @@ export class StoredRecord {
   readonly dest: string;
   readonly #deps: RecordDeps;
   readonly #writing = new Mutex();
+  #name: string | undefined;
   #value = EMPTY_RECORD;
   /** The value that is on disk; undefined until the file has been read. */
   #saved: FileRecord | undefined;
@@ -71,7 +72,7 @@ export class StoredRecord {
   async load(): Promise<void> {
     if (this.#saved !== undefined) return;
     const { directory } = this.#deps;
-    const text = await directory.readText(this.#name).catch((cause: unknown) => {
+    const text = await directory.readText(this.name).catch((cause: unknown) => {
       throw new ConfetdError('data_dir', `can't read the state of ${this.dest}: ${messageOf(cause)}`, {
         cause,
       });
@@ -83,7 +84,7 @@ export class StoredRecord {
   /** Like {@link load}, for the parsed content of the file. */
   restore(json: unknown): void {
     if (this.#saved !== undefined) return;
-    const path = this.#deps.directory.pathOf(this.#name);
+    const path = this.#deps.directory.pathOf(this.name);
     refuseNewerFormat(path, versionOf(json), FORMAT);
     if (isRecord(json) && READABLE.includes(json.version)) {
       this.#value = parseRecord(json);
@@ -108,7 +109,7 @@ export class StoredRecord {
       if (!this.isUnsaved) return;
       const { dest } = this;
       const json = JSON.stringify({ version: FORMAT, dest, ...value });
-      await this.#deps.directory.saveText(this.#name, `${json}\n`).catch((cause: unknown) => {
+      await this.#deps.directory.saveText(this.name, `${json}\n`).catch((cause: unknown) => {
         throw new ConfetdError('data_dir', `can't save the state of ${dest}: ${messageOf(cause)}`, { cause });
       });
       this.#saved = value;
@@ -118,11 +119,13 @@ export class StoredRecord {
   delete(): Promise<void> {
     this.set(EMPTY_RECORD);
     this.#saved = EMPTY_RECORD;
-    return this.#writing.run(() => this.#deps.directory.remove(this.#name));
+    return this.#writing.run(() => this.#deps.directory.remove(this.name));
   }
 
-  get #name(): string {
-    return nameOf(this.dest, EXTENSION);
+  /** The name of its file in the state directory. */
+  get name(): string {
+    this.#name ??= nameOf(this.dest, EXTENSION);
+    return this.#name;
   }
 }
 
@@ -158,19 +161,41 @@ export class Records {
   }
 
   /** Loads the records of all files that were created for items, in no particular order. Unreadable ones are omitted. */
-  async ofItems(): Promise<readonly StoredRecord[]> {
+  ofItems(): Promise<readonly StoredRecord[]> {
+    return this.#loadEach((name) => this.#loadItem(name));
+  }
+
+  /** The records of all destinations. Those of the `declared` ones aren't loaded yet. Unreadable ones are omitted. */
+  async all(declared: Iterable<string>): Promise<readonly StoredRecord[]> {
+    for (const dest of declared) this.of(dest);
+    const known = new Set([...this.#byDest.values()].map(({ name }) => name));
+    await this.#loadEach(async (name) => (known.has(name) ? undefined : await this.#loadOther(name)));
+    return [...this.#byDest.values()];
+  }
+
+  async #loadEach(
+    load: (name: string) => Promise<StoredRecord | undefined>,
+  ): Promise<readonly StoredRecord[]> {
     const { directory, clock } = this.#deps;
     const found: StoredRecord[] = [];
     const names = (await directory.list(EXTENSION)).filter(isNameOfId);
     for (let start = 0; start < names.length; start += SLICE) {
       if (start > 0) await clock.yield();
       // Files that are read together share the checks of their directory.
-      const records = await Promise.all(
-        names.slice(start, start + SLICE).map((name) => this.#loadItem(name)),
-      );
+      const records = await Promise.all(names.slice(start, start + SLICE).map(load));
       found.push(...records.filter((record) => record !== undefined));
     }
     return found;
+  }
+
+  /** A record that can't be read gets no warning, since most of these belong to resources that were removed. */
+  async #loadOther(name: string): Promise<StoredRecord | undefined> {
+    const text = await this.#deps.directory.readText(name).catch(() => undefined);
+    const json = fieldsOf(parseJson(text ?? ''));
+    if (!READABLE.includes(json.version) || typeof json.dest !== 'string') return undefined;
+    const record = this.of(json.dest);
+    record.restore(json);
+    return record;
   }
 
   /**

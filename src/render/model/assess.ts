@@ -166,7 +166,11 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
   // A service without a process has nothing to restart.
   const isMoot = ofService !== undefined && isNotInEffect(load.failure);
   const ofFile = reasonOfFile(isMoot ? { ...file, load: loadState(undefined, load.due) } : file, question);
-  const doubt = service && doubtAboutLoad(record, service, stateOf(ofFile) === 'Pending');
+  // Nobody wants a service to load a file that was left behind.
+  const doubt =
+    service && !record.isLeftBehind
+      ? doubtAboutLoad(record, service, stateOf(ofFile) === 'Pending')
+      : undefined;
   const backends = (service?.health?.unprovenBackends ?? []).filter(({ causes }) =>
     causes.some((cause) => concerns(cause, file, question)),
   );
@@ -231,8 +235,16 @@ export function isIdlePause(reason: Reason | undefined): boolean {
   return reason?.code === 'Paused' && reason.isIdle === true;
 }
 
+/** Whether a file is no longer wanted, but stays. */
+export function isLeftover(reason: Reason | undefined): boolean {
+  return reason?.code === 'NotPruned';
+}
+
 function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
-  const { result, disk, load, hasReloadCmd } = file;
+  const { record, result, disk, load, hasReloadCmd } = file;
+  // Such a file matches no revision, but it can't hide a change from a service that doesn't include it.
+  if (result.is === 'Behind' && isLeftover(result.reason) && 'revision' in question)
+    return record.isExcluded ? undefined : result.reason;
   const difference = 'edit' in disk ? disk.edit : undefined;
   const edit = disk.is === 'Swapped' ? undefined : difference;
   const editBeforeLoad = hasReloadCmd || isKeptEditAfterLoad(edit, file, question) ? undefined : edit;

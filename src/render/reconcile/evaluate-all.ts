@@ -109,7 +109,7 @@ export async function evaluateAll(
     const { reason, desired, observed, differences, isUsable } = evaluation;
     const common = { dest, changeset: changesetOf(resource) };
     if (reason === undefined ? differences.length === 0 : isUsable) all.usable.add(file);
-    // A file that isn't confetd's to remove is about to be forgotten, so it must not block its [[group]].
+    // A file that isn't confetd's to remove may stay for good, so it must not block its [[group]].
     if (reason?.code === 'NotPruned') return { dest, changeset: dest, type: 'skipped', reason };
     const retryInMs = reason && retryDelayOf(reason, clock.wallMs());
     if (reason !== undefined && retryInMs !== undefined)

@@ -1,7 +1,7 @@
 import type { FileUses, ShadowedFiles } from '../../services/index.js';
 import { assumedConfigOf, inRole, type Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
-import type { RecordUpdate } from '../model/index.js';
+import { isLeftover, type RecordUpdate } from '../model/index.js';
 import type { Batch } from './batch.js';
 import { findUnused, hasScriptRole, type KnownRoles, type UsesDeps } from './file-uses.js';
 import type { GroupFiles } from './group-files.js';
@@ -184,7 +184,7 @@ export class InclusionTracker {
     const { service, absent } = file.resource;
     this.#lookedFor.set(file, searchKey(file.resource));
     const { records, listener } = this.#deps;
-    const isLoadable = service !== undefined && !absent;
+    const isLoadable = service !== undefined && (!absent || isLeftover(file.reason));
     if (isLoadable && unused?.has(file.dest) === true) this.#exclude(file, service.name);
     // A file that is gone, or has no service any more, leaves nothing to load.
     else if (file.record.value.isExcluded && !(isLoadable && unexamined?.has(file.dest)))
@@ -201,7 +201,7 @@ export class InclusionTracker {
   #exclude(file: ManagedFile, service: string): void {
     const { records, listener } = this.#deps;
     if (!file.isExcluded) records.write([{ dest: file.dest, type: 'Excluded' }]);
-    if (this.#logged.has(file)) return;
+    if (this.#logged.has(file) || file.resource.absent) return;
     this.#logged.add(file);
     listener.onWarning(file, { code: 'NotIncluded', service, assumedConfig: assumedConfigOf(file.resource) });
   }

@@ -15,7 +15,7 @@
  */
 import { groupBy } from '../../lib/index.js';
 import { unlessAborted, withDeadline, withTimeout } from '../../lib/io/index.js';
-import { type Dirty, type ManagedFile, scan } from '../desired/index.js';
+import { type Dirty, isRemovedLeftover, type ManagedFile, scan } from '../desired/index.js';
 import type { AwaitedChange, Depth, LookedFiles } from './group-observer.js';
 import type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
 
@@ -44,7 +44,7 @@ export async function look(
   depth: Depth,
   { deadlineMs = 0, after }: LookOptions,
   controller: Groups,
-  { clock, disk, policy, stopping, onLooked }: ReloadGroupDeps,
+  { clock, disk, policy, stopping, onLooked, snapshot }: ReloadGroupDeps,
 ): Promise<boolean> {
   const isScanned = files !== 'due' && depth !== 'cached' && after === undefined;
   const scanned = isScanned ? scan(files, disk) : undefined;
@@ -76,6 +76,16 @@ export async function look(
   if (!policy.isDaemon) await Promise.all(looks);
   else if (after === undefined) await withTimeout(clock, LOOK_TIMEOUT_MS, Promise.all(looks));
   await scanned;
+  const removed = isScanned ? files.filter(isRemovedLeftover) : [];
+  if (removed.length > 0) {
+    // Callers wait for the reload that ends the problem.
+    const { revision } = snapshot().keys;
+    controller.markDirty(removed, {
+      trigger: 'resync',
+      request: 'retry',
+      range: { from: revision, to: revision },
+    });
+  }
   // A poll's scan comes last, or a file that a restart has just brought into effect would seem to need a reload.
   if (files === 'due' && depth !== 'cached')
     for (const group of [...controller.polledGroups]) await group.observer.lookAtDisk();

@@ -51,9 +51,7 @@ export class Concern {
     // The keys of an item decide whether its file exists, whatever the template reads.
     const item = itemKeyOf(resource);
     if (item !== undefined && (resource.absent || file.matchedRevision === 0) && hasKeyIn(item)) return true;
-    return (
-      !resource.absent && reads.concernsWait(this.change, this.#revision, this.#candidates.get(file) ?? [])
-    );
+    return reads.concernsWait(this.change, this.#revision, this.#candidates.get(file) ?? []);
   }
 
   /** The keys of the change that none of the `concerned` files reads, or has as its item. */

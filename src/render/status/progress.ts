@@ -2,6 +2,7 @@ import type { RenderWaitResponse } from '../../proto/generated/render.js';
 import { keysMeantForUnloadable } from '../../success/index.js';
 import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js';
 import type { FilesVerdict, VerdictOptions } from '../hooks/index.js';
+import { isLeftover } from '../model/index.js';
 import type { FileReport } from '../reconcile/index.js';
 import type { StatusDeps } from './deps.js';
 import { Milestones } from './milestones.js';
@@ -153,7 +154,10 @@ export class RenderProgress {
     const present = (revisions === undefined ? affected : []).flatMap(({ dest, reason }) =>
       problemsIn({ ofFile: reason, ofService: undefined }).map((reason) => ({ subject: dest, reason })),
     );
-    const problems = [...report.problems.filter(({ subject }) => !forgotten.has(subject)), ...present];
+    // Neither does one that was left behind hold it, which would make the host unready.
+    const problems = [...report.problems.filter(({ subject }) => !forgotten.has(subject)), ...present].filter(
+      ({ reason }) => !isLeftover(reason),
+    );
     // Even if all files count, they are graded as for a change.
     const response = sumUp(responseOf({ ...report, problems }, request, this.#deps), {
       includesEarlier: false,

@@ -23,6 +23,7 @@ import {
   describeReason,
   explain,
   failureInPlace,
+  isLeftover,
   notRunning,
   type Policy,
   type Reason,
@@ -447,7 +448,9 @@ export class Reporter implements ReconcileListener {
         { dest, resource },
         `${dest} was rolled back because of ${reason.by}`,
       );
-    // The errors of a one-shot run are its result.
+    // The errors of a one-shot run are its result. A file that was left behind fails only a strict one.
+    else if (this.#deps.policy.logsLikeConfd && isLeftover(reason))
+      log[isNew ? 'warn' : 'debug']({ dest, resource }, message);
     else if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
     else if (state === 'Failed') {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.

@@ -16,7 +16,7 @@ import {
   soughtPaths,
   warningOfChange,
 } from '../desired/index.js';
-import { REASONS, stateOf, type Warning } from '../model/index.js';
+import { isLeftover, REASONS, stateOf, type Warning } from '../model/index.js';
 import { type ConfigFailure, configFailureOfHook, heldBack, isLoadError, toldBy } from './config-failure.js';
 import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.js';
 import { encodeProblem, type RawProblem } from './encode.js';
@@ -112,6 +112,8 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   // A render that has failed may have stopped before it got to a key, so don't claim that no file reads the key.
   const unreadKeys = problems.length > 0 ? [] : report.unreadKeys;
   const noticesOf = (file: ManagedFile): Selection['notices'] => {
+    // It can't hide a change from a service that doesn't include it.
+    if (isLeftover(file.reason) && file.isExcluded) return [];
     const isAffected = affected.has(file);
     const concern = { isRead: mayRead(file.resource), isAffected, names: change.names };
     if (isAffected || request.mentions?.(file))
@@ -133,6 +135,7 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   // One line is enough for all errors in a file.
   const mentioned = groupsOf(unloadable, (error) => error.file ?? error).map(([first]) => invalid(first));
   const unread = report.unread && problems.length === 0;
+  const wanted = [...affected].filter(({ reason }) => !isLeftover(reason));
   const possibleReads = errorConcern.possibleReads(unloadable, { unread, unreadKeys });
   return {
     problems,
@@ -140,7 +143,7 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
     unreadKeys,
     nearMisses: nearMisses(unreadKeys, allSoughtPaths(deps)),
     ...(possibleReads && { possibleReads }),
-    ...(affected.size > 0 && [...affected].every(({ isExcluded }) => isExcluded) && { isAllExcluded: true }),
+    ...(wanted.length > 0 && wanted.every(({ isExcluded }) => isExcluded) && { isAllExcluded: true }),
   };
 }
 

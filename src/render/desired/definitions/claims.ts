@@ -58,6 +58,11 @@ export class Claims {
     return affected;
   }
 
+  /** Whether a claimed destination leads to this real path. */
+  hasPath(path: string): boolean {
+    return this.#aliases.has(path);
+  }
+
   /** Returns undefined if nothing claims the destination. */
   decide(dest: string): Decision | undefined {
     const destination = this.#destinations.get(dest);

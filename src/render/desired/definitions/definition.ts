@@ -23,9 +23,11 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
 }
 
 /** Where the resource of a version has looked for keys. */
-export function parseScope({ scope }: Pick<FileVersion, 'scope'>): Pick<Resource, 'prefix' | 'subtrees'> {
-  const [, prefix = '', subtrees = []] = JSON.parse(scope || '[]');
-  return { prefix, subtrees };
+export function parseScope({
+  scope,
+}: Pick<FileVersion, 'scope'>): Pick<Resource, 'src' | 'prefix' | 'subtrees'> {
+  const [src = '', prefix = '', subtrees = []] = JSON.parse(scope || '[]');
+  return { src, prefix, subtrees };
 }
 
 /** The `for_each` that a file comes from, with the prefix; '' if there is none. */

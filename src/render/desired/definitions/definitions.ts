@@ -100,7 +100,7 @@ export class Definitions {
     return { changed, removed, errors: errors.all() };
   }
 
-  /** Forgets a file that was removed with its item, and removes its backups. */
+  /** Forgets a file that is no longer wanted, and removes its backups. */
   async prune(dest: string): Promise<void> {
     const { records, backups, sensitivity } = this.#deps;
     this.#byDest.delete(dest);

@@ -1,12 +1,19 @@
 import { dirname, join } from 'node:path';
 import type { Mirror, Subtree } from '../../../backends/index.js';
 import { messageOf } from '../../../lib/index.js';
-import { type Item, instantiate, type ReservedDirectory, type Resource } from '../../confdir/index.js';
+import {
+  type Item,
+  instantiate,
+  type ReservedDirectory,
+  type Resource,
+  type Staying,
+} from '../../confdir/index.js';
 import type { RenderFiles } from '../../disk/index.js';
 import type { Policy } from '../../model/index.js';
 import { Claims } from './claims.js';
 import type { ConfigError } from './config-errors.js';
 import { parseScope, scopeOf } from './definition.js';
+import type { Declared, FormerFiles } from './former-files.js';
 import { type ItemSource, otherSource } from './item-source.js';
 import { ItemSet, type SkipWarning } from './items.js';
 
@@ -21,6 +28,10 @@ export interface ExpansionDeps {
   readonly policy: Pick<Policy, 'isDaemon' | 'isDryRun' | 'isStateImplicit'>;
   /** The files that earlier processes have created for items. */
   readonly knownItems: () => Promise<readonly KnownItem[]>;
+  /** See `FileRecord.isLeftBehind`. */
+  readonly isLeftBehind: (dest: string) => boolean;
+  /** Undefined in a preview, which changes no record. */
+  readonly formerFiles?: Pick<FormerFiles, 'find' | 'forget'> | undefined;
 }
 
 export interface KnownItem {
@@ -33,12 +44,12 @@ export interface KnownItem {
   readonly isUnfinished: boolean;
 }
 
-/** A file without an item that stays, because its item may only be missing from the inputs of this run. */
-export interface Unpruned {
-  readonly dest: string;
-  /** What differs from the run that has written it: the resource's `dest` or keys, or the source of the item. */
-  readonly differs: 'resource' | 'local' | 'remote';
-}
+/** How the file of an item was written, if a one-shot run can't tell whether that item was deleted. */
+const OTHER_INPUTS = {
+  resource: 'with another dest or other keys',
+  local: 'from variables or other files of keys',
+  remote: 'from another store or command',
+} as const;
 
 export interface Expanded {
   readonly resources: readonly Resource[];
@@ -72,6 +83,7 @@ export class Expansion {
   readonly #deps: ExpansionDeps;
   readonly #reserved: readonly ReservedDirectory[];
   #declared: readonly Resource[] = [];
+  #context: Declared = {};
   /** Whether the result of the last `expand` can be updated. */
   #isValid = false;
   #parents = new Map<string, Parent>();
@@ -96,7 +108,9 @@ export class Expansion {
    * earlier processes, so that the file of an item that was deleted while confetd was stopped is pruned too.
    */
   readonly #created = new Map<string, Pick<KnownItem, 'item' | 'scope' | 'source'>>();
-  readonly #unpruned = new Map<string, Unpruned>();
+  /** The files from before an edit of `dest`, by destination. */
+  #former = new Map<string, Resource>();
+  readonly #foreign = new Map<string, Staying>();
   #areItemsLoaded = false;
 
   /** `reserved`: directories where no item may have a file, since its name comes from a key. */
@@ -105,7 +119,8 @@ export class Expansion {
     this.#reserved = reserved;
   }
 
-  declare(resources: readonly Resource[]): void {
+  declare(resources: readonly Resource[], context: Declared = {}): void {
+    this.#context = context;
     this.#declared = resources;
     this.invalidate();
     const names = new Set(resources.map(({ name }) => name));
@@ -118,8 +133,9 @@ export class Expansion {
     return this.#declared.filter(({ forEach }) => forEach !== undefined);
   }
 
-  get unpruned(): readonly Unpruned[] {
-    return [...this.#unpruned.values()];
+  /** The files of items that belong to a run with another store or other settings. */
+  get foreign(): ReadonlyMap<string, Staying> {
+    return this.#foreign;
   }
 
   get isNeeded(): boolean {
@@ -169,8 +185,10 @@ export class Expansion {
     this.#parents = new Map();
     this.#files.clear();
     this.#conflicts.clear();
-    if (!this.isNeeded) return { resources: this.#declared, errors: [], warnings: [] };
-    await this.#loadItems();
+    if (this.isNeeded) await this.#loadItems();
+    this.#former = (await this.#deps.formerFiles?.find(this.#declared, this.#context)) ?? new Map();
+    if (!this.isNeeded && this.#former.size === 0)
+      return { resources: this.#declared, errors: [], warnings: [] };
     const reserved = this.#reserved.map(async (one) => ({
       ...one,
       directory: await this.#real(one.directory),
@@ -192,7 +210,10 @@ export class Expansion {
       return this.#admit(parent, [...(this.#lastItems.get(resource.name) ?? [])]);
     });
     const claimed = await this.#claim([...single, ...items]);
-    const { resources } = this.#decide([...claimed, ...this.#created.keys()]);
+    // The new `dest` may lead to the same file, through a link.
+    for (const dest of [...this.#former.keys()])
+      if (this.#claims.hasPath(await this.#real(dest).catch(() => dest))) this.#former.delete(dest);
+    const { resources } = this.#decide([...claimed, ...this.#created.keys(), ...this.#former.keys()]);
     return { resources, ...this.#problems() };
   }
 
@@ -219,13 +240,18 @@ export class Expansion {
     return { ...this.#decide([...claimed, ...released]), ...this.#problems() };
   }
 
-  /** Called when the file of a deleted item was removed. */
+  /** Called when a file that is no longer wanted is gone, or an operator has accepted that it stays. */
   forget(dest: string): void {
+    this.#forgetFormer(dest);
     // The item may have come back meanwhile.
     if (this.#claims.decide(dest) !== undefined) return;
     this.#parentOf(dest)?.orphans.delete(dest);
     this.#created.delete(dest);
     this.#files.delete(dest);
+  }
+
+  #forgetFormer(dest: string): void {
+    if (this.#former.delete(dest)) this.#deps.formerFiles?.forget(dest);
   }
 
   async #loadItems(): Promise<void> {
@@ -268,7 +294,7 @@ export class Expansion {
     const decided = new Map([...new Set(dests)].map((dest) => [dest, this.#assign(dest)]));
     for (const parent of this.#parents.values())
       for (const [dest, orphan] of parent.orphans)
-        decided.set(dest, this.#hasTooFew(parent) ? undefined : orphan);
+        decided.set(dest, this.#isKept(parent, dest) ? undefined : orphan);
 
     const resources: Resource[] = [];
     const removed: string[] = [];
@@ -285,7 +311,7 @@ export class Expansion {
     return { resources, removed };
   }
 
-  /** Returns the owner of a destination, and records whether it is contested or orphaned. */
+  /** Returns the owner of a destination, or the resource of a file that is left there. Records whether it is contested or orphaned. */
   #assign(dest: string): Resource | undefined {
     const { owner, rejected } = this.#claims.decide(dest) ?? { owner: undefined, rejected: [] };
     const errors = rejected.map(({ resource, reason }) =>
@@ -295,13 +321,16 @@ export class Expansion {
     else this.#conflicts.delete(dest);
 
     const isClaimed = owner !== undefined || rejected.length > 0;
-    if (!isClaimed) this.#followRename(dest);
+    if (isClaimed) this.#forgetFormer(dest);
+    else this.#followRename(dest);
     const parent = this.#parentOf(dest);
-    const orphan = parent === undefined || isClaimed ? undefined : this.#orphanAt(parent, dest);
-    if (orphan === undefined) parent?.orphans.delete(dest);
-    else parent?.orphans.set(dest, orphan);
+    const unwanted = isClaimed
+      ? undefined
+      : (this.#former.get(dest) ?? (parent && this.#orphanAt(parent, dest)));
+    if (unwanted === undefined || unwanted.stays !== undefined) parent?.orphans.delete(dest);
+    else parent?.orphans.set(dest, unwanted);
     if (owner?.item !== undefined) this.#created.set(dest, { item: owner.item, scope: scopeOf(owner) });
-    return owner;
+    return owner ?? unwanted;
   }
 
   /**
@@ -331,7 +360,7 @@ export class Expansion {
     return item && this.#parents.get(item.of);
   }
 
-  /** The resource that removes a file which no item claims; undefined if the file stays. */
+  /** The resource that removes a file which no item claims, or reports that it stays; undefined if it is left alone. */
   #orphanAt({ resource, matches, overLimit }: Parent, dest: string): Resource | undefined {
     const key = this.#created.get(dest)?.item.key;
     const areItemsKnown = matches !== undefined && matches.error === undefined;
@@ -339,17 +368,19 @@ export class Expansion {
       return undefined;
     // A key that is skipped keeps the file that it may have got under other settings.
     const item = instantiate(resource, key);
-    const differs = item && this.#otherInput(item, dest);
-    if (differs !== undefined) {
-      this.#unpruned.set(dest, { dest, differs });
-      return undefined;
-    }
+    if (item === undefined) return undefined;
     // The file depends on all keys of the `for_each`, because KeyGuard keeps it if they have all vanished.
-    return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
+    const orphan = { ...item, dest, subtrees: [resource.forEach.root], absent: true };
+    const differs = this.#otherInput(item, dest);
+    if (differs === undefined) return orphan;
+    const stays = { detail: `it was written ${OTHER_INPUTS[differs]}`, mayBeWanted: true };
+    if (differs === 'local') return { ...orphan, stays };
+    this.#foreign.set(dest, stays);
+    return undefined;
   }
 
   /** What may keep this run from seeing the item of the file at `dest`. `item` is what this run would make of its key. */
-  #otherInput(item: Resource, dest: string): Unpruned['differs'] | undefined {
+  #otherInput(item: Resource, dest: string): keyof typeof OTHER_INPUTS | undefined {
     const { policy, mirror } = this.#deps;
     const { scope, source = {} } = this.#created.get(dest) ?? {};
     if (policy.isDaemon || policy.isDryRun || scope === undefined) return undefined;
@@ -359,15 +390,19 @@ export class Expansion {
     return item.dest !== dest || hasOtherKeys ? 'resource' : otherSource(source, mirror.layers);
   }
 
-  #hasTooFew({ resource, matches }: Parent): boolean {
-    return (matches?.items.size ?? 0) < resource.minEntries && !this.#emptied.has(resource);
+  /** Whether too few items keep the file of a deleted one. For a file that was left behind, the deletion is settled. */
+  #isKept({ resource, matches }: Parent, dest: string): boolean {
+    const hasTooFew = (matches?.items.size ?? 0) < resource.minEntries && !this.#emptied.has(resource);
+    return hasTooFew && !this.#deps.isLeftBehind(dest);
   }
 
   #problems(): Pick<Expanded, 'errors' | 'warnings'> {
     const parents = [...this.#parents.values()];
     return {
       errors: [
-        ...parents.flatMap((parent) => errorsOf(parent, this.#hasTooFew(parent))),
+        ...parents.flatMap((parent) =>
+          errorsOf(parent, [...parent.orphans.keys()].filter((dest) => this.#isKept(parent, dest)).length),
+        ),
         ...[...this.#conflicts.values()].flat(),
       ],
       warnings: parents.flatMap(({ matches }) => matches?.warnings ?? []),
@@ -386,8 +421,9 @@ export class Expansion {
   }
 }
 
-function errorsOf(parent: Parent, hasTooFew: boolean): readonly ConfigError[] {
-  const { resource, matches, overLimit, orphans } = parent;
+/** `kept` is the number of files that are kept because there are too few items. */
+function errorsOf(parent: Parent, kept: number): readonly ConfigError[] {
+  const { resource, matches, overLimit } = parent;
   if (matches === undefined) return [];
   if (matches.error !== undefined) return [errorAt(resource, `${matches.error}: its files stay as they are`)];
   const errors: ConfigError[] = [];
@@ -400,8 +436,8 @@ function errorsOf(parent: Parent, hasTooFew: boolean): readonly ConfigError[] {
     const isFew = overLimit.size <= MAX_ATTRIBUTED;
     errors.push(isFew ? { ...error, subtrees: [...overLimit].map((key) => resource.prefix + key) } : error);
   }
-  if (orphans.size > 0 && hasTooFew) {
-    const what = `${matches.items.size} of at least ${resource.minEntries} items (min_entries): ${orphans.size} files without an item are kept (min_entries = 0 removes the last one too)`;
+  if (kept > 0) {
+    const what = `${matches.items.size} of at least ${resource.minEntries} items (min_entries): ${kept} files without an item are kept (min_entries = 0 removes the last one too)`;
     errors.push(errorAt(resource, what));
   }
   return errors;

@@ -171,10 +171,10 @@ export class Loader {
     void this.#run(() => this.#updateItems());
   }
 
-  /** Forgets a file that was removed with its item, unless that has changed by then. */
-  prune(dest: string, isPruned: () => boolean): void {
+  /** Forgets a file that is no longer wanted, if it still `isPruned` by then. */
+  prune(dest: string, isPruned: () => boolean): Promise<void> {
     const { definitions, expansion, onUpdate } = this.#deps;
-    void this.#run(async () => {
+    return this.#run(async () => {
       if (definitions.get(dest)?.resource.absent !== true || !isPruned()) return;
       expansion.forget(dest);
       await definitions.prune(dest);
@@ -218,7 +218,7 @@ export class Loader {
     if (stopping.aborted) return;
     const { resources, problems, files, isEmpty = false } = configuration;
     const confdErrors = await this.#errorsOf(configuration);
-    expansion.declare(resources);
+    expansion.declare(resources, { isComplete: !isEmpty && confdErrors.length === 0 });
     definitions.unloadTemplates();
     const update = await this.#expandAll([]);
     this.#configuration = configuration;

@@ -1,6 +1,6 @@
 // Tells confetd's own content at a destination from what others have written there.
 
-import { isEdited, type ReadSet } from '../../model/index.js';
+import { isEdited, isLeftover, type ReadSet } from '../../model/index.js';
 import { scopeOf } from '../definitions/definition.js';
 import type { ManagedFile } from './managed-file.js';
 
@@ -42,6 +42,11 @@ export function provenanceOf({
     renderedSha256: isFromKeys ? applied.sha256 : undefined,
     readSets: reads.areKnown ? reads.readSets : undefined,
   };
+}
+
+/** Whether somebody has removed a file that was left behind, as of the latest look at it. */
+export function isRemovedLeftover({ reason, destination: { disk } }: ManagedFile): boolean {
+  return isLeftover(reason) && disk?.sha256 === '';
 }
 
 /** Whether the file was last seen missing or with an earlier render, so that a repair destroys nobody's work. */

@@ -1,8 +1,8 @@
 import { inSubtrees, isWithin } from '../../../backends/index.js';
 import type { Dependencies } from '../../../templates/index.js';
 import type { Resource } from '../../confdir/index.js';
-import type { FileRecord, ReadSet, Reason } from '../../model/index.js';
-import { decidingSubtrees } from '../definitions/definition.js';
+import { type FileRecord, isLeftover, type ReadSet, type Reason } from '../../model/index.js';
+import { decidingSubtrees, itemKeyOf } from '../definitions/definition.js';
 import { mayContain } from '../definitions/items.js';
 import type { Selector } from '../keys/key-index.js';
 import { isInReadSet, readSetOf, selectorOfReadSet } from '../keys/read-set.js';
@@ -131,7 +131,16 @@ export class FileReads {
   /** `indexed` are the keys of the change that match the file's {@link selectors}. */
   concernsWait(change: AwaitedChange, revision: number, indexed: Iterable<string>): boolean {
     const { names, isListed, hasKeyIn } = change;
-    const { resource, pendingRevision = Number.POSITIVE_INFINITY } = this.#file;
+    const { resource, reason, pendingRevision = Number.POSITIVE_INFINITY } = this.#file;
+    if (isLeftover(reason)) {
+      // The repeated deletion of a prefix names only that, which may be above the item.
+      const item = itemKeyOf(resource);
+      const concerns = (name: string): boolean =>
+        this.hasRead(name) || (item !== undefined && inSubtrees([name], item));
+      return names === undefined || [...names].some(concerns);
+    }
+    // The file of a deleted item isn't rendered, so only that item concerns it.
+    if (resource.absent) return false;
     if (!isListed && this.#hasUnfollowedKeys) return true;
     // An earlier change may make the file read other keys, which only its render will show.
     const awaitsRender = this.#isStale && pendingRevision <= revision;
@@ -145,6 +154,9 @@ export class FileReads {
   hasRead(name: string): boolean {
     const { resource, reason } = this.#file;
     const isVisible = inSubtrees(decidingSubtrees(resource), name);
+    const applied = this.#appliedReadSet;
+    if (isLeftover(reason) && applied !== undefined)
+      return (resource.item !== undefined && isVisible) || isInReadSet(applied, name);
     if (resource.absent) return isVisible || inSubtrees(this.#releasingSubtrees, name);
     // The version on disk still contains the keys that an edit of the resource hides.
     if (!isVisible && !inSubtrees(this.#formerSubtrees, name)) return false;
@@ -155,13 +167,14 @@ export class FileReads {
     const isKept = reason !== undefined && this.#file.reloadFailure === undefined;
     if (this.#latest?.lookups.isAffectedBy(name) && (!isKept || isInReadSet(this.#latestReadSet, name)))
       return true;
-    return isInReadSet(this.#appliedReadSet, name);
+    return isInReadSet(applied, name);
   }
 
   /** Like {@link hasRead}, but a file whose reads aren't all known counts as reading its `keys`. */
   mayRead(name: string): boolean {
     if (this.hasRead(name)) return true;
-    const { resource } = this.#file;
+    const { resource, reason } = this.#file;
+    if (isLeftover(reason)) return false;
     if (this.#known === 'partial') return mayContain(resource, name);
     return this.#known === 'none' && inSubtrees(decidingSubtrees(resource), name);
   }

@@ -41,7 +41,7 @@ export async function loadEarlierKeys(
   }
   const files = managedFiles.filter(
     ({ resource: { item, prefix, absent } }) =>
-      item === undefined || (!absent && keys.hasSubtree(prefix + item.key)),
+      !absent && (item === undefined || keys.hasSubtree(prefix + item.key)),
   );
   // Only the current items have files, and the deletion of another one may be what has failed.
   for (const parent of parents) {

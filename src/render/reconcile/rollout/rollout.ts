@@ -5,6 +5,7 @@ import type { Expansion, ManagedFile } from '../../desired/index.js';
 import {
   describeReason,
   destsOf,
+  isLeftover,
   type Policy,
   type Reason,
   type Reload,
@@ -175,7 +176,8 @@ export class GroupRollout {
     const hasNews = revision !== undefined && turn.is !== 'Earlier';
     const rollout = turn.is === 'Ended' ? turn.rollout : hasNews ? this.settings?.name : undefined;
     if (rollout === undefined || !this.#deps.policy.joinsRollouts) return;
-    const managedFiles = [...this.#managedFiles];
+    // A file that was left behind never gets a revision.
+    const managedFiles = [...this.#managedFiles].filter(({ reason }) => !isLeftover(reason));
     const written = new Set(files.flatMap(({ file, result }) => (result.type === 'written' ? file : [])));
     const isBehind = (file: ManagedFile): boolean =>
       file.finished === undefined ||

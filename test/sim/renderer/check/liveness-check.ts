@@ -26,6 +26,7 @@ const NEED_OPERATOR: readonly string[] = [
   'RestartRequired',
   'ReloadInterrupted',
   'Modified',
+  'NotPruned',
 ];
 /** The reasons that may last as long as that of another file. A reload fails until a blocked group gets its correction. */
 const OF_GROUP: readonly string[] = ['GroupBlocked', 'GroupRolledBack', 'ReloadFailed'];
@@ -119,7 +120,7 @@ export class LivenessCheck {
     this.#world.exempt('a problem needs an operator');
     if (left.some((file) => left.some((other) => other !== file && this.#isBrokenEdit(other, file))))
       this.#world.exempt('an edit that stays holds up another file');
-    for (const { dest } of left.filter((file) => codeOf(file) === 'Modified'))
+    for (const { dest } of left.filter((file) => ['Modified', 'NotPruned'].includes(codeOf(file))))
       await host.operate(`accept ${dest}`, (session) => session.accept(dest));
     await host.retry(undefined);
     for (const service of services) service.startByHand();

@@ -52,6 +52,7 @@ describe('a resource', () => {
     expect(resource).toEqual({
       ...parsedResource(),
       name: 'a',
+      declaration: { file: 'a', name: 'a', dest: '/tmp/a.conf' },
       position: { file: join(root, 'conf.d/a.toml'), line: 1, column: 1 },
       src: 'a.hbs',
       srcPath: join(root, 'templates/a.hbs'),

@@ -104,13 +104,15 @@ export const del = command({
         if (response.deleted === 0 && request.rangeEnd.length === 0)
           await warnOfOtherSpelling(client, request.key, deps);
         const revision = response.header?.revision ?? 0;
+        // A repeated deletion has no revision that names its keys, so the prefix has to select the files.
+        const isRepeated = flags.prefix && response.deleted === 0 && flags.drain === '';
         const change = {
           revision,
           since: response.deleted > 0 ? revision : undefined,
           written: [],
           ranges: [request],
           unmatched: response.deleted === 0 ? [request] : [],
-          deleted: request.rangeEnd.length === 0 ? [request.key] : undefined,
+          deleted: request.rangeEnd.length === 0 || isRepeated ? [request.key] : undefined,
         };
         return { change, text: printer.del(response), json: deleteRangeJson(response) };
       },

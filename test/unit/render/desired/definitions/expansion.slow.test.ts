@@ -32,6 +32,7 @@ class Expander {
       mirror: this.mirror,
       policy: { isDaemon: true, isDryRun: false },
       knownItems: async () => [],
+      isLeftBehind: () => false,
     };
     this.expansion = new Expansion(deps, [{ directory: '/reserved', name: 'conf.d' }]);
     this.expansion.declare(declared);

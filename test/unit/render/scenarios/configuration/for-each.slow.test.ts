@@ -137,7 +137,7 @@ describe('for_each', () => {
     expect(rig.log.filter((line) => line.includes('no longer wanted'))).toEqual([
       expect.stringContaining('/out/b.conf is no longer wanted, but stays: it was edited by hand'),
     ]);
-    expect(rig.statuses()).toEqual([]);
+    expect(rig.statuses()).toMatchObject([{ dest: '/out/b.conf', state: 'blocked' }]);
   });
 
   test('also knows a file as its own that a crash has interrupted', async () => {

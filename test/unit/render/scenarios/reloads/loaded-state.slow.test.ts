@@ -163,7 +163,7 @@ test.each([undefined, 'sites'])(
     ]);
     expect([rig.service.running, rig.statuses().map(({ dest }) => dest)]).toEqual([
       { a: 'by hand', b: '2' },
-      ['/out/b'],
+      ['/out/a', '/out/b'],
     ]);
   },
 );

@@ -72,7 +72,7 @@ test('a removed file is listed until its removal is in effect', async () => {
   expect(listed()).toEqual(['/out/a']);
 });
 
-test('an edited file is forgotten with its item, even if it was not in effect', async () => {
+test('an edited file can be accepted after its item, even if it was not in effect', async () => {
   const rig = new Rig({ source: sourceOf({ '/s/a/port': '1', '/s/b/port': '1' }) });
   const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
   await rig.template('web', '~port').start(resource('web', { ...WEB, dest: '/out/{{name}}', forEach }));
@@ -81,6 +81,7 @@ test('an edited file is forgotten with its item, even if it was not in effect', 
   rig.files.put('/out/b', 'by hand');
   const { problems } = await rig.renderer.wait(await rig.put({ '/s/b/port': null }), 1);
   expect(problems).toMatchObject([{ subject: '/out/b', reason: { code: 'NotPruned' } }]);
+  await rig.renderer.controls.accept('/out/b');
   expect([rig.out('b'), rig.statuses().map(({ dest }) => dest)]).toEqual(['by hand', ['/out/a']]);
 });
 
