@@ -75,7 +75,9 @@ async function moveState(deps: FollowDeps, release: Release, last: RunPlace): Pr
   for await (const record of recordedFiles(directory, RECORD)) {
     const next = withMovedSource(record, last, release);
     const dest = movedPath(record.dest, last, place);
-    if (dest === record.dest || !isDeclared(record, dest)) {
+    // The release may have edited the `dest`. One that begins with a variable may be absolute.
+    const wasRelative = /^[^/$]/.test(record.applied?.declaration?.dest ?? '');
+    if (dest === record.dest || !(wasRelative || isDeclared(record, dest))) {
       if (next !== record) await save(next, RECORD);
       continue;
     }

@@ -6,7 +6,7 @@ import { forEachOf } from '../desired/index.js';
 import { isNameOfId, type StateDirectory } from '../disk/index.js';
 import type { RunPlace } from '../model/index.js';
 
-/** What all formats of a record say about its file. The other fields are kept as they are. */
+/** What a record says about its file. The other fields are kept as they are. */
 const Schema = v.looseObject({
   dest: v.string(),
   item: v.optional(v.looseObject({ key: v.string() })),
@@ -15,6 +15,7 @@ const Schema = v.looseObject({
       sha256: v.string(),
       forEach: v.optional(v.string()),
       itemSource: v.optional(v.string()),
+      declaration: v.optional(v.looseObject({ dest: v.string() })),
     }),
   ),
 });

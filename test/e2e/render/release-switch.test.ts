@@ -125,6 +125,16 @@ describe('a one-shot in the next release', () => {
     expect(outputs()).toEqual(['alice.conf']);
   });
 
+  test('names its own copies of the files from before an edit of `dest`', async () => {
+    const { at, call, render, oneShot, switchTo } = deployment('copied');
+    await render('systemd');
+    switchTo('2');
+    writeFiles(at('current'), { 'conf.d/users.toml': users('out').replace('.conf', '.cfg') });
+    const { code, stderr } = await runConfetd(...call('systemd', oneShot));
+    expect([code, stderr]).toEqual([1, expect.stringContaining(at('releases/2/out/bob.conf'))]);
+    expect(stderr).not.toContain(at('releases/1'));
+  });
+
   test('prefers the newer one of two directories that 0.2.0 has left', async () => {
     const { at, render, switchTo, deleteBob, outputs } = deployment('absolute');
     deleteBob();
