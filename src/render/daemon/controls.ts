@@ -164,9 +164,12 @@ export class FileControls {
 
   /** Hands a file over to the operator. A reconcile that ran meanwhile would save its record again. */
   async #forget(file: ManagedFile): Promise<readonly string[]> {
-    const { controller, loader } = this.#parts;
+    const { controller, loader, reporter } = this.#parts;
     await controller.groupOf(file)?.exclusively(() => loader.prune(file.dest, () => isLeftover(file.reason)));
-    return controller.files.has(file) ? [] : [file.dest];
+    if (controller.files.has(file)) return [];
+    // The host's report is renewed only after an event.
+    reporter.emit({ type: 'removed', resource: file.resource.name, dest: file.dest });
+    return [file.dest];
   }
 
   #onResumed(): void {

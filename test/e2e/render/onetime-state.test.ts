@@ -96,7 +96,11 @@ test('names the file of an item whose variable is gone, for as long as it exists
     stderr: expect.stringMatching(/y\.site isn't removed/),
   });
   rmSync(join(directory, 'y.site'));
-  expect(await onetime(directory, 'env --strict', { SITES_X: '1' })).toMatchObject({ code: 0, stderr: '' });
+  expect(await onetime(directory, 'env --strict', { SITES_X: '1' })).toMatchObject({
+    code: 0,
+    stdout: '1 file up to date\n',
+    stderr: '',
+  });
 });
 
 test('leaves the files that a run with another variable in `dest` has written', async () => {

@@ -108,6 +108,7 @@ describe.each([
     const rig = await start();
     expect(await rig.renderer.controls.accept(undefined)).toEqual([]);
     expect(await rig.renderer.controls.accept(dest)).toEqual([dest]);
+    expect(rig.events.at(-1)).toMatchObject({ type: 'removed', dest });
     expect(problems(rig)).toEqual([]);
     expect(problems(await restarted(rig, resources))).toEqual([]);
     expect(rig.out(name)).toBeDefined();
