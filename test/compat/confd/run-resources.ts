@@ -69,7 +69,7 @@ export async function runWithConfd(
   return results;
 }
 
-/** Runs confetd once for all resources. */
+/** Runs confetd once for all resources. Like confd, it is to replace a file even if there is no key for it. */
 export async function runWithConfetd(
   cases: readonly ResourceCase[],
   backend: Backend,
@@ -79,7 +79,7 @@ export async function runWithConfetd(
   const [program, args] = withFixedEnv(CONFETD[0], CONFETD.slice(1));
   const { code, stderr } = await run(
     program,
-    [...args, ...flags(root, backend, endpoint), '-state-dir=none'],
+    [...args, ...flags(root, backend, endpoint), '-state-dir=none', '-accept-source'],
     {
       timeoutMs: 100_000,
     },

@@ -58,9 +58,12 @@ test('needs no accept for other files of keys, but for the same file if it is bl
   expect((await onetime(directory, 'file --file a.yaml')).stderr).toMatch(KEYS_LOST);
 });
 
-test('needs no accept if a variable selects other keys', async () => {
-  const directory = confdir(`prefix = "/\${STAGE}"`, { 'a.yaml': 'live: {app: {a: 1}}' });
+test('needs no accept if a variable selects another prefix, unless that has no key at all', async () => {
+  const directory = confdir(`prefix = "/\${STAGE}"`, { 'a.yaml': '{live: {app: {a: 1}}, test: {app: {}}}' });
   await onetime(directory, 'file --file a.yaml', { STAGE: 'live' });
+  const before = rendered(directory);
+  expect((await onetime(directory, 'file --file a.yaml', { STAGE: 'lvie' })).code).toBe(1);
+  expect(rendered(directory)).toBe(before);
   expect((await onetime(directory, 'file --file a.yaml', { STAGE: 'test' })).code).toBe(0);
   expect(rendered(directory)).toBe('\n');
 });
