@@ -1,3 +1,4 @@
+import { enumName } from './enum-name.js';
 import { AlarmType } from './generated/etcd_rpc.js';
 
 /**
@@ -8,5 +9,5 @@ export const FROZEN_ALARM = 100 as number as AlarmType;
 
 /** Returns an alarm's name as etcd prints it. Clients can send any number as the alarm type. */
 export function alarmName(alarm: AlarmType): string {
-  return alarm === FROZEN_ALARM ? 'FROZEN' : (AlarmType[alarm] ?? String(alarm)).toUpperCase();
+  return alarm === FROZEN_ALARM ? 'FROZEN' : (enumName(AlarmType, alarm) ?? String(alarm)).toUpperCase();
 }

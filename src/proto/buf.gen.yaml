@@ -13,5 +13,6 @@ plugins:
       - outputTypeRegistry=false
       - outputServices=grpc-js
       - outputClientImpl=false
+      - enumsAsLiterals=true
       - removeEnumPrefix=true
       - unrecognizedEnum=false

@@ -8,6 +8,7 @@
 
 export { alarmName, FROZEN_ALARM } from './alarms.js';
 export { type ClusterView, describeDown, describeLostMajority, downMembers } from './cluster-view.js';
+export { enumName } from './enum-name.js';
 export {
   type EtcdReader,
   MAX_SEARCHED_REVISIONS,

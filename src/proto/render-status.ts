@@ -2,6 +2,7 @@
 
 import { MAX_NAME_LENGTH } from '../lib/index.js';
 import { TRIGGER_TEXT } from '../lib/text/index.js';
+import { enumName } from './enum-name.js';
 import {
   RenderReconcile_Trigger,
   type RenderStatusResponse,
@@ -53,7 +54,7 @@ export type ProblemState = Exclude<State, 'pending' | 'up_to_date'>;
 
 /** A state that this version doesn't know counts as pending: nothing says that the file is up to date. */
 export function stateName(status: Pick<Status, 'state'> | undefined): State {
-  const name = Status_State[status?.state ?? Status_State.UNSPECIFIED]?.toLowerCase();
+  const name = enumName(Status_State, status?.state ?? Status_State.UNSPECIFIED)?.toLowerCase();
   return STATES.find((state) => state === name) ?? 'pending';
 }
 
@@ -69,7 +70,7 @@ export function stateText(state: State | 'warning' | 'offline' | 'stopped' | 'un
 /** Describes the event that made the renderer render a file, such as `keys changed`. */
 export function describeTrigger(trigger: RenderReconcile_Trigger): string {
   const texts: Readonly<Record<string, string>> = TRIGGER_TEXT;
-  return texts[RenderReconcile_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
+  return texts[enumName(RenderReconcile_Trigger, trigger)?.toLowerCase() ?? ''] ?? 'unknown cause';
 }
 
 /** Whether a reason says that its `rollout` is halted. A file that the halt blocks has that reason, and so has the daemon. */

@@ -33,10 +33,14 @@ export interface Permission {
   rangeEnd: Buffer;
 }
 
-export enum Permission_Type {
-  Read = 0,
-  Write = 1,
-  Readwrite = 2,
+export const Permission_Type = { Read: 0, Write: 1, Readwrite: 2 } as const;
+
+export type Permission_Type = typeof Permission_Type[keyof typeof Permission_Type];
+
+export namespace Permission_Type {
+  export type Read = typeof Permission_Type.Read;
+  export type Write = typeof Permission_Type.Write;
+  export type Readwrite = typeof Permission_Type.Readwrite;
 }
 
 export interface Role {

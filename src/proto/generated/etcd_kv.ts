@@ -36,9 +36,13 @@ export interface Event {
   prevKv: KeyValue | undefined;
 }
 
-export enum Event_EventType {
-  PUT = 0,
-  DELETE = 1,
+export const Event_EventType = { PUT: 0, DELETE: 1 } as const;
+
+export type Event_EventType = typeof Event_EventType[keyof typeof Event_EventType];
+
+export namespace Event_EventType {
+  export type PUT = typeof Event_EventType.PUT;
+  export type DELETE = typeof Event_EventType.DELETE;
 }
 
 function createBaseKeyValue(): KeyValue {

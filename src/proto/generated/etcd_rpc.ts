@@ -26,10 +26,14 @@ export const protobufFileName = "etcd_rpc.proto";
  * Cluster, member, lease and watch IDs use all 64 bits and are bigint.
  */
 
-export enum AlarmType {
-  None = 0,
-  Nospace = 1,
-  Corrupt = 2,
+export const AlarmType = { None: 0, Nospace: 1, Corrupt: 2 } as const;
+
+export type AlarmType = typeof AlarmType[keyof typeof AlarmType];
+
+export namespace AlarmType {
+  export type None = typeof AlarmType.None;
+  export type Nospace = typeof AlarmType.Nospace;
+  export type Corrupt = typeof AlarmType.Corrupt;
 }
 
 /** Sent with every response: the responding member, its store revision and its raft term. */
@@ -59,18 +63,26 @@ export interface RangeRequest {
   maxCreateRevision: number;
 }
 
-export enum RangeRequest_SortOrder {
-  None = 0,
-  Ascend = 1,
-  Descend = 2,
+export const RangeRequest_SortOrder = { None: 0, Ascend: 1, Descend: 2 } as const;
+
+export type RangeRequest_SortOrder = typeof RangeRequest_SortOrder[keyof typeof RangeRequest_SortOrder];
+
+export namespace RangeRequest_SortOrder {
+  export type None = typeof RangeRequest_SortOrder.None;
+  export type Ascend = typeof RangeRequest_SortOrder.Ascend;
+  export type Descend = typeof RangeRequest_SortOrder.Descend;
 }
 
-export enum RangeRequest_SortTarget {
-  Key = 0,
-  Version = 1,
-  Create = 2,
-  Mod = 3,
-  Value = 4,
+export const RangeRequest_SortTarget = { Key: 0, Version: 1, Create: 2, Mod: 3, Value: 4 } as const;
+
+export type RangeRequest_SortTarget = typeof RangeRequest_SortTarget[keyof typeof RangeRequest_SortTarget];
+
+export namespace RangeRequest_SortTarget {
+  export type Key = typeof RangeRequest_SortTarget.Key;
+  export type Version = typeof RangeRequest_SortTarget.Version;
+  export type Create = typeof RangeRequest_SortTarget.Create;
+  export type Mod = typeof RangeRequest_SortTarget.Mod;
+  export type Value = typeof RangeRequest_SortTarget.Value;
 }
 
 /** count is the number of keys in the range, whatever the limit and the revision filters left out. */
@@ -146,19 +158,27 @@ export interface Compare {
   rangeEnd: Buffer;
 }
 
-export enum Compare_CompareResult {
-  Equal = 0,
-  Greater = 1,
-  Less = 2,
-  NotEqual = 3,
+export const Compare_CompareResult = { Equal: 0, Greater: 1, Less: 2, NotEqual: 3 } as const;
+
+export type Compare_CompareResult = typeof Compare_CompareResult[keyof typeof Compare_CompareResult];
+
+export namespace Compare_CompareResult {
+  export type Equal = typeof Compare_CompareResult.Equal;
+  export type Greater = typeof Compare_CompareResult.Greater;
+  export type Less = typeof Compare_CompareResult.Less;
+  export type NotEqual = typeof Compare_CompareResult.NotEqual;
 }
 
-export enum Compare_CompareTarget {
-  Version = 0,
-  Create = 1,
-  Mod = 2,
-  Value = 3,
-  Lease = 4,
+export const Compare_CompareTarget = { Version: 0, Create: 1, Mod: 2, Value: 3, Lease: 4 } as const;
+
+export type Compare_CompareTarget = typeof Compare_CompareTarget[keyof typeof Compare_CompareTarget];
+
+export namespace Compare_CompareTarget {
+  export type Version = typeof Compare_CompareTarget.Version;
+  export type Create = typeof Compare_CompareTarget.Create;
+  export type Mod = typeof Compare_CompareTarget.Mod;
+  export type Value = typeof Compare_CompareTarget.Value;
+  export type Lease = typeof Compare_CompareTarget.Lease;
 }
 
 /** Runs `success` if all comparisons are true, otherwise `failure`. All writes share one revision. */
@@ -235,9 +255,14 @@ export interface WatchCreateRequest {
   fragment: boolean;
 }
 
-export enum WatchCreateRequest_FilterType {
-  Noput = 0,
-  Nodelete = 1,
+export const WatchCreateRequest_FilterType = { Noput: 0, Nodelete: 1 } as const;
+
+export type WatchCreateRequest_FilterType =
+  typeof WatchCreateRequest_FilterType[keyof typeof WatchCreateRequest_FilterType];
+
+export namespace WatchCreateRequest_FilterType {
+  export type Noput = typeof WatchCreateRequest_FilterType.Noput;
+  export type Nodelete = typeof WatchCreateRequest_FilterType.Nodelete;
 }
 
 export interface WatchCancelRequest {
@@ -411,10 +436,14 @@ export interface AlarmRequest {
   alarm: AlarmType;
 }
 
-export enum AlarmRequest_AlarmAction {
-  Get = 0,
-  Activate = 1,
-  Deactivate = 2,
+export const AlarmRequest_AlarmAction = { Get: 0, Activate: 1, Deactivate: 2 } as const;
+
+export type AlarmRequest_AlarmAction = typeof AlarmRequest_AlarmAction[keyof typeof AlarmRequest_AlarmAction];
+
+export namespace AlarmRequest_AlarmAction {
+  export type Get = typeof AlarmRequest_AlarmAction.Get;
+  export type Activate = typeof AlarmRequest_AlarmAction.Activate;
+  export type Deactivate = typeof AlarmRequest_AlarmAction.Deactivate;
 }
 
 export interface AlarmMember {
@@ -432,10 +461,15 @@ export interface DowngradeRequest {
   version: string;
 }
 
-export enum DowngradeRequest_DowngradeAction {
-  Validate = 0,
-  Enable = 1,
-  Cancel = 2,
+export const DowngradeRequest_DowngradeAction = { Validate: 0, Enable: 1, Cancel: 2 } as const;
+
+export type DowngradeRequest_DowngradeAction =
+  typeof DowngradeRequest_DowngradeAction[keyof typeof DowngradeRequest_DowngradeAction];
+
+export namespace DowngradeRequest_DowngradeAction {
+  export type Validate = typeof DowngradeRequest_DowngradeAction.Validate;
+  export type Enable = typeof DowngradeRequest_DowngradeAction.Enable;
+  export type Cancel = typeof DowngradeRequest_DowngradeAction.Cancel;
 }
 
 export interface DowngradeResponse {

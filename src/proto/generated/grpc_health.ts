@@ -23,12 +23,22 @@ export interface HealthCheckResponse {
   status: HealthCheckResponse_ServingStatus;
 }
 
-export enum HealthCheckResponse_ServingStatus {
-  Unknown = 0,
-  Serving = 1,
-  NotServing = 2,
+export const HealthCheckResponse_ServingStatus = {
+  Unknown: 0,
+  Serving: 1,
+  NotServing: 2,
   /** ServiceUnknown - Only in Watch. */
-  ServiceUnknown = 3,
+  ServiceUnknown: 3,
+} as const;
+
+export type HealthCheckResponse_ServingStatus =
+  typeof HealthCheckResponse_ServingStatus[keyof typeof HealthCheckResponse_ServingStatus];
+
+export namespace HealthCheckResponse_ServingStatus {
+  export type Unknown = typeof HealthCheckResponse_ServingStatus.Unknown;
+  export type Serving = typeof HealthCheckResponse_ServingStatus.Serving;
+  export type NotServing = typeof HealthCheckResponse_ServingStatus.NotServing;
+  export type ServiceUnknown = typeof HealthCheckResponse_ServingStatus.ServiceUnknown;
 }
 
 function createBaseHealthCheckRequest(): HealthCheckRequest {

@@ -87,11 +87,19 @@ export interface KeyChange {
   origin: ChangeOrigin | undefined;
 }
 
-export enum KeyChange_Kind {
-  PUT = 0,
-  DELETE = 1,
+export const KeyChange_Kind = {
+  PUT: 0,
+  DELETE: 1,
   /** LEASE_END - The key was deleted because its lease had expired or was revoked. */
-  LEASE_END = 2,
+  LEASE_END: 2,
+} as const;
+
+export type KeyChange_Kind = typeof KeyChange_Kind[keyof typeof KeyChange_Kind];
+
+export namespace KeyChange_Kind {
+  export type PUT = typeof KeyChange_Kind.PUT;
+  export type DELETE = typeof KeyChange_Kind.DELETE;
+  export type LEASE_END = typeof KeyChange_Kind.LEASE_END;
 }
 
 /** The author, time and message of a revision. */

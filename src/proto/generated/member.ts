@@ -138,13 +138,22 @@ export interface MemberChange {
   requester: Requester | undefined;
 }
 
-export enum MemberChange_Kind {
-  ADD = 0,
-  REMOVE = 1,
+export const MemberChange_Kind = {
+  ADD: 0,
+  REMOVE: 1,
   /** UPDATE - New peer URLs. */
-  UPDATE = 2,
+  UPDATE: 2,
   /** PROMOTE - A learner becomes a voter. */
-  PROMOTE = 3,
+  PROMOTE: 3,
+} as const;
+
+export type MemberChange_Kind = typeof MemberChange_Kind[keyof typeof MemberChange_Kind];
+
+export namespace MemberChange_Kind {
+  export type ADD = typeof MemberChange_Kind.ADD;
+  export type REMOVE = typeof MemberChange_Kind.REMOVE;
+  export type UPDATE = typeof MemberChange_Kind.UPDATE;
+  export type PROMOTE = typeof MemberChange_Kind.PROMOTE;
 }
 
 /** The client that requested a change of the membership. */
@@ -178,12 +187,20 @@ export interface V2Request {
   ttl: V2Ttl | undefined;
 }
 
-export enum V2Request_Kind {
+export const V2Request_Kind = {
   /** SET - PUT: set, create, update or compareAndSwap, depending on the conditions. */
-  SET = 0,
+  SET: 0,
   /** CREATE_IN_ORDER - POST: creates a key whose name is the new revision. */
-  CREATE_IN_ORDER = 1,
-  DELETE = 2,
+  CREATE_IN_ORDER: 1,
+  DELETE: 2,
+} as const;
+
+export type V2Request_Kind = typeof V2Request_Kind[keyof typeof V2Request_Kind];
+
+export namespace V2Request_Kind {
+  export type SET = typeof V2Request_Kind.SET;
+  export type CREATE_IN_ORDER = typeof V2Request_Kind.CREATE_IN_ORDER;
+  export type DELETE = typeof V2Request_Kind.DELETE;
 }
 
 export interface V2Ttl {

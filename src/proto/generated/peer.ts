@@ -31,28 +31,45 @@ export const protobufFileName = "peer.proto";
 /** The protocol between members, on their peer ports. Field numbers are never reused. */
 
 /** Whether the callee admits the caller, or why not. */
-export enum HandshakeResult {
-  ADMITTED = 0,
-  OTHER_CLUSTER = 1,
+export const HandshakeResult = {
+  ADMITTED: 0,
+  OTHER_CLUSTER: 1,
   /** REMOVED - The caller was removed from the cluster: it must stop. */
-  REMOVED = 3,
+  REMOVED: 3,
   /** OTHER_INSTANCE - The caller's ID is known with another data directory: it must stop, because it might vote twice. */
-  OTHER_INSTANCE = 4,
+  OTHER_INSTANCE: 4,
   /** OTHER_MEMBER - The callee isn't the member that the caller wanted to reach. */
-  OTHER_MEMBER = 5,
-  OTHER_PROTOCOL = 6,
+  OTHER_MEMBER: 5,
+  OTHER_PROTOCOL: 6,
   /** STARTING - The callee hasn't started yet; the caller should retry. */
-  STARTING = 7,
+  STARTING: 7,
   /** OLDER_COPY - The callee has seen a later start of the caller's data directory: this one is an older copy of it. It must stop. */
-  OLDER_COPY = 8,
+  OLDER_COPY: 8,
   /** DUPLICATE - Another daemon with the caller's ID is connected and responds: the caller is a copy of it, and must stop. */
-  DUPLICATE = 9,
+  DUPLICATE: 9,
   /** OLDER_VERSION - The caller can't apply all kinds of entries that the callee may write. */
-  OLDER_VERSION = 10,
+  OLDER_VERSION: 10,
   /** UNKNOWN_MEMBER - The callee knows no member with the caller's ID; the caller should retry, because the callee may be behind. */
-  UNKNOWN_MEMBER = 11,
+  UNKNOWN_MEMBER: 11,
   /** ALONE - The callee is the only member of its cluster. */
-  ALONE = 12,
+  ALONE: 12,
+} as const;
+
+export type HandshakeResult = typeof HandshakeResult[keyof typeof HandshakeResult];
+
+export namespace HandshakeResult {
+  export type ADMITTED = typeof HandshakeResult.ADMITTED;
+  export type OTHER_CLUSTER = typeof HandshakeResult.OTHER_CLUSTER;
+  export type REMOVED = typeof HandshakeResult.REMOVED;
+  export type OTHER_INSTANCE = typeof HandshakeResult.OTHER_INSTANCE;
+  export type OTHER_MEMBER = typeof HandshakeResult.OTHER_MEMBER;
+  export type OTHER_PROTOCOL = typeof HandshakeResult.OTHER_PROTOCOL;
+  export type STARTING = typeof HandshakeResult.STARTING;
+  export type OLDER_COPY = typeof HandshakeResult.OLDER_COPY;
+  export type DUPLICATE = typeof HandshakeResult.DUPLICATE;
+  export type OLDER_VERSION = typeof HandshakeResult.OLDER_VERSION;
+  export type UNKNOWN_MEMBER = typeof HandshakeResult.UNKNOWN_MEMBER;
+  export type ALONE = typeof HandshakeResult.ALONE;
 }
 
 /** The identity of the caller, checked at the start of each stream and with each call. */

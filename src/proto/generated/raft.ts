@@ -13,38 +13,70 @@ export const protobufFileName = "raft.proto";
 
 /** Raft's records, with etcd's field numbers (raftpb), so that a WAL written here reads like etcd's. */
 
-export enum EntryType {
-  NORMAL = 0,
-  CONF_CHANGE = 1,
+export const EntryType = { NORMAL: 0, CONF_CHANGE: 1 } as const;
+
+export type EntryType = typeof EntryType[keyof typeof EntryType];
+
+export namespace EntryType {
+  export type NORMAL = typeof EntryType.NORMAL;
+  export type CONF_CHANGE = typeof EntryType.CONF_CHANGE;
 }
 
-export enum ConfChangeType {
-  ADD_NODE = 0,
-  REMOVE_NODE = 1,
-  UPDATE_NODE = 2,
-  ADD_LEARNER_NODE = 3,
+export const ConfChangeType = { ADD_NODE: 0, REMOVE_NODE: 1, UPDATE_NODE: 2, ADD_LEARNER_NODE: 3 } as const;
+
+export type ConfChangeType = typeof ConfChangeType[keyof typeof ConfChangeType];
+
+export namespace ConfChangeType {
+  export type ADD_NODE = typeof ConfChangeType.ADD_NODE;
+  export type REMOVE_NODE = typeof ConfChangeType.REMOVE_NODE;
+  export type UPDATE_NODE = typeof ConfChangeType.UPDATE_NODE;
+  export type ADD_LEARNER_NODE = typeof ConfChangeType.ADD_LEARNER_NODE;
 }
 
-export enum MessageType {
-  HUP = 0,
-  BEAT = 1,
-  PROP = 2,
-  APP = 3,
-  APP_RESP = 4,
-  VOTE = 5,
-  VOTE_RESP = 6,
-  SNAP = 7,
-  HEARTBEAT = 8,
-  HEARTBEAT_RESP = 9,
-  UNREACHABLE = 10,
-  SNAP_STATUS = 11,
-  CHECK_QUORUM = 12,
-  TRANSFER_LEADER = 13,
-  TIMEOUT_NOW = 14,
-  READ_INDEX = 15,
-  READ_INDEX_RESP = 16,
-  PRE_VOTE = 17,
-  PRE_VOTE_RESP = 18,
+export const MessageType = {
+  HUP: 0,
+  BEAT: 1,
+  PROP: 2,
+  APP: 3,
+  APP_RESP: 4,
+  VOTE: 5,
+  VOTE_RESP: 6,
+  SNAP: 7,
+  HEARTBEAT: 8,
+  HEARTBEAT_RESP: 9,
+  UNREACHABLE: 10,
+  SNAP_STATUS: 11,
+  CHECK_QUORUM: 12,
+  TRANSFER_LEADER: 13,
+  TIMEOUT_NOW: 14,
+  READ_INDEX: 15,
+  READ_INDEX_RESP: 16,
+  PRE_VOTE: 17,
+  PRE_VOTE_RESP: 18,
+} as const;
+
+export type MessageType = typeof MessageType[keyof typeof MessageType];
+
+export namespace MessageType {
+  export type HUP = typeof MessageType.HUP;
+  export type BEAT = typeof MessageType.BEAT;
+  export type PROP = typeof MessageType.PROP;
+  export type APP = typeof MessageType.APP;
+  export type APP_RESP = typeof MessageType.APP_RESP;
+  export type VOTE = typeof MessageType.VOTE;
+  export type VOTE_RESP = typeof MessageType.VOTE_RESP;
+  export type SNAP = typeof MessageType.SNAP;
+  export type HEARTBEAT = typeof MessageType.HEARTBEAT;
+  export type HEARTBEAT_RESP = typeof MessageType.HEARTBEAT_RESP;
+  export type UNREACHABLE = typeof MessageType.UNREACHABLE;
+  export type SNAP_STATUS = typeof MessageType.SNAP_STATUS;
+  export type CHECK_QUORUM = typeof MessageType.CHECK_QUORUM;
+  export type TRANSFER_LEADER = typeof MessageType.TRANSFER_LEADER;
+  export type TIMEOUT_NOW = typeof MessageType.TIMEOUT_NOW;
+  export type READ_INDEX = typeof MessageType.READ_INDEX;
+  export type READ_INDEX_RESP = typeof MessageType.READ_INDEX_RESP;
+  export type PRE_VOTE = typeof MessageType.PRE_VOTE;
+  export type PRE_VOTE_RESP = typeof MessageType.PRE_VOTE_RESP;
 }
 
 export interface Entry {

@@ -35,18 +35,29 @@ export interface Status {
   isPauseIdle?: boolean | undefined;
 }
 
-export enum Status_State {
-  UNSPECIFIED = 0,
+export const Status_State = {
+  UNSPECIFIED: 0,
   /** UP_TO_DATE - It matches the keys. Its service has loaded it, unless a warning says otherwise. */
-  UP_TO_DATE = 1,
+  UP_TO_DATE: 1,
   /** PENDING - It is being applied, or will be without help. */
-  PENDING = 2,
+  PENDING: 2,
   /** BLOCKED - A safety check keeps the old file. */
-  BLOCKED = 3,
+  BLOCKED: 3,
   /** PAUSED - An operator has stopped updates. */
-  PAUSED = 4,
+  PAUSED: 4,
   /** FAILED - It was tried, and didn't work. */
-  FAILED = 5,
+  FAILED: 5,
+} as const;
+
+export type Status_State = typeof Status_State[keyof typeof Status_State];
+
+export namespace Status_State {
+  export type UNSPECIFIED = typeof Status_State.UNSPECIFIED;
+  export type UP_TO_DATE = typeof Status_State.UP_TO_DATE;
+  export type PENDING = typeof Status_State.PENDING;
+  export type BLOCKED = typeof Status_State.BLOCKED;
+  export type PAUSED = typeof Status_State.PAUSED;
+  export type FAILED = typeof Status_State.FAILED;
 }
 
 /**
@@ -115,13 +126,22 @@ export interface Reason {
 }
 
 /** What the message and the other fields may quote, which decides who may see them. */
-export enum Reason_Quotes {
+export const Reason_Quotes = {
   /** ANYTHING - The output of commands and services, and so any file that these read. */
-  ANYTHING = 0,
-  OWN_FILE = 1,
+  ANYTHING: 0,
+  OWN_FILE: 1,
   /** NAMES - Only the names of keys, files and hosts. */
-  NAMES = 2,
-  NOTHING = 3,
+  NAMES: 2,
+  NOTHING: 3,
+} as const;
+
+export type Reason_Quotes = typeof Reason_Quotes[keyof typeof Reason_Quotes];
+
+export namespace Reason_Quotes {
+  export type ANYTHING = typeof Reason_Quotes.ANYTHING;
+  export type OWN_FILE = typeof Reason_Quotes.OWN_FILE;
+  export type NAMES = typeof Reason_Quotes.NAMES;
+  export type NOTHING = typeof Reason_Quotes.NOTHING;
 }
 
 /**
@@ -187,15 +207,28 @@ export interface Exit {
   program: string;
 }
 
-export enum Exit_Type {
-  UNSPECIFIED = 0,
-  EXITED = 1,
-  KILLED = 2,
-  TIMED_OUT = 3,
-  CANCELLED = 4,
-  NOT_FOUND = 5,
-  NOT_EXECUTABLE = 6,
-  NOT_STARTED = 7,
+export const Exit_Type = {
+  UNSPECIFIED: 0,
+  EXITED: 1,
+  KILLED: 2,
+  TIMED_OUT: 3,
+  CANCELLED: 4,
+  NOT_FOUND: 5,
+  NOT_EXECUTABLE: 6,
+  NOT_STARTED: 7,
+} as const;
+
+export type Exit_Type = typeof Exit_Type[keyof typeof Exit_Type];
+
+export namespace Exit_Type {
+  export type UNSPECIFIED = typeof Exit_Type.UNSPECIFIED;
+  export type EXITED = typeof Exit_Type.EXITED;
+  export type KILLED = typeof Exit_Type.KILLED;
+  export type TIMED_OUT = typeof Exit_Type.TIMED_OUT;
+  export type CANCELLED = typeof Exit_Type.CANCELLED;
+  export type NOT_FOUND = typeof Exit_Type.NOT_FOUND;
+  export type NOT_EXECUTABLE = typeof Exit_Type.NOT_EXECUTABLE;
+  export type NOT_STARTED = typeof Exit_Type.NOT_STARTED;
 }
 
 export interface RenderValidateRequest {
@@ -301,18 +334,30 @@ export interface PreviewedFile {
   note?: string | undefined;
 }
 
-export enum PreviewedFile_Effect {
-  UNSPECIFIED = 0,
-  CHANGED = 1,
-  NEW = 2,
-  REMOVED = 3,
-  BLOCKED = 4,
-  FAILED = 5,
+export const PreviewedFile_Effect = {
+  UNSPECIFIED: 0,
+  CHANGED: 1,
+  NEW: 2,
+  REMOVED: 3,
+  BLOCKED: 4,
+  FAILED: 5,
   /**
    * UNCHANGED - The file is listed because of `skipped` or `warnings`, because it already has its new render, or because of a
    * `problem` that the proposed keys don't cause.
    */
-  UNCHANGED = 6,
+  UNCHANGED: 6,
+} as const;
+
+export type PreviewedFile_Effect = typeof PreviewedFile_Effect[keyof typeof PreviewedFile_Effect];
+
+export namespace PreviewedFile_Effect {
+  export type UNSPECIFIED = typeof PreviewedFile_Effect.UNSPECIFIED;
+  export type CHANGED = typeof PreviewedFile_Effect.CHANGED;
+  export type NEW = typeof PreviewedFile_Effect.NEW;
+  export type REMOVED = typeof PreviewedFile_Effect.REMOVED;
+  export type BLOCKED = typeof PreviewedFile_Effect.BLOCKED;
+  export type FAILED = typeof PreviewedFile_Effect.FAILED;
+  export type UNCHANGED = typeof PreviewedFile_Effect.UNCHANGED;
 }
 
 export interface FileCheck {
@@ -326,11 +371,15 @@ export interface FileCheck {
   unavailable: boolean;
 }
 
-export enum FileCheck_Result {
-  UNSPECIFIED = 0,
-  PASSED = 1,
-  FAILED = 2,
-  UNCHECKED = 3,
+export const FileCheck_Result = { UNSPECIFIED: 0, PASSED: 1, FAILED: 2, UNCHECKED: 3 } as const;
+
+export type FileCheck_Result = typeof FileCheck_Result[keyof typeof FileCheck_Result];
+
+export namespace FileCheck_Result {
+  export type UNSPECIFIED = typeof FileCheck_Result.UNSPECIFIED;
+  export type PASSED = typeof FileCheck_Result.PASSED;
+  export type FAILED = typeof FileCheck_Result.FAILED;
+  export type UNCHECKED = typeof FileCheck_Result.UNCHECKED;
 }
 
 export interface RenderWhyRequest {
@@ -404,15 +453,25 @@ export interface RenderWhyResponse {
   hookOutput: string;
 }
 
-export enum RenderWhyResponse_DiffOutcome {
+export const RenderWhyResponse_DiffOutcome = {
   /** UNSPECIFIED - No change is known: there was none since the renderer's start, or the file's present problem has no new version. */
-  UNSPECIFIED = 0,
+  UNSPECIFIED: 0,
   /** APPLIED - The last change that was written. Only given while no other one has failed or waits. */
-  APPLIED = 1,
+  APPLIED: 1,
   /** REJECTED - A check or the service has rejected it, or it couldn't be written. */
-  REJECTED = 2,
+  REJECTED: 2,
   /** WAITING - A pause, a guard or a delay keeps it from the file on disk, or from the service. */
-  WAITING = 3,
+  WAITING: 3,
+} as const;
+
+export type RenderWhyResponse_DiffOutcome =
+  typeof RenderWhyResponse_DiffOutcome[keyof typeof RenderWhyResponse_DiffOutcome];
+
+export namespace RenderWhyResponse_DiffOutcome {
+  export type UNSPECIFIED = typeof RenderWhyResponse_DiffOutcome.UNSPECIFIED;
+  export type APPLIED = typeof RenderWhyResponse_DiffOutcome.APPLIED;
+  export type REJECTED = typeof RenderWhyResponse_DiffOutcome.REJECTED;
+  export type WAITING = typeof RenderWhyResponse_DiffOutcome.WAITING;
 }
 
 export interface FileText {
@@ -425,15 +484,25 @@ export interface FileText {
   isPrivate: boolean;
 }
 
-export enum FileText_Omission {
-  UNSPECIFIED = 0,
-  SENSITIVE = 1,
+export const FileText_Omission = {
+  UNSPECIFIED: 0,
+  SENSITIVE: 1,
   /** PRIVATE - It may contain more than keys, and the caller isn't a user. */
-  PRIVATE = 2,
+  PRIVATE: 2,
   /** UNREADABLE - It doesn't exist, or can't be read. */
-  UNREADABLE = 3,
+  UNREADABLE: 3,
   /** FOREIGN - confetd hasn't made this content from the resource's present keys. */
-  FOREIGN = 4,
+  FOREIGN: 4,
+} as const;
+
+export type FileText_Omission = typeof FileText_Omission[keyof typeof FileText_Omission];
+
+export namespace FileText_Omission {
+  export type UNSPECIFIED = typeof FileText_Omission.UNSPECIFIED;
+  export type SENSITIVE = typeof FileText_Omission.SENSITIVE;
+  export type PRIVATE = typeof FileText_Omission.PRIVATE;
+  export type UNREADABLE = typeof FileText_Omission.UNREADABLE;
+  export type FOREIGN = typeof FileText_Omission.FOREIGN;
 }
 
 /** Every `count` is that of all; the list holds the first few. */
@@ -543,25 +612,42 @@ export interface RenderReconcile {
   written: boolean;
 }
 
-export enum RenderReconcile_Trigger {
-  UNSPECIFIED = 0,
+export const RenderReconcile_Trigger = {
+  UNSPECIFIED: 0,
   /** CHANGE - Keys that the file depends on have changed. */
-  CHANGE = 1,
-  START = 2,
+  CHANGE: 1,
+  START: 2,
   /** KEYS - All keys were loaded again. */
-  KEYS = 3,
+  KEYS: 3,
   /** CONFIGURATION - The resource or its template has changed. */
-  CONFIGURATION = 4,
-  RETRY = 5,
+  CONFIGURATION: 4,
+  RETRY: 5,
   /** RESYNC - The periodic comparison of all files with their keys. */
-  RESYNC = 6,
-  PAUSE = 7,
-  RESUME = 8,
-  ACCEPT = 9,
+  RESYNC: 6,
+  PAUSE: 7,
+  RESUME: 8,
+  ACCEPT: 9,
   /** GROUP - Another file of its group was due. */
-  GROUP = 10,
+  GROUP: 10,
   /** LOOKUP - A name or a file that the template looks up has changed. */
-  LOOKUP = 11,
+  LOOKUP: 11,
+} as const;
+
+export type RenderReconcile_Trigger = typeof RenderReconcile_Trigger[keyof typeof RenderReconcile_Trigger];
+
+export namespace RenderReconcile_Trigger {
+  export type UNSPECIFIED = typeof RenderReconcile_Trigger.UNSPECIFIED;
+  export type CHANGE = typeof RenderReconcile_Trigger.CHANGE;
+  export type START = typeof RenderReconcile_Trigger.START;
+  export type KEYS = typeof RenderReconcile_Trigger.KEYS;
+  export type CONFIGURATION = typeof RenderReconcile_Trigger.CONFIGURATION;
+  export type RETRY = typeof RenderReconcile_Trigger.RETRY;
+  export type RESYNC = typeof RenderReconcile_Trigger.RESYNC;
+  export type PAUSE = typeof RenderReconcile_Trigger.PAUSE;
+  export type RESUME = typeof RenderReconcile_Trigger.RESUME;
+  export type ACCEPT = typeof RenderReconcile_Trigger.ACCEPT;
+  export type GROUP = typeof RenderReconcile_Trigger.GROUP;
+  export type LOOKUP = typeof RenderReconcile_Trigger.LOOKUP;
 }
 
 export interface RenderPauseRequest {
@@ -841,14 +927,24 @@ export interface RunningCommand {
   durationMs: number;
 }
 
-export enum RunningCommand_Kind {
-  UNSPECIFIED = 0,
-  CHECK = 1,
-  VERIFY = 2,
+export const RunningCommand_Kind = {
+  UNSPECIFIED: 0,
+  CHECK: 1,
+  VERIFY: 2,
   /** RELOAD - reload_cmd. */
-  RELOAD = 3,
+  RELOAD: 3,
   /** SERVICE - The reload of a service, and the proof that it has loaded the file. */
-  SERVICE = 4,
+  SERVICE: 4,
+} as const;
+
+export type RunningCommand_Kind = typeof RunningCommand_Kind[keyof typeof RunningCommand_Kind];
+
+export namespace RunningCommand_Kind {
+  export type UNSPECIFIED = typeof RunningCommand_Kind.UNSPECIFIED;
+  export type CHECK = typeof RunningCommand_Kind.CHECK;
+  export type VERIFY = typeof RunningCommand_Kind.VERIFY;
+  export type RELOAD = typeof RunningCommand_Kind.RELOAD;
+  export type SERVICE = typeof RunningCommand_Kind.SERVICE;
 }
 
 export interface ServiceStatus {
@@ -868,16 +964,27 @@ export interface ServiceStatus {
   result: ServiceStatus_Result;
 }
 
-export enum ServiceStatus_Result {
-  UNSPECIFIED = 0,
+export const ServiceStatus_Result = {
+  UNSPECIFIED: 0,
   /** ACTIVE - It has loaded the file. No other result says so. */
-  ACTIVE = 1,
-  REJECTED = 2,
+  ACTIVE: 1,
+  REJECTED: 2,
   /** NOT_RUNNING - It was stopped on purpose, and reads the file when it starts. */
-  NOT_RUNNING = 3,
-  UNVERIFIED = 4,
+  NOT_RUNNING: 3,
+  UNVERIFIED: 4,
   /** RESTART_REQUIRED - The service goes on without the file, or a part of it. The reason of the file says what ends that. */
-  RESTART_REQUIRED = 5,
+  RESTART_REQUIRED: 5,
+} as const;
+
+export type ServiceStatus_Result = typeof ServiceStatus_Result[keyof typeof ServiceStatus_Result];
+
+export namespace ServiceStatus_Result {
+  export type UNSPECIFIED = typeof ServiceStatus_Result.UNSPECIFIED;
+  export type ACTIVE = typeof ServiceStatus_Result.ACTIVE;
+  export type REJECTED = typeof ServiceStatus_Result.REJECTED;
+  export type NOT_RUNNING = typeof ServiceStatus_Result.NOT_RUNNING;
+  export type UNVERIFIED = typeof ServiceStatus_Result.UNVERIFIED;
+  export type RESTART_REQUIRED = typeof ServiceStatus_Result.RESTART_REQUIRED;
 }
 
 export interface ServiceStep {
@@ -887,17 +994,30 @@ export interface ServiceStep {
   kind: ServiceStep_Kind;
 }
 
-export enum ServiceStep_Kind {
-  UNSPECIFIED = 0,
+export const ServiceStep_Kind = {
+  UNSPECIFIED: 0,
   /** UPDATE - The running process was changed through its own interface, without a reload. */
-  UPDATE = 1,
-  RELOAD = 2,
-  START = 3,
-  PROOF = 4,
-  PROBE = 5,
-  HEALTH = 6,
+  UPDATE: 1,
+  RELOAD: 2,
+  START: 3,
+  PROOF: 4,
+  PROBE: 5,
+  HEALTH: 6,
   /** COMPARE - The service was asked whether it runs with the file. */
-  COMPARE = 7,
+  COMPARE: 7,
+} as const;
+
+export type ServiceStep_Kind = typeof ServiceStep_Kind[keyof typeof ServiceStep_Kind];
+
+export namespace ServiceStep_Kind {
+  export type UNSPECIFIED = typeof ServiceStep_Kind.UNSPECIFIED;
+  export type UPDATE = typeof ServiceStep_Kind.UPDATE;
+  export type RELOAD = typeof ServiceStep_Kind.RELOAD;
+  export type START = typeof ServiceStep_Kind.START;
+  export type PROOF = typeof ServiceStep_Kind.PROOF;
+  export type PROBE = typeof ServiceStep_Kind.PROBE;
+  export type HEALTH = typeof ServiceStep_Kind.HEALTH;
+  export type COMPARE = typeof ServiceStep_Kind.COMPARE;
 }
 
 export interface LineCounts {

@@ -33,21 +33,37 @@ export interface StoredEvent {
   message?: string | undefined;
 }
 
-export enum StoredEvent_Kind {
-  PUT = 0,
-  DELETE = 1,
+export const StoredEvent_Kind = {
+  PUT: 0,
+  DELETE: 1,
   /** EXPIRE - A DELETE because the key's lease expired or was revoked. */
-  EXPIRE = 2,
+  EXPIRE: 2,
+} as const;
+
+export type StoredEvent_Kind = typeof StoredEvent_Kind[keyof typeof StoredEvent_Kind];
+
+export namespace StoredEvent_Kind {
+  export type PUT = typeof StoredEvent_Kind.PUT;
+  export type DELETE = typeof StoredEvent_Kind.DELETE;
+  export type EXPIRE = typeof StoredEvent_Kind.EXPIRE;
 }
 
 /** Which rows the change has added to the history. */
-export enum StoredEvent_Previous {
+export const StoredEvent_Previous = {
   /** NONE - The key didn't exist. */
-  NONE = 0,
+  NONE: 0,
   /** VERSION - The previous version, in table `past`. */
-  VERSION = 1,
+  VERSION: 1,
   /** VERSION_AND_RUN - The previous version, and the run that it ends, in table `runs`. */
-  VERSION_AND_RUN = 2,
+  VERSION_AND_RUN: 2,
+} as const;
+
+export type StoredEvent_Previous = typeof StoredEvent_Previous[keyof typeof StoredEvent_Previous];
+
+export namespace StoredEvent_Previous {
+  export type NONE = typeof StoredEvent_Previous.NONE;
+  export type VERSION = typeof StoredEvent_Previous.VERSION;
+  export type VERSION_AND_RUN = typeof StoredEvent_Previous.VERSION_AND_RUN;
 }
 
 /** The author of a revision, and the member that proposed it. */

@@ -14,6 +14,7 @@ import {
   TxnRequest,
 } from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest } from '../../proto/generated/history.js';
+import { enumName } from '../../proto/index.js';
 import { checkKey, MAX_ENCODED_KEY_BYTES } from '../../store/mvcc/index.js';
 import type { ApiLimits } from './limits.js';
 import { MAX_TXN_DEPTH, nestedTooDeeply } from './nesting.js';
@@ -39,7 +40,10 @@ const NESTED_OPS_FACTOR = 64;
 export function checkRange(request: RangeRequest): void {
   if (request.key.length === 0) throw etcdError('emptyKey');
   // Enum fields can contain any number on the wire.
-  if (SortOrder[request.sortOrder] === undefined || SortTarget[request.sortTarget] === undefined) {
+  if (
+    enumName(SortOrder, request.sortOrder) === undefined ||
+    enumName(SortTarget, request.sortTarget) === undefined
+  ) {
     throw etcdError('invalidSortOption');
   }
 }

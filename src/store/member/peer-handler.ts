@@ -8,6 +8,7 @@ import {
   type PeerResponse,
 } from '../../proto/generated/peer.js';
 import type { Message } from '../../proto/generated/raft.js';
+import { enumName } from '../../proto/index.js';
 import { formatId, isStarted, type RaftCluster, samePeerUrls } from '../cluster/index.js';
 import type { Store } from '../mvcc/index.js';
 import type { OutgoingSnapshot, PeerHandler } from '../transport/index.js';
@@ -95,7 +96,7 @@ export class MemberPeerHandler implements PeerHandler {
     else if (handshake === HandshakeResult.REMOVED) this.#deps.departure.onRejected();
     else if (handshake !== HandshakeResult.STARTING) {
       log.warn(
-        { peer: this.memberName(by), reason: HandshakeResult[handshake] },
+        { peer: this.memberName(by), reason: enumName(HandshakeResult, handshake) },
         REJECTION_MESSAGES[handshake] ?? 'a peer rejects this member',
       );
     }

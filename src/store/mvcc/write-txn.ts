@@ -339,7 +339,7 @@ export class WriteTxn {
     // The second change of this key in this revision: the previous version is the one from before the revision.
     before.replaced = true;
     this.#anyReplaced = true;
-    const stored = Math.max(before.stored, event.stored);
+    const stored = Math.max(before.stored, event.stored) as StoredEvent_Previous;
     const previous =
       stored === StoredEvent_Previous.NONE
         ? undefined

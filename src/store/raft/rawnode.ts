@@ -7,6 +7,7 @@ import {
   type Message,
   MessageType,
 } from '../../proto/generated/raft.js';
+import { enumName } from '../../proto/index.js';
 import { nextConfState } from './confchange.js';
 import { campaign, countOwnVote } from './election.js';
 import { advanceReads, readsDue, respondToReads, tickLeader, transferLeadership } from './leader.js';
@@ -138,7 +139,10 @@ export class RawNode {
     const state = this.#state;
     const { membership, log } = state;
     const conf = nextConfState(membership.confState, change);
-    assert(conf !== undefined, `a configuration change that leaves no voter: ${ConfChangeType[change.type]}`);
+    assert(
+      conf !== undefined,
+      `a configuration change that leaves no voter: ${enumName(ConfChangeType, change.type)}`,
+    );
     membership.set(conf, log.lastIndex);
     if (!membership.isVoter(state.id)) {
       // A removed leader steps down once this entry is committed (Raft thesis, section 4.2.2).

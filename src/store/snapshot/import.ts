@@ -141,7 +141,7 @@ class ChangeImporter {
     const before = tables.get('latest', key);
     // A version that has ended by the compacted revision isn't kept.
     const kept = revision > this.#compacted ? before : undefined;
-    let previous = StoredEvent_Previous.NONE;
+    let previous: StoredEvent_Previous = StoredEvent_Previous.NONE;
     if (!isDelete) previous = putVersion(tables, { ...kv, key, modRevision: revision }, kept);
     else if (kept !== undefined) previous = deleteVersion(tables, key, revision, kept);
     else tables.remove('latest', key);
@@ -162,7 +162,7 @@ class ChangeImporter {
     this.#revision = revision;
     const earlier = this.#events.get(key);
     const row = earlier?.row ?? eventKey(revision, sub);
-    const previous = Math.max(earlier?.previous ?? stored, stored);
+    const previous = Math.max(earlier?.previous ?? stored, stored) as StoredEvent_Previous;
     this.#events.set(key, { row, previous });
     const type = isDelete ? 'delete' : 'put';
     this.#tables.put('events', row, encodeEvent({ type, key, previous, expired: false }));

@@ -125,7 +125,7 @@ export class RequestGenerator {
     const role = this.#pick(ROLES);
     const [key, end] = this.#pick(PERMISSIONS);
     const range = { key: bytes(key), rangeEnd: bytes(end) };
-    const perm = { permType: this.#pick([0, 1, 2, 2]), ...range };
+    const perm = { permType: this.#pick([0, 1, 2, 2] as const), ...range };
     if (roll < 35) return { kind: 'grantPermission', request: { name: role, perm } };
     if (roll < 70) return { kind: 'revokePermission', request: { role, ...range } };
     if (roll < 82) return { kind: 'grantRole', request: { user: USER, role } };
@@ -153,8 +153,8 @@ export class RequestGenerator {
       ...this.#keyRange(0.75),
       limit: this.#chance(0.3) ? this.#pick([1, 2, 3, 100, -1]) : 0,
       revision: this.#optionalRevision(0.35, revisions),
-      sortOrder: this.#enum(3),
-      sortTarget: this.#chance(0.5) ? this.#enum(5) : 0,
+      sortOrder: this.#enum(3) as RangeRequest['sortOrder'],
+      sortTarget: this.#chance(0.5) ? (this.#enum(5) as RangeRequest['sortTarget']) : 0,
       serializable: this.#chance(0.2),
       keysOnly: this.#chance(0.15),
       countOnly: this.#chance(0.1),
@@ -202,8 +202,8 @@ export class RequestGenerator {
       { $case: 'lease', value: this.#pick([0n, ...LEASES]) },
     ];
     return {
-      result: this.#random.below(4),
-      target,
+      result: this.#random.below(4) as Compare['result'],
+      target: target as Compare['target'],
       // A value of another kind than the target counts as zero.
       targetUnion: this.#chance(0.95) ? union[target] : this.#pick([...union, undefined]),
       ...(this.#chance(0.7) ? { key: this.#key(), rangeEnd: bytes('') } : this.#keyRange(1)),
@@ -236,7 +236,7 @@ export class RequestGenerator {
   }
 
   #watch(revisions: Revisions): WatchCreateRequest {
-    const filters = this.#pick([[], [], [], [0], [1], [0, 1]]);
+    const filters = this.#pick<WatchCreateRequest['filters']>([[], [], [], [0], [1], [0, 1]]);
     return WatchCreateRequest.fromPartial({
       ...this.#keyRange(0.8),
       startRevision: this.#optionalRevision(0.5, revisions),

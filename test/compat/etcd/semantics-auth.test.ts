@@ -16,7 +16,7 @@ const FORBIDDEN = '3 etcdserver: invalid auth management';
 const DENIED = '7 etcdserver: permission denied';
 const FAILED = '3 etcdserver: authentication failed, invalid user ID or password';
 const INVALID_TOKEN = '16 etcdserver: invalid auth token';
-const { ReadWrite, Read } = { Read: 0, ReadWrite: 2 };
+const { ReadWrite, Read } = { Read: 0, ReadWrite: 2 } as const;
 
 describe.each(KINDS)('users and roles of %s', (kind) => {
   let rpc: Rpc;
@@ -52,7 +52,7 @@ describe.each(KINDS)('users and roles of %s', (kind) => {
     status(Auth.userAdd, AuthUserAddRequest.fromPartial({ name, password, options: { noPassword } }));
   const setPassword = (name: string, password: string) =>
     status(Auth.userChangePassword, AuthUserChangePasswordRequest.fromPartial({ name, password }));
-  const grant = (name: string, key: string, rangeEnd = '', permType = ReadWrite) =>
+  const grant = (name: string, key: string, rangeEnd = '', permType: 0 | 1 | 2 = ReadWrite) =>
     status(
       Auth.roleGrantPermission,
       AuthRoleGrantPermissionRequest.fromPartial({

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
+import { enumName } from '../../../src/proto/enum-name.js';
 import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
 import { MemberChange, MemberChange_Kind } from '../../../src/proto/generated/member.js';
 import {
@@ -50,7 +51,9 @@ async function callPeerPort({ peerUrl }: ClusterMember, fields: Partial<Hello>) 
     const changed = await call({ $case: 'changeMembers', value: change });
     return {
       described: await call({ $case: 'describe', value: { about: hello.memberId } }),
-      rejections: new Set([welcome, receipt, changed].map(({ handshake }) => HandshakeResult[handshake])),
+      rejections: new Set(
+        [welcome, receipt, changed].map(({ handshake }) => enumName(HandshakeResult, handshake)),
+      ),
     };
   } finally {
     session.destroy();

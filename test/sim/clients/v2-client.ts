@@ -1,5 +1,6 @@
 import { toByteString } from '../../../src/lib/bytes.js';
 import { sleep } from '../../../src/lib/io/clock.js';
+import { enumName } from '../../../src/proto/enum-name.js';
 import { V2Request, V2Request_Kind } from '../../../src/proto/generated/member.js';
 import type { Prng } from '../../../src/store/raft/prng.js';
 import type { V2Event } from '../../../src/store/v2/types.js';
@@ -34,7 +35,7 @@ export class V2Client {
       const path = toByteString(request.path);
       world.trace.add(
         this.#name,
-        `${V2Request_Kind[request.kind]} ${path} at ${machine.name}: ${reply.kind}`,
+        `${enumName(V2Request_Kind, request.kind)} ${path} at ${machine.name}: ${reply.kind}`,
       );
       if (reply.kind === 'ok') this.#check(reply.response);
     }

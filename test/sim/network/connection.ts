@@ -1,4 +1,5 @@
 import { type Backoff, backoffMs } from '../../../src/lib/backoff.js';
+import { enumName } from '../../../src/proto/enum-name.js';
 import { HandshakeResult, Hello, MessageBatch } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import type { Peer } from '../../../src/store/transport/types.js';
@@ -144,7 +145,7 @@ export class Connection {
     const attempt = ++this.#attempt;
     if (host === undefined) return;
     if (handshake !== HandshakeResult.ADMITTED || remoteHello === undefined) {
-      network.trace.add(machine, `rejected by ${target.machine}: ${HandshakeResult[handshake]}`);
+      network.trace.add(machine, `rejected by ${target.machine}: ${enumName(HandshakeResult, handshake)}`);
       if (handshake !== HandshakeResult.STARTING) host.onRejected(this.#id, handshake);
       this.#retry();
       return;
@@ -153,7 +154,7 @@ export class Connection {
     const verdict = await host.admit(hello);
     if (attempt !== this.#attempt || this.#closed) return;
     if (verdict !== HandshakeResult.ADMITTED) {
-      network.trace.add(machine, `rejects ${target.machine}: ${HandshakeResult[verdict]}`);
+      network.trace.add(machine, `rejects ${target.machine}: ${enumName(HandshakeResult, verdict)}`);
       this.#retry();
       return;
     }

@@ -1,4 +1,5 @@
 import { ConfetdError } from '../../../src/lib/errors.js';
+import { enumName } from '../../../src/proto/enum-name.js';
 import { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
 import type { Peer, PeerHandler, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
@@ -176,5 +177,5 @@ export class Endpoint implements PeerNetwork, Transport {
 }
 
 function rejectionError(handshake: HandshakeResult): { code: string; message: string } {
-  return { code: 'unavailable', message: `rejected by the peer: ${HandshakeResult[handshake]}` };
+  return { code: 'unavailable', message: `rejected by the peer: ${enumName(HandshakeResult, handshake)}` };
 }

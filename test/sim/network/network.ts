@@ -1,4 +1,5 @@
 import { ConfetdError } from '../../../src/lib/errors.js';
+import { enumName } from '../../../src/proto/enum-name.js';
 import type { Hello } from '../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
 import type { Prng } from '../../../src/store/raft/prng.js';
@@ -141,7 +142,7 @@ export class SimNetwork {
 /** A raft message in one compact line: type, term, and the relevant other fields. */
 export function describeMessage(message: Message): string {
   const { type, term, index, logTerm, entries, commit, reject, context } = message;
-  let line = `${MessageType[type]} t${term}`;
+  let line = `${enumName(MessageType, type)} t${term}`;
   if (index > 0 || logTerm > 0) line += ` i${index}`;
   if (logTerm > 0) line += `/${logTerm}`;
   if (entries.length > 0) line += ` +${entries.length}`;

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { RenderReconcile_Trigger, Status_State } from '../../../src/proto/generated/render.js';
 import { describeTrigger, STATES, stateName } from '../../../src/proto/render-status.js';
 
-const values = <Value>(names: Record<string, Value | string>) =>
-  Object.values(names).filter((value): value is Value => typeof value === 'number' && value > 0);
+const values = <Value extends number>(names: Record<string, Value>) =>
+  Object.values(names).filter((value) => value > 0);
 
 test('every state has a name of its own', () => {
   expect(
@@ -14,10 +14,12 @@ test('every state has a name of its own', () => {
 });
 
 test('a state of a newer version is never taken for a known one', () => {
-  expect(stateName({ state: Number('99') })).toBe('pending');
+  expect(stateName({ state: 99 as Status_State })).toBe('pending');
   expect(stateName(undefined)).toBe('pending');
 });
 
 test('every trigger has a description', () => {
-  expect(values(RenderReconcile_Trigger).map(describeTrigger)).not.toContain(describeTrigger(Number('99')));
+  expect(values(RenderReconcile_Trigger).map(describeTrigger)).not.toContain(
+    describeTrigger(99 as RenderReconcile_Trigger),
+  );
 });

@@ -2,6 +2,7 @@ import { type ByteString, type KeyRange, toBytes } from '../../../src/lib/bytes.
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { etcdError } from '../../../src/lib/etcd-errors.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
+import { enumName } from '../../../src/proto/enum-name.js';
 import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
 import {
   AlarmRequest_AlarmAction,
@@ -327,7 +328,9 @@ export class FakeMember implements MemberService {
   async alarm(request: rpc.AlarmRequest): Promise<rpc.AlarmResponse> {
     if (request.action === AlarmRequest_AlarmAction.Activate) {
       this.#alarms.push({ memberID: request.memberID, alarm: request.alarm });
-      this.errors.push(`memberID:${request.memberID} alarm:${AlarmType[request.alarm]?.toUpperCase()} `);
+      this.errors.push(
+        `memberID:${request.memberID} alarm:${enumName(AlarmType, request.alarm)?.toUpperCase()} `,
+      );
     }
     return { header: this.#header(), alarms: [...this.#alarms] };
   }

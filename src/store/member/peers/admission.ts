@@ -1,5 +1,6 @@
 import type { Log } from '../../../lib/io/index.js';
 import { HandshakeResult, type Hello } from '../../../proto/generated/peer.js';
+import { enumName } from '../../../proto/index.js';
 import { formatId, type RaftCluster } from '../../cluster/index.js';
 import type { Incarnation, LocalState, MembershipLookup } from '../directory/local-state.js';
 
@@ -97,7 +98,7 @@ export class PeerAdmission {
         url: remote.peerUrls.join().slice(0, MAX_LOGGED_URL_CHARS),
         theirCluster: formatId(remote.clusterId),
         ourCluster: formatId(hello.clusterId),
-        reason: HandshakeResult[verdict],
+        reason: enumName(HandshakeResult, verdict),
       },
       REJECTION_MESSAGES[verdict] ?? 'rejected a peer: its own log says why, and what to do',
     );

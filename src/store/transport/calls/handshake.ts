@@ -5,6 +5,7 @@ import {
   type MessageBatch,
   type Welcome,
 } from '../../../proto/generated/peer.js';
+import { enumName } from '../../../proto/index.js';
 import { formatId } from '../../cluster/index.js';
 import type { PeerHandler } from '../types.js';
 import type { OutgoingCall } from './outgoing-call.js';
@@ -47,5 +48,5 @@ export async function handshake(
 
 /** The name of a rejection reason, for messages. */
 export function rejectionName(reason: HandshakeResult): string {
-  return HandshakeResult[reason] ?? `unknown reason ${reason}`;
+  return enumName(HandshakeResult, reason) ?? `unknown reason ${reason}`;
 }

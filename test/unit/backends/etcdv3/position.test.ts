@@ -22,7 +22,7 @@ async function setup(count: number) {
   };
   const deps = { client, clock: new NodeClock(), listener, onError: () => {}, signal: abort.signal };
   const position = new WatchPosition(['/a'], { ...HEADER, snapshot, spans }, deps);
-  const report = (key: string, revisions: readonly number[], type = Event_EventType.PUT) => {
+  const report = (key: string, revisions: readonly number[], type: Event_EventType = Event_EventType.PUT) => {
     const watcher = position.watchers[key.startsWith('/') ? 0 : 1];
     const events = revisions.map((modRevision) =>
       Event.create({ type, kv: { key: Buffer.from(key), modRevision, createRevision: revisions[0] ?? 0 } }),

@@ -5,7 +5,7 @@ import { grantedScopes, scopeForKey } from '../../../../src/fleet/requests/scope
 import { Permission_Type as Type } from '../../../../src/proto/generated/etcd_auth.js';
 
 test('only a permission to write a whole scope of the kind names one', () => {
-  const grant = (below: string, permType = Type.Readwrite) => ({
+  const grant = (below: string, permType: Type = Type.Readwrite) => ({
     permType,
     ...withPrefix(`/_confetd/requests/${below}`),
   });

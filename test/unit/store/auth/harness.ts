@@ -45,7 +45,12 @@ export class Cluster {
     for (const role of roles) this.apply({ $case: 'userGrantRole', value: { user: name, role } });
   }
 
-  addRole(name: string, key: string, rangeEnd = '', permType = Permission_Type.Readwrite): void {
+  addRole(
+    name: string,
+    key: string,
+    rangeEnd = '',
+    permType: Permission_Type = Permission_Type.Readwrite,
+  ): void {
     this.apply({ $case: 'roleAdd', value: { name } });
     const perm = { permType, key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
     this.apply({ $case: 'roleGrantPermission', value: { name, perm } });

@@ -37,7 +37,7 @@ function isIn(tested: string, start: string, end: string): boolean {
 test('a range is permitted if every key in it is', async () => {
   await fc.assert(
     fc.property(permissions, key, end, fc.constantFrom('read', 'write'), (granted, key, end, access) => {
-      const types = access === 'read' ? [Read, Readwrite] : [Write, Readwrite];
+      const types: readonly Permission_Type[] = access === 'read' ? [Read, Readwrite] : [Write, Readwrite];
       const grantsKey = (tested: string) =>
         granted.some(
           ({ permType, key, rangeEnd }) =>

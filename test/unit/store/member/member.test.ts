@@ -259,7 +259,7 @@ test('a start may take longer than the read timeout', async () => {
 
 test('an alarm of an unknown type does not break the status', async () => {
   const { clock, member } = await started();
-  const unknown: number = 7;
+  const unknown = 7 as AlarmType;
   await clock.until(
     member.alarm({ action: AlarmRequest_AlarmAction.Activate, memberID: 1n, alarm: unknown }),
   );
@@ -268,7 +268,7 @@ test('an alarm of an unknown type does not break the status', async () => {
 
 test('an alarm of an unknown type does not become NOSPACE or CORRUPT after a restart', async () => {
   const { clock, host, member } = await started();
-  const unknown: number[] = [257, 258, -255];
+  const unknown = [257, 258, -255].map((type) => type as AlarmType);
   for (const alarm of unknown)
     await clock.until(member.alarm({ action: AlarmRequest_AlarmAction.Activate, memberID: 1n, alarm }));
   const { errors } = member.status();

@@ -1,3 +1,4 @@
+import { enumName } from '../../../../src/proto/enum-name.js';
 import {
   ConfChange,
   ConfChangeType,
@@ -63,7 +64,7 @@ const DETAILS: { readonly [Type in MessageType]?: (message: Message) => string }
 /** A message on one line: who to whom, what, and only what matters for its type. */
 export function messageText(message: Message): string {
   const { type, from, to, term } = message;
-  return `${from}>${to} ${MessageType[type]} term ${term}${DETAILS[type]?.(message) ?? ''}`;
+  return `${from}>${to} ${enumName(MessageType, type)} term ${term}${DETAILS[type]?.(message) ?? ''}`;
 }
 
 /** Formats a member's role, term and leader. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MessageBatch } from '../../../../src/proto/generated/peer.js';
-import type { Message } from '../../../../src/proto/generated/raft.js';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { MessageReader } from '../../../../src/proto/grpc-framing.js';
 import { MessageEncoder } from '../../../../src/store/transport/message-encoder.js';
 
@@ -21,7 +21,7 @@ const snapshot = fc.record({
   }),
 });
 const anyMessage: fc.Arbitrary<Message> = fc.record({
-  type: fc.integer({ min: 0, max: 18 }),
+  type: fc.constantFrom(...Object.values(MessageType)),
   to: id,
   from: id,
   term: count,

@@ -1,5 +1,6 @@
 import net, { type Socket } from 'node:net';
 import { assert, describe, expect, onTestFinished, test } from 'vitest';
+import { enumName } from '../../../../src/proto/enum-name.js';
 import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { eventually } from '../../../support/daemon.js';
@@ -9,7 +10,7 @@ import { pair, start } from './nodes.js';
 
 /** Summarizes messages, so that they can be compared without their payloads. */
 function indexes(messages: readonly Message[]): string[] {
-  return messages.map(({ type, index, commit }) => `${MessageType[type]} ${index} ${commit}`);
+  return messages.map(({ type, index, commit }) => `${enumName(MessageType, type)} ${index} ${commit}`);
 }
 
 describe('messages between members', () => {

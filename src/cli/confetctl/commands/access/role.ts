@@ -2,6 +2,7 @@ import { flag } from '../../../../lib/flags/index.js';
 import { prefixEnd, toByteString, toBytes } from '../../../../lib/index.js';
 import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.js';
 import { type AuthRoleGetResponse, AuthService } from '../../../../proto/generated/etcd_rpc.js';
+import { enumName } from '../../../../proto/index.js';
 import { fieldLine } from '../../../output/fields.js';
 import { omitEmpty } from '../../../output/json-line.js';
 import { goQuote } from '../../../output/text.js';
@@ -78,7 +79,7 @@ export function printRole(
     fields: perm
       .map(
         ({ permType, key, rangeEnd }) =>
-          `${fieldLine('PermType', ` ${Type[permType]?.toUpperCase()}`)}${fieldLine('Key', goQuote(key))}${fieldLine('RangeEnd', goQuote(rangeEnd))}`,
+          `${fieldLine('PermType', ` ${enumName(Type, permType)?.toUpperCase()}`)}${fieldLine('Key', goQuote(key))}${fieldLine('RangeEnd', goQuote(rangeEnd))}`,
       )
       .join(''),
   });

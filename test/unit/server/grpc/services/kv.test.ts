@@ -116,11 +116,11 @@ describe('KV through a real client', () => {
     expect(await harness.callError(KVService.deleteRange, DeleteRangeRequest.fromPartial({}))).toEqual(
       invalid('key is not provided'),
     );
-    const sorted = { key: key('k'), sortOrder: 3, sortTarget: 0 };
+    const sorted = { key: key('k'), sortOrder: 3 as RangeRequest['sortOrder'] };
     expect(await harness.callError(KVService.range, RangeRequest.fromPartial(sorted))).toEqual(
       invalid('invalid sort option'),
     );
-    const targeted = { key: key('k'), sortOrder: 0, sortTarget: 5 };
+    const targeted = { key: key('k'), sortTarget: 5 as RangeRequest['sortTarget'] };
     expect(await harness.callError(KVService.range, RangeRequest.fromPartial(targeted))).toEqual(
       invalid('invalid sort option'),
     );

@@ -14,8 +14,11 @@ class FakeRaft {
   leader = 0n;
   rejection: ProposalRejection | undefined = 'no leader';
   accepted: Buffer[] = [];
+  readonly id: bigint;
 
-  constructor(readonly id: bigint) {}
+  constructor(id: bigint) {
+    this.id = id;
+  }
 
   propose(data: readonly Buffer[]): ProposalRejection | undefined {
     if (this.rejection === undefined) this.accepted.push(...data);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { enumName } from '../../../../../src/proto/enum-name.js';
 import { type Message, MessageType } from '../../../../../src/proto/generated/raft.js';
 import { INTERNAL_PRINCIPAL } from '../../../../../src/store/auth/index.js';
 import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.js';
@@ -17,7 +18,8 @@ function follower() {
   const storage = new TestStorage();
   const proposals = new PendingProposals({ member: 1n, boot: 1 }, 7_000);
   const outbox: Message[] = [];
-  const flush = () => steps.push(...outbox.splice(0).map(({ type }) => `send ${MessageType[type]}`));
+  const flush = () =>
+    steps.push(...outbox.splice(0).map(({ type }) => `send ${enumName(MessageType, type)}`));
   let busyMs = 0;
   const loop = new RaftLoop({
     self: 1n,

@@ -387,7 +387,7 @@ describe('why', () => {
 });
 
 describe('asked at a host', () => {
-  const own = (state = Status_State.UP_TO_DATE) => {
+  const own = (state: Status_State = Status_State.UP_TO_DATE) => {
     const reason = state === Status_State.FAILED ? { code: 'CheckFailed', message: 'bad' } : undefined;
     const resources = [{ name: 'a#1', dest: '/a', status: { state, reason, appliedRevision: 5 } }];
     return RenderStatusResponse.fromPartial({
