@@ -7,14 +7,13 @@ import { parseSync, Visitor } from 'rolldown/utils';
 import { parse } from 'yaml';
 
 const RULES = 'src/layers.yaml';
-const EXTENSION = /(\.d)?\.tsx?$/;
+const EXTENSION = /\.tsx?$/;
 
 const { layers, only, pure, exceptions } = parse(readFileSync(RULES, 'utf8'));
 const files = readdirSync('src', { recursive: true })
   .filter((file) => EXTENSION.test(file))
   .sort((a, b) => a.localeCompare(b));
 const paths = new Set(files.flatMap(pathsTo));
-const fileByImportPath = new Map(files.map((file) => [file.replace(EXTENSION, '.js'), file]));
 
 /** For a/b/c.ts: a/, a/b/ and a/b/c.ts. */
 function pathsTo(file) {
@@ -50,7 +49,8 @@ function importsOf(file) {
     const specifier = source?.value;
     if (typeof specifier !== 'string') return;
     const isRelative = specifier.startsWith('.');
-    const target = isRelative ? fileByImportPath.get(posix.join(parentOf(file), specifier)) : undefined;
+    const path = posix.join(parentOf(file), specifier);
+    const target = isRelative && paths.has(path) ? path : undefined;
     const line = text.slice(0, source.start).split('\n').length;
     imports.push({ file, line, specifier, isRelative, target, isInType: type === 'TSImportType' });
   };

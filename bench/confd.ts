@@ -1,6 +1,6 @@
-import { benchPeer } from '../test/support/peers.js';
-import type { Command } from './distributions.js';
-import { programVersion } from './servers.js';
+import { benchPeer } from '../test/support/peers.ts';
+import type { Command } from './distributions.ts';
+import { programVersion } from './servers.ts';
 
 /** The original confd or its fork, whose command lines differ. */
 export interface Confd {

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import * as v from 'valibot';
-import { loadProgram } from '../test/support/peers.js';
-import { trackChild } from './cleanup.js';
-import type { Figure, Report } from './report.js';
-import type { Server } from './servers.js';
+import { loadProgram } from '../test/support/peers.ts';
+import { trackChild } from './cleanup.ts';
+import type { Figure, Report } from './report.ts';
+import type { Server } from './servers.ts';
 
 /** A load that etcd's Go client makes. The flags in test/support/peers/load/main.go describe the fields. */
 export interface GoLoad {

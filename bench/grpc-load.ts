@@ -5,8 +5,8 @@ import {
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
 } from 'node:http2';
-import { framed, MESSAGE_PREFIX_BYTES } from '../src/proto/grpc-framing.js';
-import { PATHS, putAll } from './messages.js';
+import { framed, MESSAGE_PREFIX_BYTES } from '../src/proto/grpc-framing.ts';
+import { PATHS, putAll } from './messages.ts';
 
 export interface ConnectionOptions {
   /** How long the server may take to accept the connection. */

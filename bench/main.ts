@@ -1,42 +1,42 @@
-import { etcdVersion } from '../test/support/peers.js';
-import { makeDirectory } from './cleanup.js';
-import { failures } from './cluster/failures.js';
-import { puts } from './cluster/puts.js';
-import { deployment } from './deployment/deployment.js';
-import { describeDistribution, NODE_FLAGS, selectExecutable, selected } from './distributions.js';
-import { fleet } from './fleet/fleet.js';
-import { footprint, footprintDistributions, shortRunsAgainstNode } from './footprint/footprint.js';
-import { operations, slips } from './operator/parts.js';
-import { writePage } from './page/page.js';
-import { hasSection, type SectionName } from './page/sections.js';
-import { quick } from './quick.js';
-import { latency } from './reloads/latency/latency.js';
-import { badChanges, longRequests } from './reloads/reloads.js';
-import { describeMachine, save } from './results.js';
-import { Bench, type Options } from './runner.js';
-import { fork } from './scenarios/fork.js';
-import { hooks } from './scenarios/hooks.js';
-import { kv } from './scenarios/kv.js';
-import { largeReads } from './scenarios/large-reads.js';
-import { longList } from './scenarios/long-list.js';
-import { longPoll } from './scenarios/long-poll.js';
-import { memory } from './scenarios/memory.js';
-import { million } from './scenarios/million.js';
-import { newClients } from './scenarios/new-clients.js';
-import { change } from './scenarios/render/change.js';
-import { largeFile } from './scenarios/render/large-file.js';
-import { monitoring } from './scenarios/render/monitoring.js';
-import { onetime } from './scenarios/render/onetime.js';
-import { render } from './scenarios/render/render.js';
-import { scale } from './scenarios/render/scale.js';
-import { sites } from './scenarios/render/sites.js';
-import { slowDisk } from './scenarios/render/slow-disk.js';
-import { waits } from './scenarios/render/waits.js';
-import { tls } from './scenarios/tls.js';
-import { users } from './scenarios/users.js';
-import { v2 } from './scenarios/v2.js';
-import { watch } from './scenarios/watch.js';
-import type { ServerKind } from './servers.js';
+import { etcdVersion } from '../test/support/peers.ts';
+import { makeDirectory } from './cleanup.ts';
+import { failures } from './cluster/failures.ts';
+import { puts } from './cluster/puts.ts';
+import { deployment } from './deployment/deployment.ts';
+import { describeDistribution, NODE_FLAGS, selectExecutable, selected } from './distributions.ts';
+import { fleet } from './fleet/fleet.ts';
+import { footprint, footprintDistributions, shortRunsAgainstNode } from './footprint/footprint.ts';
+import { operations, slips } from './operator/parts.ts';
+import { writePage } from './page/page.ts';
+import { hasSection, type SectionName } from './page/sections.ts';
+import { quick } from './quick.ts';
+import { latency } from './reloads/latency/latency.ts';
+import { badChanges, longRequests } from './reloads/reloads.ts';
+import { describeMachine, save } from './results.ts';
+import { Bench, type Options } from './runner.ts';
+import { fork } from './scenarios/fork.ts';
+import { hooks } from './scenarios/hooks.ts';
+import { kv } from './scenarios/kv.ts';
+import { largeReads } from './scenarios/large-reads.ts';
+import { longList } from './scenarios/long-list.ts';
+import { longPoll } from './scenarios/long-poll.ts';
+import { memory } from './scenarios/memory.ts';
+import { million } from './scenarios/million.ts';
+import { newClients } from './scenarios/new-clients.ts';
+import { change } from './scenarios/render/change.ts';
+import { largeFile } from './scenarios/render/large-file.ts';
+import { monitoring } from './scenarios/render/monitoring.ts';
+import { onetime } from './scenarios/render/onetime.ts';
+import { render } from './scenarios/render/render.ts';
+import { scale } from './scenarios/render/scale.ts';
+import { sites } from './scenarios/render/sites.ts';
+import { slowDisk } from './scenarios/render/slow-disk.ts';
+import { waits } from './scenarios/render/waits.ts';
+import { tls } from './scenarios/tls.ts';
+import { users } from './scenarios/users.ts';
+import { v2 } from './scenarios/v2.ts';
+import { watch } from './scenarios/watch.ts';
+import type { ServerKind } from './servers.ts';
 
 type Scenario = (bench: Bench) => Promise<void>;
 
@@ -51,9 +51,9 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   'long-requests': longRequests,
   deployment,
   // Imported late, so that the other parts don't load Vitest, which the helpers of these three use.
-  kubernetes: async (bench) => (await import('./scenarios/kubernetes.js')).kubernetes(bench),
-  'list-sync': async (bench) => (await import('./scenarios/list-sync.js')).listSync(bench),
-  rollouts: async (bench) => (await import('./scenarios/rollouts.js')).rollouts(bench),
+  kubernetes: async (bench) => (await import('./scenarios/kubernetes.ts')).kubernetes(bench),
+  'list-sync': async (bench) => (await import('./scenarios/list-sync.ts')).listSync(bench),
+  rollouts: async (bench) => (await import('./scenarios/rollouts.ts')).rollouts(bench),
   render,
   'large-file': largeFile,
   'slow-disk': slowDisk,

@@ -1,4 +1,4 @@
-import * as rpc from '../src/proto/generated/etcd_rpc.js';
+import * as rpc from '../src/proto/generated/etcd_rpc.ts';
 
 export const PATHS = {
   put: '/etcdserverpb.KV/Put',

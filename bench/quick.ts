@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './distributions.js';
-import { figureTable, formatRatio, type Row } from './report.js';
+import { root } from './distributions.ts';
+import { figureTable, formatRatio, type Row } from './report.ts';
 
 const TMPFS = '/dev/shm';
 const NEEDED_BYTES = 4 * 2 ** 30;

@@ -1,10 +1,10 @@
 import { mkdir, open, readFile, writeFile } from 'node:fs/promises';
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from './cleanup.js';
-import { root } from './distributions.js';
-import { median } from './report.js';
-import type { BenchResults } from './runner.js';
+import { makeDirectory, removeDirectory } from './cleanup.ts';
+import { root } from './distributions.ts';
+import { median } from './report.ts';
+import type { BenchResults } from './runner.ts';
 
 export interface Machine {
   readonly at: string;

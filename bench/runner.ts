@@ -1,8 +1,8 @@
-import { messageOf } from '../src/lib/errors.js';
-import { closedLoop, type Load } from './closed-loop.js';
-import { type GoLoad, reportRate, runGoLoad } from './go-load.js';
-import { type Failure, type Figure, Report, type Row, type TextTable } from './report.js';
-import type { Server, ServerKind } from './servers.js';
+import { messageOf } from '../src/lib/errors.ts';
+import { closedLoop, type Load } from './closed-loop.ts';
+import { type GoLoad, reportRate, runGoLoad } from './go-load.ts';
+import { type Failure, type Figure, Report, type Row, type TextTable } from './report.ts';
+import type { Server, ServerKind } from './servers.ts';
 
 const WARM_UP = { calls: 12_000, stepMs: 500, maxSteps: 20 };
 

@@ -2,13 +2,13 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { peer as pathOf } from '../test/support/peers.js';
-import { claimPort } from '../test/support/ports.js';
-import { makeDirectory, removeDirectory, trackChild } from './cleanup.js';
-import { type Command, NODE_FLAGS, selected } from './distributions.js';
-import { LoadClient } from './grpc-load.js';
-import { PATHS, range } from './messages.js';
-import { sleep, withTimeout } from './timeout.js';
+import { peer as pathOf } from '../test/support/peers.ts';
+import { claimPort } from '../test/support/ports.ts';
+import { makeDirectory, removeDirectory, trackChild } from './cleanup.ts';
+import { type Command, NODE_FLAGS, selected } from './distributions.ts';
+import { LoadClient } from './grpc-load.ts';
+import { PATHS, range } from './messages.ts';
+import { sleep, withTimeout } from './timeout.ts';
 
 export type ServerKind = 'confetd' | 'etcd';
 

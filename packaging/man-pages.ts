@@ -1,12 +1,12 @@
 // Writes the man pages into a directory. Run by packaging/debian/rules.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { confdManual } from '../docs/generator/conf.d/manual.js';
-import { confetctlManual } from '../docs/generator/manuals/confetctl.js';
-import { confetdManual } from '../docs/generator/manuals/confetd.js';
-import type { Manual } from '../docs/generator/manuals/manual.js';
-import { toRoff } from '../docs/generator/manuals/roff.js';
-import { packageVersion } from '../src/cli/version.js';
+import { confdManual } from '../docs/generator/conf.d/manual.ts';
+import { confetctlManual } from '../docs/generator/manuals/confetctl.ts';
+import { confetdManual } from '../docs/generator/manuals/confetd.ts';
+import type { Manual } from '../docs/generator/manuals/manual.ts';
+import { toRoff } from '../docs/generator/manuals/roff.ts';
+import { packageVersion } from '../src/cli/version.ts';
 
 const [root = '.'] = process.argv.slice(2);
 /** The date of the commit, so that the pages are reproducible. */

@@ -1,10 +1,10 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import * as rpc from '../../src/proto/generated/etcd_rpc.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS } from '../messages.js';
-import { Server, type ServerKind } from '../servers.js';
-import { sleep, withTimeout } from '../timeout.js';
+import * as rpc from '../../src/proto/generated/etcd_rpc.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS } from '../messages.ts';
+import { Server, type ServerKind } from '../servers.ts';
+import { sleep, withTimeout } from '../timeout.ts';
 
 const SIZE = 3;
 const LEADER_TIMEOUT_MS = 60_000;

@@ -1,9 +1,9 @@
-import { LoadClient } from '../grpc-load.js';
-import type { Bench } from '../runner.js';
-import type { Server, ServerKind } from '../servers.js';
-import { sleep, withTimeout } from '../timeout.js';
-import { BenchCluster, fetchStatus } from './bench-cluster.js';
-import { PacedPuts } from './open-loop.js';
+import { LoadClient } from '../grpc-load.ts';
+import type { Bench } from '../runner.ts';
+import type { Server, ServerKind } from '../servers.ts';
+import { sleep, withTimeout } from '../timeout.ts';
+import { BenchCluster, fetchStatus } from './bench-cluster.ts';
+import { PacedPuts } from './open-loop.ts';
 
 const VALUE = Buffer.alloc(256, 'c');
 const PUTS_PER_SECOND = 500;

@@ -1,10 +1,10 @@
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put } from '../messages.js';
-import { median } from '../report.js';
-import type { Bench } from '../runner.js';
-import type { Server } from '../servers.js';
-import { sleep, withTimeout } from '../timeout.js';
-import { BenchCluster, ELECTION_MS } from './bench-cluster.js';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put } from '../messages.ts';
+import { median } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import type { Server } from '../servers.ts';
+import { sleep, withTimeout } from '../timeout.ts';
+import { BenchCluster, ELECTION_MS } from './bench-cluster.ts';
 
 const PUT_INTERVAL_MS = 5;
 const TIMEOUT_MS = 30_000;

@@ -1,7 +1,7 @@
-import type { Bench } from '../runner.js';
-import { catchUp } from './catch-up.js';
-import { failover } from './failover.js';
-import { memory } from './memory.js';
+import type { Bench } from '../runner.ts';
+import { catchUp } from './catch-up.ts';
+import { failover } from './failover.ts';
+import { memory } from './memory.ts';
 
 /** What happens in a cluster of three when a member fails, for each server in turn. */
 export async function failures(bench: Bench): Promise<void> {

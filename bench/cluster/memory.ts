@@ -1,10 +1,10 @@
-import { closedLoop } from '../closed-loop.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put } from '../messages.js';
-import type { Bench } from '../runner.js';
-import type { Server, ServerKind } from '../servers.js';
-import { sleep } from '../timeout.js';
-import { BenchCluster, logBytes } from './bench-cluster.js';
+import { closedLoop } from '../closed-loop.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put } from '../messages.ts';
+import type { Bench } from '../runner.ts';
+import type { Server, ServerKind } from '../servers.ts';
+import { sleep } from '../timeout.ts';
+import { BenchCluster, logBytes } from './bench-cluster.ts';
 
 const MiB = 2 ** 20;
 const VALUE = Buffer.alloc(1024, 'w');

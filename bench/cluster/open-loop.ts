@@ -1,7 +1,7 @@
-import { percentiles } from '../closed-loop.js';
-import type { LoadClient } from '../grpc-load.js';
-import { PATHS, put } from '../messages.js';
-import { sleep } from '../timeout.js';
+import { percentiles } from '../closed-loop.ts';
+import type { LoadClient } from '../grpc-load.ts';
+import { PATHS, put } from '../messages.ts';
+import { sleep } from '../timeout.ts';
 
 const VALUE = Buffer.alloc(256, 'p');
 const KEYS = 1_000;

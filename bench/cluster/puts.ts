@@ -1,8 +1,8 @@
-import { describeClients } from '../go-load.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import type { ServerKind } from '../servers.js';
-import { BenchCluster } from './bench-cluster.js';
+import { describeClients } from '../go-load.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import type { ServerKind } from '../servers.ts';
+import { BenchCluster } from './bench-cluster.ts';
 
 /** Puts to three members, from clients that are spread over all of them and from clients of the leader only. */
 export async function puts(bench: Bench): Promise<void> {

@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { responseOf } from '../../test/e2e/services/load.js';
-import { claimPort } from '../../test/support/ports.js';
-import type { Command } from '../distributions.js';
-import { haproxy } from '../reloads/services.js';
-import { SLOW_PATH } from '../reloads/upstreams.js';
+import { responseOf } from '../../test/e2e/services/load.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import type { Command } from '../distributions.ts';
+import { haproxy } from '../reloads/services.ts';
+import { SLOW_PATH } from '../reloads/upstreams.ts';
 
 /** A web server that responds with its name, and exits at once on SIGTERM. It is a HAProxy, which costs little. */
 export interface App {

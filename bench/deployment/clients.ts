@@ -3,10 +3,10 @@ import { Agent, get } from 'node:http';
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { Load, type LoadResult, responseOf } from '../../test/e2e/services/load.js';
-import { SLOW_PATH } from '../reloads/upstreams.js';
-import { sleep } from '../timeout.js';
-import { senderOf } from './app.js';
+import { Load, type LoadResult, responseOf } from '../../test/e2e/services/load.ts';
+import { SLOW_PATH } from '../reloads/upstreams.ts';
+import { sleep } from '../timeout.ts';
+import { senderOf } from './app.ts';
 
 export const TIMEOUT_MS = 90_000;
 /** nginx 1.22 needs an address of its own for HTTP/2 without TLS. */

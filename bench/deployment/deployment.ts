@@ -1,10 +1,10 @@
-import { failuresCell, milliseconds } from '../reloads/cells.js';
-import { nameAndVersion, SERVICES } from '../reloads/services.js';
-import { format, median } from '../report.js';
-import type { Bench } from '../runner.js';
-import { methods } from './methods.js';
-import { BALANCERS, type RollResult, roll, type Scale } from './roll.js';
-import { switchColors } from './switch.js';
+import { failuresCell, milliseconds } from '../reloads/cells.ts';
+import { nameAndVersion, SERVICES } from '../reloads/services.ts';
+import { format, median } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { methods } from './methods.ts';
+import { BALANCERS, type RollResult, roll, type Scale } from './roll.ts';
+import { switchColors } from './switch.ts';
 
 const CLIENTS = { uploadMs: 8_000, silenceMs: 3_000 };
 const FULL: Scale = { ...CLIENTS, servers: 20, switches: 4, requestsPerSecond: 500, slowMs: 10_000 };

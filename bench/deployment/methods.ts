@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { type Command, selected } from '../distributions.js';
-import { configureConfd, configureConfetd, requireConfd } from '../reloads/programs.js';
-import type { Service } from '../reloads/services.js';
-import { programVersion, type ServerKind } from '../servers.js';
-import { sleep } from '../timeout.js';
-import type { App } from './app.js';
+import { type Command, selected } from '../distributions.ts';
+import { configureConfd, configureConfetd, requireConfd } from '../reloads/programs.ts';
+import type { Service } from '../reloads/services.ts';
+import { programVersion, type ServerKind } from '../servers.ts';
+import { sleep } from '../timeout.ts';
+import type { App } from './app.ts';
 
 const SLEEP_MS = 2_000;
 

@@ -1,15 +1,15 @@
-import type { LoadResult } from '../../test/e2e/services/load.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import type { Command } from '../distributions.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put } from '../messages.js';
-import { ProcessGroup } from '../reloads/process-group.js';
-import { haproxy, nginx, Service, type ServiceKind } from '../reloads/services.js';
-import { Server } from '../servers.js';
-import { sleep } from '../timeout.js';
-import { type App, askName, prepareApp } from './app.js';
-import { Clients, HTTP2_HOST, TIMEOUT_MS, type Workload } from './clients.js';
-import type { Method } from './methods.js';
+import type { LoadResult } from '../../test/e2e/services/load.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import type { Command } from '../distributions.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put } from '../messages.ts';
+import { ProcessGroup } from '../reloads/process-group.ts';
+import { haproxy, nginx, Service, type ServiceKind } from '../reloads/services.ts';
+import { Server } from '../servers.ts';
+import { sleep } from '../timeout.ts';
+import { type App, askName, prepareApp } from './app.ts';
+import { Clients, HTTP2_HOST, TIMEOUT_MS, type Workload } from './clients.ts';
+import type { Method } from './methods.ts';
 
 const POLL_MS = 10;
 

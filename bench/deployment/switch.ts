@@ -1,14 +1,14 @@
 import { connect, type Socket } from 'node:net';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import type { Command } from '../distributions.js';
-import { ProcessGroup } from '../reloads/process-group.js';
-import { Service, type ServiceKind } from '../reloads/services.js';
-import { SLOW_PATH } from '../reloads/upstreams.js';
-import { Server } from '../servers.js';
-import { type App, askName, prepareApp } from './app.js';
-import { Clients, TIMEOUT_MS } from './clients.js';
-import { CONFETD, confetctl, run } from './methods.js';
-import { type RollResult, type Scale, until } from './roll.js';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import type { Command } from '../distributions.ts';
+import { ProcessGroup } from '../reloads/process-group.ts';
+import { Service, type ServiceKind } from '../reloads/services.ts';
+import { SLOW_PATH } from '../reloads/upstreams.ts';
+import { Server } from '../servers.ts';
+import { type App, askName, prepareApp } from './app.ts';
+import { Clients, TIMEOUT_MS } from './clients.ts';
+import { CONFETD, confetctl, run } from './methods.ts';
+import { type RollResult, type Scale, until } from './roll.ts';
 
 const OTHER_PATH = '/other';
 const ENDLESS_MS = 3_600_000;

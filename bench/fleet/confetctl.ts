@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { promisify } from 'node:util';
-import { selected } from '../distributions.js';
-import { TIMEOUT_MS } from './etcd.js';
+import { selected } from '../distributions.ts';
+import { TIMEOUT_MS } from './etcd.ts';
 
 /** Runs confetctl through a relay, and returns the bytes that it has received. Fails if the command does. */
 export async function confetctl(endpoint: string, ...args: readonly string[]): Promise<number> {

@@ -1,9 +1,9 @@
-import { Client } from '../../src/client/client.js';
-import type { ClientOptions } from '../../src/client/pool.js';
-import { NodeClock } from '../../src/lib/node/clock.js';
-import { NodeRandom } from '../../src/lib/node/index.js';
-import { Server } from '../servers.js';
-import { sleep } from '../timeout.js';
+import { Client } from '../../src/client/client.ts';
+import type { ClientOptions } from '../../src/client/pool.ts';
+import { NodeClock } from '../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../src/lib/node/index.ts';
+import { Server } from '../servers.ts';
+import { sleep } from '../timeout.ts';
 
 /** Longer than a host delays a report of a finished change. */
 const QUIET_MS = 3_000;

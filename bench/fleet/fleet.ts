@@ -1,7 +1,7 @@
-import { format } from '../report.js';
-import type { Bench } from '../runner.js';
-import { growth } from './growth.js';
-import { traffic } from './traffic.js';
+import { format } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { growth } from './growth.ts';
+import { traffic } from './traffic.ts';
 
 const FULL = { processes: 30, files: 45, sites: 2_000, hosts: 1_000, puts: 10 };
 const QUICK = { processes: 2, files: 5, sites: 20, hosts: 20, puts: 1 };

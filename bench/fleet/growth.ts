@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { mapConcurrently } from '../../src/lib/index.js';
-import { makeDirectory, removeDirectory, trackChild } from '../cleanup.js';
-import { selected } from '../distributions.js';
-import { destination, writeConfdir } from '../scenarios/render/confdir.js';
-import { putAndWait } from './confetctl.js';
-import { MeasuredEtcd, until } from './etcd.js';
+import { mapConcurrently } from '../../src/lib/index.ts';
+import { makeDirectory, removeDirectory, trackChild } from '../cleanup.ts';
+import { selected } from '../distributions.ts';
+import { destination, writeConfdir } from '../scenarios/render/confdir.ts';
+import { putAndWait } from './confetctl.ts';
+import { MeasuredEtcd, until } from './etcd.ts';
 
 const SITE = {
   name: '{{name}}',

@@ -1,7 +1,7 @@
-import { Client } from '../../src/client/client.js';
-import { type MonitoredStream, WatchMonitor } from '../../src/client/watch-monitor.js';
-import type { Clock } from '../../src/lib/io/index.js';
-import { clientOptions } from './etcd.js';
+import { Client } from '../../src/client/client.ts';
+import { type MonitoredStream, WatchMonitor } from '../../src/client/watch-monitor.ts';
+import type { Clock } from '../../src/lib/io/index.ts';
+import { clientOptions } from './etcd.ts';
 
 /** The client of a simulated host. A host always has watches, so they show whether its connection has broken. */
 export class HostClient extends Client {

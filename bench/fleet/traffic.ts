@@ -1,10 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { trackChild } from '../cleanup.js';
-import { withTimeout } from '../timeout.js';
-import { confetctl, putAndWait } from './confetctl.js';
-import { MeasuredEtcd, TIMEOUT_MS, until } from './etcd.js';
-import type { WorkerMethods, WorkerReply } from './worker.js';
+import { trackChild } from '../cleanup.ts';
+import { withTimeout } from '../timeout.ts';
+import { confetctl, putAndWait } from './confetctl.ts';
+import { MeasuredEtcd, TIMEOUT_MS, until } from './etcd.ts';
+import type { WorkerMethods, WorkerReply } from './worker.ts';
 
 const HOSTS_PER_PROCESS = 500;
 

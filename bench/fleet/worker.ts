@@ -1,5 +1,5 @@
 /** A process with many simulated hosts. `traffic.ts` starts it, and calls its methods with messages. */
-import { SimulatedHost } from './host.js';
+import { SimulatedHost } from './host.ts';
 
 const hosts: SimulatedHost[] = [];
 

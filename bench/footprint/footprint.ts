@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
-import { confd, peer } from '../../test/support/peers.js';
-import { type Distribution, npmPackage, selected, versionsOf } from '../distributions.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { programVersion, Server } from '../servers.js';
-import { IDLE_AFTER_MS, IdleHosts } from './idle.js';
-import { Samples } from './samples.js';
-import type { Programs } from './setup.js';
-import { shortRuns } from './short-runs.js';
-import { manyResources } from './start.js';
-import { footprintTable, ROWS } from './table.js';
+import { confd, peer } from '../../test/support/peers.ts';
+import { type Distribution, npmPackage, selected, versionsOf } from '../distributions.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { programVersion, Server } from '../servers.ts';
+import { IDLE_AFTER_MS, IdleHosts } from './idle.ts';
+import { Samples } from './samples.ts';
+import type { Programs } from './setup.ts';
+import { shortRuns } from './short-runs.ts';
+import { manyResources } from './start.ts';
+import { footprintTable, ROWS } from './table.ts';
 
 /** The short runs that are main figures. */
 const SHORT_RUNS = ['replace', 'create', 'put'] as const;

@@ -1,13 +1,13 @@
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import type { Confd } from '../confd.js';
-import type { Command, Distribution } from '../distributions.js';
-import { ProcessGroup } from '../reloads/process-group.js';
-import { writeConfdir } from '../scenarios/render/confdir.js';
-import { Server } from '../servers.js';
-import { sleep } from '../timeout.js';
-import type { Metric, Samples, Subject } from './samples.js';
-import { type Programs, putSites, renderCommand, site, verifySite, waitForSites } from './setup.js';
-import { perSecond, readUsage, type Usage } from './usage.js';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import type { Confd } from '../confd.ts';
+import type { Command, Distribution } from '../distributions.ts';
+import { ProcessGroup } from '../reloads/process-group.ts';
+import { writeConfdir } from '../scenarios/render/confdir.ts';
+import { Server } from '../servers.ts';
+import { sleep } from '../timeout.ts';
+import type { Metric, Samples, Subject } from './samples.ts';
+import { type Programs, putSites, renderCommand, site, verifySite, waitForSites } from './setup.ts';
+import { perSecond, readUsage, type Usage } from './usage.ts';
 
 /** V8 collects the garbage of a program's start up to about 100 s later. That isn't a cost of being idle. */
 export const IDLE_AFTER_MS = 130_000;

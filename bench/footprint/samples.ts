@@ -1,4 +1,4 @@
-import { median } from '../report.js';
+import { median } from '../report.ts';
 
 export type Metric =
   | 'replace'

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
-import type { Command, Distribution } from '../distributions.js';
-import { LoadClient } from '../grpc-load.js';
-import type { ProcessGroup } from '../reloads/process-group.js';
-import { destination, type Sample } from '../scenarios/render/confdir.js';
-import type { Server } from '../servers.js';
-import { sleep } from '../timeout.js';
-import type { Subject } from './samples.js';
+import type { Command, Distribution } from '../distributions.ts';
+import { LoadClient } from '../grpc-load.ts';
+import type { ProcessGroup } from '../reloads/process-group.ts';
+import { destination, type Sample } from '../scenarios/render/confdir.ts';
+import type { Server } from '../servers.ts';
+import { sleep } from '../timeout.ts';
+import type { Subject } from './samples.ts';
 
 const POLL_MS = 5;
 const FILES_TIMEOUT_MS = 60_000;

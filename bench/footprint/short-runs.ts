@@ -1,15 +1,15 @@
 import { rm } from 'node:fs/promises';
-import { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import type { Command } from '../distributions.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, range } from '../messages.js';
-import { median } from '../report.js';
-import { destination, writeConfdir } from '../scenarios/render/confdir.js';
-import { runToExit } from '../scenarios/render/process.js';
-import type { Server } from '../servers.js';
-import type { Samples, Subject } from './samples.js';
-import { type Programs, putSites, renderCommand, renderersOf, site, verifySite } from './setup.js';
+import { RangeResponse } from '../../src/proto/generated/etcd_rpc.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import type { Command } from '../distributions.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, range } from '../messages.ts';
+import { median } from '../report.ts';
+import { destination, writeConfdir } from '../scenarios/render/confdir.ts';
+import { runToExit } from '../scenarios/render/process.ts';
+import type { Server } from '../servers.ts';
+import type { Samples, Subject } from './samples.ts';
+import { type Programs, putSites, renderCommand, renderersOf, site, verifySite } from './setup.ts';
 
 type ShortRun = 'replace' | 'create' | 'replaceFromEtcd' | 'put';
 

@@ -1,10 +1,10 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { ProcessGroup } from '../reloads/process-group.js';
-import { writeConfdir } from '../scenarios/render/confdir.js';
-import type { Server } from '../servers.js';
-import type { Samples } from './samples.js';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { ProcessGroup } from '../reloads/process-group.ts';
+import { writeConfdir } from '../scenarios/render/confdir.ts';
+import type { Server } from '../servers.ts';
+import type { Samples } from './samples.ts';
 import {
   type Programs,
   putSites,
@@ -14,7 +14,7 @@ import {
   site,
   verifySite,
   waitForSites,
-} from './setup.js';
+} from './setup.ts';
 
 const PORT = 80;
 

@@ -1,6 +1,6 @@
-import type { Distribution } from '../distributions.js';
-import { format, formatRatio, type TextTable } from '../report.js';
-import type { Metric, Samples } from './samples.js';
+import type { Distribution } from '../distributions.ts';
+import { format, formatRatio, type TextTable } from '../report.ts';
+import type { Metric, Samples } from './samples.ts';
 
 interface FootprintRow {
   readonly name: string;

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Expectation, isMet } from './clients.js';
-import type { Check } from './host.js';
+import { type Expectation, isMet } from './clients.ts';
+import type { Check } from './host.ts';
 
 /** The load balancer gives this answer. */
 export function answers(expectation: Expectation): Check {

@@ -1,14 +1,14 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { exportedProblems } from '../../test/support/metrics.js';
-import { claimPort } from '../../test/support/ports.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { ProcessGroup, untilIdle } from '../reloads/process-group.js';
-import { fill } from '../reloads/programs.js';
-import type { ServiceKind } from '../reloads/services.js';
-import { sleep, until } from '../timeout.js';
-import { Applications } from './clients.js';
-import { type Feedback, isLastingHarm, notice, type Outcome, withMove } from './outcome.js';
+import { exportedProblems } from '../../test/support/metrics.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { ProcessGroup, untilIdle } from '../reloads/process-group.ts';
+import { fill } from '../reloads/programs.ts';
+import type { ServiceKind } from '../reloads/services.ts';
+import { sleep, until } from '../timeout.ts';
+import { Applications } from './clients.ts';
+import { type Feedback, isLastingHarm, notice, type Outcome, withMove } from './outcome.ts';
 import {
   Daemon,
   oneShots,
@@ -17,7 +17,7 @@ import {
   startDaemon,
   type Tool,
   writeResource,
-} from './tools.js';
+} from './tools.ts';
 
 const POLL_MS = 1_000;
 

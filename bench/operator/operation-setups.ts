@@ -1,8 +1,8 @@
-import { haproxy, nginx } from '../reloads/services.js';
-import { answers, contains } from './checks.js';
-import type { Setup } from './host.js';
-import { HAPROXY_SITE, haproxyResource, NGINX_SERVICE, nginxMainFile } from './slip-setups.js';
-import type { PerTool, Resource } from './tools.js';
+import { haproxy, nginx } from '../reloads/services.ts';
+import { answers, contains } from './checks.ts';
+import type { Setup } from './host.ts';
+import { HAPROXY_SITE, haproxyResource, NGINX_SERVICE, nginxMainFile } from './slip-setups.ts';
+import type { PerTool, Resource } from './tools.ts';
 
 export const PAGES = answers({ path: '/', answer: 'web', harm: 'pages fail' });
 export const API = answers({ path: '/api', answer: 'api', harm: 'the API fails' });

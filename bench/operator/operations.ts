@@ -1,7 +1,7 @@
 // This list was written before any of its operations was tried. Don't remove or change one because of its result.
 
-import { answers, contains, lists } from './checks.js';
-import type { Step, Trial } from './host.js';
+import { answers, contains, lists } from './checks.ts';
+import type { Step, Trial } from './host.ts';
 import {
   API,
   BALANCER,
@@ -19,7 +19,7 @@ import {
   SHOP_SITE,
   SHOP_UPSTREAM,
   WHOLE_NGINX,
-} from './operation-setups.js';
+} from './operation-setups.ts';
 import {
   add,
   bySomebodyElse,
@@ -43,7 +43,7 @@ import {
   WAIT_A_MINUTE,
   WIPE_STORE,
   withoutWait,
-} from './steps.js';
+} from './steps.ts';
 
 const UPSTREAM_BLOCK = /upstream shop \{.*?\n\}\n/s;
 const API_LOOP = {

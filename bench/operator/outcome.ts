@@ -1,5 +1,5 @@
 import { execa } from 'execa';
-import type { Command } from '../distributions.js';
+import type { Command } from '../distributions.ts';
 
 const COMMAND_TIMEOUT_MS = 90_000;
 

@@ -1,15 +1,15 @@
 import { availableParallelism } from 'node:os';
-import { messageOf } from '../../src/lib/errors.js';
-import { confetdAndConfd } from '../reloads/programs.js';
-import { haproxy, nameAndVersion, nginx } from '../reloads/services.js';
-import type { Bench } from '../runner.js';
-import { runTrial, type Trial, type TrialOptions } from './host.js';
-import { HAPROXY_OPERATIONS, HOOK_OPERATIONS, NGINX_OPERATIONS, ONE_SHOT_OPERATIONS } from './operations.js';
-import { falseAlarms, notice, type Outcome } from './outcome.js';
-import { HAPROXY_SLIPS, NGINX_SLIPS, VARIABLE_SLIPS, type VariableSlip } from './slips.js';
-import { SCAN_MS } from './steps.js';
-import { describe, OPERATIONS, outcomesTable, type Row, type Scoring, SLIPS, totalsTable } from './table.js';
-import { tryVariableSlip } from './variable-slips.js';
+import { messageOf } from '../../src/lib/errors.ts';
+import { confetdAndConfd } from '../reloads/programs.ts';
+import { haproxy, nameAndVersion, nginx } from '../reloads/services.ts';
+import type { Bench } from '../runner.ts';
+import { runTrial, type Trial, type TrialOptions } from './host.ts';
+import { HAPROXY_OPERATIONS, HOOK_OPERATIONS, NGINX_OPERATIONS, ONE_SHOT_OPERATIONS } from './operations.ts';
+import { falseAlarms, notice, type Outcome } from './outcome.ts';
+import { HAPROXY_SLIPS, NGINX_SLIPS, VARIABLE_SLIPS, type VariableSlip } from './slips.ts';
+import { SCAN_MS } from './steps.ts';
+import { describe, OPERATIONS, outcomesTable, type Row, type Scoring, SLIPS, totalsTable } from './table.ts';
+import { tryVariableSlip } from './variable-slips.ts';
 
 /** The rows of each table, by its title. */
 type Subjects = Readonly<Record<string, readonly (Trial | VariableSlip)[]>>;

@@ -1,7 +1,7 @@
-import { haproxy, nginx } from '../reloads/services.js';
-import { answers } from './checks.js';
-import type { Setup } from './host.js';
-import type { Resource } from './tools.js';
+import { haproxy, nginx } from '../reloads/services.ts';
+import { answers } from './checks.ts';
+import type { Setup } from './host.ts';
+import type { Resource } from './tools.ts';
 
 export const NGINX_SERVICE =
   'service = { name = "nginx", config = "$DIR/nginx.conf", options = "-p $DIR", unit = "" }';

@@ -1,8 +1,8 @@
 // This list was written before any of its slips was tried. Don't remove or change a slip because of its result.
 
-import type { Step, Trial } from './host.js';
-import { HAPROXY_SITE, NGINX_SITE } from './slip-setups.js';
-import { add, ctl, edit, LOAD, type Replacement, stopServer } from './steps.js';
+import type { Step, Trial } from './host.ts';
+import { HAPROXY_SITE, NGINX_SITE } from './slip-setups.ts';
+import { add, ctl, edit, LOAD, type Replacement, stopServer } from './steps.ts';
 
 export interface VariableSlip {
   readonly name: string;

@@ -1,10 +1,10 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fill } from '../reloads/programs.js';
-import { sleep, until } from '../timeout.js';
-import type { Host, Step } from './host.js';
-import { type Feedback, runCommand } from './outcome.js';
-import { type Resource, resourcePaths, writeResource } from './tools.js';
+import { fill } from '../reloads/programs.ts';
+import { sleep, until } from '../timeout.ts';
+import type { Host, Step } from './host.ts';
+import { type Feedback, runCommand } from './outcome.ts';
+import { type Resource, resourcePaths, writeResource } from './tools.ts';
 
 /** Longer than the minute after which a daemon of confetd scans its files again. */
 export const SCAN_MS = 70_000;

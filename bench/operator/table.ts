@@ -1,5 +1,5 @@
-import { formatRatio, type TextTable } from '../report.js';
-import { isLastingHarm, isSilentHarm, notice, type Outcome } from './outcome.js';
+import { formatRatio, type TextTable } from '../report.ts';
+import { isLastingHarm, isSilentHarm, notice, type Outcome } from './outcome.ts';
 
 export interface Row {
   readonly name: string;

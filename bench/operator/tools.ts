@@ -1,15 +1,15 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
-import { peer } from '../../test/support/peers.js';
-import { type Command, selected } from '../distributions.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, rangeOfAll } from '../messages.js';
-import { ProcessGroup, untilIdle } from '../reloads/process-group.js';
-import { requireConfd } from '../reloads/programs.js';
-import { Server } from '../servers.js';
-import { until } from '../timeout.js';
-import { type Feedback, runCommand } from './outcome.js';
+import { RangeResponse } from '../../src/proto/generated/etcd_rpc.ts';
+import { peer } from '../../test/support/peers.ts';
+import { type Command, selected } from '../distributions.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, rangeOfAll } from '../messages.ts';
+import { ProcessGroup, untilIdle } from '../reloads/process-group.ts';
+import { requireConfd } from '../reloads/programs.ts';
+import { Server } from '../servers.ts';
+import { until } from '../timeout.ts';
+import { type Feedback, runCommand } from './outcome.ts';
 
 export type Tool = 'confetd' | 'confd';
 export type PerTool<T> = Readonly<Record<Tool, T>>;

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { type Command, selected } from '../distributions.js';
-import { requireConfd } from '../reloads/programs.js';
-import { type Outcome, runCommand } from './outcome.js';
-import type { VariableSlip } from './slips.js';
-import { type Tool, writeResource } from './tools.js';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { type Command, selected } from '../distributions.ts';
+import { requireConfd } from '../reloads/programs.ts';
+import { type Outcome, runCommand } from './outcome.ts';
+import type { VariableSlip } from './slips.ts';
+import { type Tool, writeResource } from './tools.ts';
 
 const ENVIRONMENT = {
   APP_DB_URL: 'postgres://db/shop',

@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { root } from '../distributions.js';
-import { format, formatRatio, type Row, type TextTable } from '../report.js';
-import type { Results } from '../results.js';
-import { SECTIONS, type SectionName } from './sections.js';
+import { root } from '../distributions.ts';
+import { format, formatRatio, type Row, type TextTable } from '../report.ts';
+import type { Results } from '../results.ts';
+import { SECTIONS, type SectionName } from './sections.ts';
 
 const PAGE = join(root, 'bench/results.md');
 

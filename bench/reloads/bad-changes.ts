@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { Load } from '../../test/e2e/services/load.js';
-import { sleep, until } from '../timeout.js';
-import type { Program, RunningProgram } from './programs.js';
-import { Service, type ServiceKind } from './services.js';
-import { Upstreams } from './upstreams.js';
+import { Load } from '../../test/e2e/services/load.ts';
+import { sleep, until } from '../timeout.ts';
+import type { Program, RunningProgram } from './programs.ts';
+import { Service, type ServiceKind } from './services.ts';
+import { Upstreams } from './upstreams.ts';
 
 const REQUESTS_PER_SECOND = 50;
 /** Longer than services need to give up on a port (2.5 s), and programs to notice that and roll back. */

@@ -1,10 +1,10 @@
-import { groupBy } from '../../src/lib/index.js';
-import type { LoadResult } from '../../test/e2e/services/load.js';
-import { percentiles } from '../closed-loop.js';
-import { format, formatRatio, median } from '../report.js';
-import type { BadChangeResult } from './bad-changes.js';
-import type { ReloadResult } from './changes.js';
-import type { RoundResult } from './latency/subject.js';
+import { groupBy } from '../../src/lib/index.ts';
+import type { LoadResult } from '../../test/e2e/services/load.ts';
+import { percentiles } from '../closed-loop.ts';
+import { format, formatRatio, median } from '../report.ts';
+import type { BadChangeResult } from './bad-changes.ts';
+import type { ReloadResult } from './changes.ts';
+import type { RoundResult } from './latency/subject.ts';
 
 const NOT_MEASURED = 'not measured';
 

@@ -1,10 +1,10 @@
 import { totalmem } from 'node:os';
-import { Load } from '../../test/e2e/services/load.js';
-import { sleep } from '../timeout.js';
-import { type BadChangeResult, observeBadChange } from './bad-changes.js';
-import type { Program, RunningProgram } from './programs.js';
-import { Service, type ServiceKind } from './services.js';
-import { SLOW_PATH, Upstreams, upstreamNumber } from './upstreams.js';
+import { Load } from '../../test/e2e/services/load.ts';
+import { sleep } from '../timeout.ts';
+import { type BadChangeResult, observeBadChange } from './bad-changes.ts';
+import type { Program, RunningProgram } from './programs.ts';
+import { Service, type ServiceKind } from './services.ts';
+import { SLOW_PATH, Upstreams, upstreamNumber } from './upstreams.ts';
 
 /** Servers of the service at any time. Each change replaces the one that has been there longest. */
 const SERVERS = 4;

@@ -1,8 +1,8 @@
-import { benchPeer } from '../../test/support/peers.js';
-import { claimPort } from '../../test/support/ports.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { sleep } from '../timeout.js';
-import { ProcessGroup } from './process-group.js';
+import { benchPeer } from '../../test/support/peers.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { sleep } from '../timeout.ts';
+import { ProcessGroup } from './process-group.ts';
 
 const START_TIMEOUT_MS = 30_000;
 

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { trackChild } from '../cleanup.js';
-import { sleep, withTimeout } from '../timeout.js';
+import { trackChild } from '../cleanup.ts';
+import { sleep, withTimeout } from '../timeout.ts';
 
 const STOP_TIMEOUT_MS = 10_000;
 const MAX_OUTPUT = 1 << 20;

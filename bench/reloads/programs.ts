@@ -1,13 +1,13 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { benchPeer, confd as confdPath } from '../../test/support/peers.js';
-import { type Confd, originalConfd } from '../confd.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put, putAll, type Writes } from '../messages.js';
-import { programVersion, Server } from '../servers.js';
-import { Consul } from './consul.js';
-import { ProcessGroup } from './process-group.js';
-import type { Service, Syntax } from './services.js';
+import { benchPeer, confd as confdPath } from '../../test/support/peers.ts';
+import { type Confd, originalConfd } from '../confd.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put, putAll, type Writes } from '../messages.ts';
+import { programVersion, Server } from '../servers.ts';
+import { Consul } from './consul.ts';
+import { ProcessGroup } from './process-group.ts';
+import type { Service, Syntax } from './services.ts';
 
 /** A program that renders the file of a service from keys, and reloads the service. */
 export interface Program<Running = RunningProgram> {

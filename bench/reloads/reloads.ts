@@ -1,9 +1,9 @@
-import type { Bench } from '../runner.js';
-import { type BadChangeResult, tryBadChange } from './bad-changes.js';
-import { badChangeCell, reloadCells, reloadRatioCells } from './cells.js';
-import { type ChangesResult, changeServers, type Pace } from './changes.js';
-import { confetdAndConfd, programs } from './programs.js';
-import { nameAndVersion, nginx, SERVICES } from './services.js';
+import type { Bench } from '../runner.ts';
+import { type BadChangeResult, tryBadChange } from './bad-changes.ts';
+import { badChangeCell, reloadCells, reloadRatioCells } from './cells.ts';
+import { type ChangesResult, changeServers, type Pace } from './changes.ts';
+import { confetdAndConfd, programs } from './programs.ts';
+import { nameAndVersion, nginx, SERVICES } from './services.ts';
 
 const FULL: Pace = { changes: 100, everyMs: 600, requestsPerSecond: 500 };
 const QUICK: Pace = { ...FULL, changes: 10, requestsPerSecond: 50 };

@@ -1,10 +1,10 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { peer } from '../../test/support/peers.js';
-import { claimPort } from '../../test/support/ports.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { programVersion } from '../servers.js';
-import { ProcessGroup } from './process-group.js';
+import { peer } from '../../test/support/peers.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { programVersion } from '../servers.ts';
+import { ProcessGroup } from './process-group.ts';
 
 /** How a template language writes the parts of a file that depend on keys. */
 export interface Syntax {

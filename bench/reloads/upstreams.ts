@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { peer } from '../../test/support/peers.js';
-import { claimPort } from '../../test/support/ports.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { ProcessGroup } from './process-group.js';
+import { peer } from '../../test/support/peers.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { ProcessGroup } from './process-group.ts';
 
 /** The path of a request that is answered only after 10 minutes, like a download or a long poll. */
 export const SLOW_PATH = '/slow';

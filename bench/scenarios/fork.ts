@@ -1,18 +1,18 @@
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { type Confd, requireFork } from '../confd.js';
-import { type Command, selected } from '../distributions.js';
-import { IDLE_AFTER_MS, IdleHosts } from '../footprint/idle.js';
-import { Samples } from '../footprint/samples.js';
-import { site, verifySite } from '../footprint/setup.js';
-import { ROWS } from '../footprint/table.js';
-import { latencyAgainst } from '../reloads/latency/latency.js';
-import { confetdAndConfd } from '../reloads/programs.js';
-import { badChanges } from '../reloads/reloads.js';
-import { type Figure, median } from '../report.js';
-import type { Bench } from '../runner.js';
-import { changeAgainst } from './render/change.js';
-import { writeConfdir } from './render/confdir.js';
-import { runToExit } from './render/process.js';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { type Confd, requireFork } from '../confd.ts';
+import { type Command, selected } from '../distributions.ts';
+import { IDLE_AFTER_MS, IdleHosts } from '../footprint/idle.ts';
+import { Samples } from '../footprint/samples.ts';
+import { site, verifySite } from '../footprint/setup.ts';
+import { ROWS } from '../footprint/table.ts';
+import { latencyAgainst } from '../reloads/latency/latency.ts';
+import { confetdAndConfd } from '../reloads/programs.ts';
+import { badChanges } from '../reloads/reloads.ts';
+import { type Figure, median } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { changeAgainst } from './render/change.ts';
+import { writeConfdir } from './render/confdir.ts';
+import { runToExit } from './render/process.ts';
 
 const UNTIL_CLIENTS = [
   'HAProxy, 5,000 servers: one is added',

@@ -4,21 +4,21 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { addHosts } from '../../src/cli/confetctl/commands/certificates/directory.js';
-import { peer } from '../../test/support/peers.js';
-import { claimPort } from '../../test/support/ports.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { percentiles } from '../closed-loop.js';
-import { selected } from '../distributions.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put, putAll } from '../messages.js';
-import { ProcessGroup, processorMs, untilIdle } from '../reloads/process-group.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server } from '../servers.js';
-import { sleep } from '../timeout.js';
-import { writeConfdir } from './render/confdir.js';
-import { Destinations } from './render/daemon.js';
+import { addHosts } from '../../src/cli/confetctl/commands/certificates/directory.ts';
+import { peer } from '../../test/support/peers.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { percentiles } from '../closed-loop.ts';
+import { selected } from '../distributions.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put, putAll } from '../messages.ts';
+import { ProcessGroup, processorMs, untilIdle } from '../reloads/process-group.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server } from '../servers.ts';
+import { sleep } from '../timeout.ts';
+import { writeConfdir } from './render/confdir.ts';
+import { Destinations } from './render/daemon.ts';
 
 const LATENCY: Figure = {
   name: 'from a put to the command: median',

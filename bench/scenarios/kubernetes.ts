@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { balancerFor, startCluster } from '../../test/nightly/examples/kubernetes-cluster.js';
+import { balancerFor, startCluster } from '../../test/nightly/examples/kubernetes-cluster.ts';
 import {
   type Balancer,
   createService,
@@ -10,12 +10,12 @@ import {
   setEndpoint,
   startExample,
   untilClientsGet,
-} from '../../test/nightly/examples/large-service.js';
-import { killChildren, run } from '../../test/support/child.js';
-import { onFinished, withCleanups } from '../../test/support/cleanups.js';
-import { removeScratch, writeFiles } from '../../test/support/daemon.js';
-import { selected } from '../distributions.js';
-import type { Bench } from '../runner.js';
+} from '../../test/nightly/examples/large-service.ts';
+import { killChildren, run } from '../../test/support/child.ts';
+import { onFinished, withCleanups } from '../../test/support/cleanups.ts';
+import { removeScratch, writeFiles } from '../../test/support/daemon.ts';
+import { selected } from '../distributions.ts';
+import type { Bench } from '../runner.ts';
 
 /**
  * The reference gets its lists from the example's script. Returns a function that waits for the next list, rewrites the

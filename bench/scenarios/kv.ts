@@ -1,7 +1,7 @@
-import { describeClients, fill, type GoLoad } from '../go-load.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server, type ServerKind } from '../servers.js';
+import { describeClients, fill, type GoLoad } from '../go-load.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server, type ServerKind } from '../servers.ts';
 
 const KEYS = 10_000;
 const MAX_CONNECTIONS = 100;

@@ -1,7 +1,7 @@
-import { describeClients, fill, reportRate, runGoLoad } from '../go-load.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server, type ServerKind } from '../servers.js';
+import { describeClients, fill, reportRate, runGoLoad } from '../go-load.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server, type ServerKind } from '../servers.ts';
 
 const LOAD = { workload: 'range-all', clients: 10, connections: 10, keys: 1000, valueBytes: 5000 } as const;
 

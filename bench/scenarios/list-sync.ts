@@ -1,16 +1,16 @@
 import { spawn } from 'node:child_process';
-import { onFinished, withCleanups } from '../../test/support/cleanups.js';
-import { claimPort } from '../../test/support/ports.js';
-import { trackChild } from '../cleanup.js';
-import { type Command, selected } from '../distributions.js';
-import { Client } from '../reloads/latency/client.js';
-import { haproxy, withHaproxyInPath } from '../reloads/latency/haproxy.js';
-import { numbers } from '../reloads/latency/scenario.js';
-import { processorMs, untilIdle } from '../reloads/process-group.js';
-import { configureConfetd } from '../reloads/programs.js';
-import { Service } from '../reloads/services.js';
-import type { Bench } from '../runner.js';
-import { Server } from '../servers.js';
+import { onFinished, withCleanups } from '../../test/support/cleanups.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import { trackChild } from '../cleanup.ts';
+import { type Command, selected } from '../distributions.ts';
+import { Client } from '../reloads/latency/client.ts';
+import { haproxy, withHaproxyInPath } from '../reloads/latency/haproxy.ts';
+import { numbers } from '../reloads/latency/scenario.ts';
+import { processorMs, untilIdle } from '../reloads/process-group.ts';
+import { configureConfetd } from '../reloads/programs.ts';
+import { Service } from '../reloads/services.ts';
+import type { Bench } from '../runner.ts';
+import { Server } from '../servers.ts';
 
 const SERVERS = 4_000;
 /** Even, so that each round begins with all servers. */

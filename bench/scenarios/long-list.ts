@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { makeDirectory } from '../cleanup.js';
-import { selected } from '../distributions.js';
-import { numbers } from '../reloads/latency/scenario.js';
-import { processorMs, untilIdle } from '../reloads/process-group.js';
-import type { Bench } from '../runner.js';
-import { Server } from '../servers.js';
+import { makeDirectory } from '../cleanup.ts';
+import { selected } from '../distributions.ts';
+import { numbers } from '../reloads/latency/scenario.ts';
+import { processorMs, untilIdle } from '../reloads/process-group.ts';
+import type { Bench } from '../runner.ts';
+import { Server } from '../servers.ts';
 
 const STORE = { name: 'the store: `apply` ÷ one read', unit: 'ms', better: 'lower' } as const;
 const CLIENT = { name: 'confetctl: JSON with spaces ÷ without', unit: 'ms', better: 'lower' } as const;

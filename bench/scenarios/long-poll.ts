@@ -1,10 +1,10 @@
 import { connect, type Socket } from 'node:net';
-import { closedLoop } from '../closed-loop.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put } from '../messages.js';
-import type { Bench } from '../runner.js';
-import { Server } from '../servers.js';
-import { sleep, withTimeout } from '../timeout.js';
+import { closedLoop } from '../closed-loop.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put } from '../messages.ts';
+import type { Bench } from '../runner.ts';
+import { Server } from '../servers.ts';
+import { sleep, withTimeout } from '../timeout.ts';
 
 /** Connections that are opened at the same time. */
 const CONNECT_BATCH = 100;

@@ -1,11 +1,11 @@
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { site, verifySite } from '../footprint/setup.js';
-import { runGoLoad } from '../go-load.js';
-import { type Figure, median } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server } from '../servers.js';
-import { writeConfdir } from './render/confdir.js';
-import { runToExit } from './render/process.js';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { site, verifySite } from '../footprint/setup.ts';
+import { runGoLoad } from '../go-load.ts';
+import { type Figure, median } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server } from '../servers.ts';
+import { writeConfdir } from './render/confdir.ts';
+import { runToExit } from './render/process.ts';
 
 const MiB = 2 ** 20;
 const PEAK: Figure = { name: 'peak anonymous memory after 50,000 puts', unit: 'MiB', better: 'lower' };

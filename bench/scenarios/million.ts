@@ -1,12 +1,12 @@
-import * as rpc from '../../src/proto/generated/etcd_rpc.js';
-import { closedLoop } from '../closed-loop.js';
-import { fill, reportRate } from '../go-load.js';
-import { LoadClient } from '../grpc-load.js';
-import { countAll, PATHS, put } from '../messages.js';
-import { type Figure, median } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server } from '../servers.js';
-import { sleep, withTimeout } from '../timeout.js';
+import * as rpc from '../../src/proto/generated/etcd_rpc.ts';
+import { closedLoop } from '../closed-loop.ts';
+import { fill, reportRate } from '../go-load.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { countAll, PATHS, put } from '../messages.ts';
+import { type Figure, median } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server } from '../servers.ts';
+import { sleep, withTimeout } from '../timeout.ts';
 
 const VALUE = Buffer.alloc(256, 'm');
 const COUNT_TIMEOUT_MS = 60_000;

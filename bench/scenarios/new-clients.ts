@@ -1,11 +1,11 @@
 import { rejects, strictEqual } from 'node:assert';
-import { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
-import { fill, type GoLoad, runGoLoad } from '../go-load.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put, range } from '../messages.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server, type ServerKind } from '../servers.js';
+import { RangeResponse } from '../../src/proto/generated/etcd_rpc.ts';
+import { fill, type GoLoad, runGoLoad } from '../go-load.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put, range } from '../messages.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server, type ServerKind } from '../servers.ts';
 
 const NEW_CLIENTS = 100;
 const KEYS = 10_000;

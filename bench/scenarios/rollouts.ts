@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { exec } from '../../test/e2e/docs/terminal.js';
-import { Example } from '../../test/e2e/examples/example.js';
-import { prepare, untilInUse } from '../../test/e2e/examples/nginx-example.js';
-import { Load } from '../../test/e2e/services/load.js';
-import { startAgent, startInstance } from '../../test/nightly/examples/consul-cluster.js';
-import { IMAGE, startDockerHost } from '../../test/nightly/examples/docker-host.js';
-import { killChildren } from '../../test/support/child.js';
-import { onFinished, withCleanups } from '../../test/support/cleanups.js';
-import { removeScratch, writeFiles } from '../../test/support/daemon.js';
-import { hashicorp } from '../../test/support/peers.js';
-import { selected } from '../distributions.js';
-import type { Bench } from '../runner.js';
+import { exec } from '../../test/e2e/docs/terminal.ts';
+import { Example } from '../../test/e2e/examples/example.ts';
+import { prepare, untilInUse } from '../../test/e2e/examples/nginx-example.ts';
+import { Load } from '../../test/e2e/services/load.ts';
+import { startAgent, startInstance } from '../../test/nightly/examples/consul-cluster.ts';
+import { IMAGE, startDockerHost } from '../../test/nightly/examples/docker-host.ts';
+import { killChildren } from '../../test/support/child.ts';
+import { onFinished, withCleanups } from '../../test/support/cleanups.ts';
+import { removeScratch, writeFiles } from '../../test/support/daemon.ts';
+import { hashicorp } from '../../test/support/peers.ts';
+import { selected } from '../distributions.ts';
+import type { Bench } from '../runner.ts';
 
 type Row = readonly string[];
 

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { addHosts } from '../../src/cli/confetctl/commands/certificates/directory.js';
-import { claimPort } from '../../test/support/ports.js';
-import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { describeClients } from '../go-load.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server, type ServerKind } from '../servers.js';
+import { addHosts } from '../../src/cli/confetctl/commands/certificates/directory.ts';
+import { claimPort } from '../../test/support/ports.ts';
+import { makeDirectory, removeDirectory } from '../cleanup.ts';
+import { describeClients } from '../go-load.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server, type ServerKind } from '../servers.ts';
 
 /** Puts with and without TLS to the same server: what TLS costs confetd and etcd. */
 export async function tls(bench: Bench): Promise<void> {

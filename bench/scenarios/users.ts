@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { AuthService } from '../../src/proto/generated/etcd_rpc.js';
-import { closedLoop } from '../closed-loop.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS, put } from '../messages.js';
-import { median } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server } from '../servers.js';
+import { AuthService } from '../../src/proto/generated/etcd_rpc.ts';
+import { closedLoop } from '../closed-loop.ts';
+import { LoadClient } from '../grpc-load.ts';
+import { PATHS, put } from '../messages.ts';
+import { median } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server } from '../servers.ts';
 
 const VALUE = Buffer.alloc(256, 'v');
 const KEYS = 10_000;

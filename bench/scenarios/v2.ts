@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { etcdWithV2 } from '../../test/support/peers.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { programVersion, Server } from '../servers.js';
+import { etcdWithV2 } from '../../test/support/peers.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { programVersion, Server } from '../servers.ts';
 
 const VALUE = Buffer.alloc(256, 'v');
 const CLIENTS = 100;

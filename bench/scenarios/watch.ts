@@ -1,7 +1,7 @@
-import { reportRate, runGoLoad } from '../go-load.js';
-import type { Figure } from '../report.js';
-import type { Bench } from '../runner.js';
-import { Server, type ServerKind } from '../servers.js';
+import { reportRate, runGoLoad } from '../go-load.ts';
+import type { Figure } from '../report.ts';
+import type { Bench } from '../runner.ts';
+import { Server, type ServerKind } from '../servers.ts';
 
 const LOAD = { clients: 1, watchers: 500, connections: 100 };
 

@@ -1,13 +1,13 @@
 // Renders the examples of templates, with the keys of example-keys.yaml, on the fictional host of example-host.yaml.
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import { flatten } from '../../src/backends/flatten.js';
-import { NodeClock } from '../../src/lib/node/clock.js';
-import { GoTemplateEngine } from '../../src/templates/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../src/templates/engines/handlebars/engine.js';
-import { type Lookup, type LookupResults, type Resolver, serviceName } from '../../src/templates/lookups.js';
-import { renderWithLookups } from '../../src/templates/render-with-lookups.js';
-import { type RenderSetup, readOnlyDisk, renderContext } from '../../test/unit/templates/support.js';
+import { flatten } from '../../src/backends/flatten.ts';
+import { NodeClock } from '../../src/lib/node/clock.ts';
+import { GoTemplateEngine } from '../../src/templates/engines/gotemplate/engine.ts';
+import { HandlebarsEngine } from '../../src/templates/engines/handlebars/engine.ts';
+import { type Lookup, type LookupResults, type Resolver, serviceName } from '../../src/templates/lookups.ts';
+import { renderWithLookups } from '../../src/templates/render-with-lookups.ts';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../test/unit/templates/support.ts';
 
 export type Language = 'hbs' | 'go';
 

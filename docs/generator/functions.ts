@@ -1,12 +1,12 @@
 // docs/reference/functions.md, from the prose in functions.md.in and the functions' doc comments. The types of the
 // parameters come from the definitions, and the results from running the examples.
 import { readFileSync } from 'node:fs';
-import { codeOf } from '../../src/lib/errors.js';
-import { goFunctions } from '../../src/templates/engines/gotemplate/functions.js';
-import type { ParamType, ResultType } from '../../src/templates/function.js';
-import { functions } from '../../src/templates/functions/registry.js';
-import { host, KEYS_YAML, keys, type Language, renderExample } from './examples.js';
-import { type FunctionDoc, readFunctionDocs } from './function-docs.js';
+import { codeOf } from '../../src/lib/errors.ts';
+import { goFunctions } from '../../src/templates/engines/gotemplate/functions.ts';
+import type { ParamType, ResultType } from '../../src/templates/function.ts';
+import { functions } from '../../src/templates/functions/registry.ts';
+import { host, KEYS_YAML, keys, type Language, renderExample } from './examples.ts';
+import { type FunctionDoc, readFunctionDocs } from './function-docs.ts';
 
 const TYPE_NAMES: Readonly<Record<ParamType | ResultType, string>> = {
   string: 'text',

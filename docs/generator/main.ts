@@ -2,17 +2,17 @@
 // With --check, it changes nothing, and fails if a file isn't up to date.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { benchmarksChart, benchmarksPage } from './benchmarks/page.js';
-import { withFigures } from './benchmarks/readme.js';
-import { referencePage } from './conf.d/page.js';
-import { functionsPage } from './functions.js';
-import { confetctlManual } from './manuals/confetctl.js';
-import { confetdManual } from './manuals/confetd.js';
-import { toMarkdown } from './manuals/markdown.js';
-import { metricsPage } from './metrics.js';
-import { withGrades, withOutcomes } from './reasons.js';
-import { withServices } from './services.js';
-import { TRIED_RECIPES, withTestedVersions, withTrials } from './trials.js';
+import { benchmarksChart, benchmarksPage } from './benchmarks/page.ts';
+import { withFigures } from './benchmarks/readme.ts';
+import { referencePage } from './conf.d/page.ts';
+import { functionsPage } from './functions.ts';
+import { confetctlManual } from './manuals/confetctl.ts';
+import { confetdManual } from './manuals/confetd.ts';
+import { toMarkdown } from './manuals/markdown.ts';
+import { metricsPage } from './metrics.ts';
+import { withGrades, withOutcomes } from './reasons.ts';
+import { withServices } from './services.ts';
+import { TRIED_RECIPES, withTestedVersions, withTrials } from './trials.ts';
 
 /** Returns the new text of a file, given the current one. */
 type Generate = (current: string) => string | Promise<string>;

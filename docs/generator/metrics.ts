@@ -1,20 +1,20 @@
 // docs/reference/metrics.md, from the registry.
 
-import { CallCounts } from '../../src/server/grpc/call-counts.js';
-import { healthCounter } from '../../src/server/methods/health-counter.js';
-import { registerCertificateMetrics } from '../../src/server/metrics/certificates.js';
-import { registerClusterMetrics } from '../../src/server/metrics/cluster.js';
+import { CallCounts } from '../../src/server/grpc/call-counts.ts';
+import { healthCounter } from '../../src/server/methods/health-counter.ts';
+import { registerCertificateMetrics } from '../../src/server/metrics/certificates.ts';
+import { registerClusterMetrics } from '../../src/server/metrics/cluster.ts';
 import {
   registerMemberCounts,
   registerMetrics,
   registerSnapshotMetrics,
-} from '../../src/server/metrics/member.js';
-import { registerProblemMetric } from '../../src/server/metrics/problems.js';
-import { registerProxyMetrics } from '../../src/server/metrics/proxy.js';
-import { registerRenderMetrics } from '../../src/server/metrics/render.js';
-import { registerClientTraffic, registerPeerTraffic } from '../../src/server/metrics/traffic.js';
-import type { Metric } from '../../src/server/metrics-registry/metric.js';
-import { Registry } from '../../src/server/metrics-registry/registry.js';
+} from '../../src/server/metrics/member.ts';
+import { registerProblemMetric } from '../../src/server/metrics/problems.ts';
+import { registerProxyMetrics } from '../../src/server/metrics/proxy.ts';
+import { registerRenderMetrics } from '../../src/server/metrics/render.ts';
+import { registerClientTraffic, registerPeerTraffic } from '../../src/server/metrics/traffic.ts';
+import type { Metric } from '../../src/server/metrics-registry/metric.ts';
+import { Registry } from '../../src/server/metrics-registry/registry.ts';
 
 /** Every metric, by name. Nothing is scraped, so the sources of the values aren't used. */
 export function metricDefinitions(): readonly Metric[] {

@@ -1,19 +1,19 @@
 // The names that users' programs may rely on, from the definitions that the reference is generated from.
 import { readdirSync, readFileSync } from 'node:fs';
-import { API_2 } from '../../src/cli/confetctl/etcdctl-v2/registry.js';
-import { API_3 } from '../../src/cli/confetctl/registry.js';
-import { ExitError } from '../../src/cli/exit-error.js';
-import { DAEMON_FLAGS } from '../../src/config/flags.js';
-import type { FlagSet } from '../../src/lib/flags/spec.js';
-import { SUBCOMMANDS } from '../../src/main/subcommands.js';
-import { MESSAGES } from '../../src/proto/generated/descriptors.js';
-import { REASONS } from '../../src/render/model/reasons/table.js';
-import { DAEMON_REASONS } from '../../src/server/problems/reasons.js';
-import { goFunctions } from '../../src/templates/engines/gotemplate/functions.js';
-import { SETTINGS } from './conf.d/settings.js';
-import { confetdManual } from './manuals/confetd.js';
-import type { Block } from './manuals/manual.js';
-import { metricDefinitions } from './metrics.js';
+import { API_2 } from '../../src/cli/confetctl/etcdctl-v2/registry.ts';
+import { API_3 } from '../../src/cli/confetctl/registry.ts';
+import { ExitError } from '../../src/cli/exit-error.ts';
+import { DAEMON_FLAGS } from '../../src/config/flags.ts';
+import type { FlagSet } from '../../src/lib/flags/spec.ts';
+import { SUBCOMMANDS } from '../../src/main/subcommands.ts';
+import { MESSAGES } from '../../src/proto/generated/descriptors.ts';
+import { REASONS } from '../../src/render/model/reasons/table.ts';
+import { DAEMON_REASONS } from '../../src/server/problems/reasons.ts';
+import { goFunctions } from '../../src/templates/engines/gotemplate/functions.ts';
+import { SETTINGS } from './conf.d/settings.ts';
+import { confetdManual } from './manuals/confetd.ts';
+import type { Block } from './manuals/manual.ts';
+import { metricDefinitions } from './metrics.ts';
 
 type Commands = Readonly<Record<string, { load(): Promise<{ readonly flags?: FlagSet }> }>>;
 

@@ -1,6 +1,6 @@
 // Fills in what src/success/table.ts decides in docs/reference/states.md: each reason's severity and what it fails, the
 // exceptions, and the outcomes of a change. The descriptions are written in the page itself.
-import { REASONS } from '../../src/render/model/index.js';
+import { REASONS } from '../../src/render/model/index.ts';
 import {
   FINDINGS,
   fails,
@@ -9,8 +9,8 @@ import {
   QUESTIONS,
   type Question,
   TABLE,
-} from '../../src/success/index.js';
-import { type Cell, EXCEPTIONS } from '../../src/success/table.js';
+} from '../../src/success/index.ts';
+import { type Cell, EXCEPTIONS } from '../../src/success/table.ts';
 
 const CODES = Object.keys(TABLE);
 const BEGIN = '<!-- Generated from src/success/table.ts by `npm run docs`. -->';

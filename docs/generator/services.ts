@@ -1,9 +1,9 @@
 // The table and the limits in docs/reference/services.md, from the shipped recipes and their trials.
-import { type FilledRecipe, fillRecipe } from '../../src/render/confdir/recipes/fill.js';
-import { fillText } from '../../src/render/confdir/recipes/placeholders.js';
-import { shippedRecipes } from '../../src/render/confdir/recipes/recipes.js';
-import { COMMON_SETTINGS, type Recipe } from '../../src/render/confdir/recipes/types.js';
-import { listVersions, runsOfRecipe, table } from './trials.js';
+import { type FilledRecipe, fillRecipe } from '../../src/render/confdir/recipes/fill.ts';
+import { fillText } from '../../src/render/confdir/recipes/placeholders.ts';
+import { shippedRecipes } from '../../src/render/confdir/recipes/recipes.ts';
+import { COMMON_SETTINGS, type Recipe } from '../../src/render/confdir/recipes/types.ts';
+import { listVersions, runsOfRecipe, table } from './trials.ts';
 
 const [BEGIN, END] = ['<!-- Written by `npm run docs` from here … -->\n', '<!-- … to here. -->\n'];
 

@@ -1,8 +1,8 @@
 // A source may deliver its keys without some subtrees that it can't read, so that only their readers fail.
 
-import { compileGlob } from '../lib/index.js';
-import type { Denial, LayerKeys, Source, Subtree } from './source.js';
-import { containsSubtree, outermostSubtrees } from './subtree.js';
+import { compileGlob } from '../lib/index.ts';
+import type { Denial, LayerKeys, Source, Subtree } from './source.ts';
+import { containsSubtree, outermostSubtrees } from './subtree.ts';
 
 /** The subtrees to ask a source for. An inner one is only needed if the source may deny the one around it. */
 export function subtreesToRequest(

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
-import { Unquoted } from '../lib/documents/index.js';
-import { formatFloat } from '../lib/text/index.js';
-import { cleanKey } from './subtree.js';
+import { Unquoted } from '../lib/documents/index.ts';
+import { formatFloat } from '../lib/text/index.ts';
+import { cleanKey } from './subtree.ts';
 
 /** More than any real configuration needs, and well within the call stack's limit. */
 const MAX_DEPTH = 200;

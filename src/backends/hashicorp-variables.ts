@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
-import type { UserCredentials } from '../client/index.js';
-import { ConfetdError, parseDuration } from '../lib/index.js';
-import { isRecord, parseBool, parseJson } from '../lib/text/index.js';
-import type { SourceTiming } from './source.js';
-import type { TlsFiles } from './tls.js';
+import type { UserCredentials } from '../client/index.ts';
+import { ConfetdError, parseDuration } from '../lib/index.ts';
+import { isRecord, parseBool, parseJson } from '../lib/text/index.ts';
+import type { SourceTiming } from './source.ts';
+import type { TlsFiles } from './tls.ts';
 
 // The environment variables of HashiCorp's Go clients (packages consul/api and vault/api), which confd uses. Each is
 // honoured or rejected, because without a token or a namespace the store would show other keys. An empty one is unset.

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import { diagnoseTlsFailure, type UserCredentials } from '../client/index.js';
-import { ConfetdError, FailoverOrder, messageOf, systemCode, withoutBrackets } from '../lib/index.js';
-import { type Clock, DeadlineError, type HttpResponse } from '../lib/io/index.js';
-import { HttpTransport } from '../lib/net/index.js';
-import { parseJson } from '../lib/text/index.js';
-import type { FindNodes } from './srv.js';
-import { nodeTlsOptions, type TlsProvider } from './tls.js';
+import { diagnoseTlsFailure, type UserCredentials } from '../client/index.ts';
+import { ConfetdError, FailoverOrder, messageOf, systemCode, withoutBrackets } from '../lib/index.ts';
+import { type Clock, DeadlineError, type HttpResponse } from '../lib/io/index.ts';
+import { HttpTransport } from '../lib/net/index.ts';
+import { parseJson } from '../lib/text/index.ts';
+import type { FindNodes } from './srv.ts';
+import { nodeTlsOptions, type TlsProvider } from './tls.ts';
 
 export interface NodeRequest {
   /** GET by default. */

@@ -14,11 +14,11 @@
  * 3. Turn its flags into those settings in main/: see "Add a backend" in docs/CONTRIBUTING.md.
  */
 
-export { denialOf, isWithin, listDenialOf, subtreesToRequest } from './denials.js';
-export { listDirectoryBackups } from './directory/read.js';
-export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
-export { FeedServer } from './embedded/feed-server.js';
-export { EmbeddedSource } from './embedded/source.js';
+export { denialOf, isWithin, listDenialOf, subtreesToRequest } from './denials.ts';
+export { listDirectoryBackups } from './directory/read.ts';
+export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.ts';
+export { FeedServer } from './embedded/feed-server.ts';
+export { EmbeddedSource } from './embedded/source.ts';
 export {
   ENVIRONMENT,
   hasKeysBelow,
@@ -28,27 +28,27 @@ export {
   overrides,
   variableFor,
   variableOfKey,
-} from './env/names.js';
-export { EnvSource } from './env/source.js';
-export type { ClusterClient } from './etcdv3/client.js';
-export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.js';
-export { type KeyFiles, listKeyFiles, skippedBackup } from './file/directory.js';
-export { formatKeysFile } from './file/format.js';
-export { hasNoValues, parseKeysFile } from './file/keys-file.js';
+} from './env/names.ts';
+export { EnvSource } from './env/source.ts';
+export type { ClusterClient } from './etcdv3/client.ts';
+export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.ts';
+export { type KeyFiles, listKeyFiles, skippedBackup } from './file/directory.ts';
+export { formatKeysFile } from './file/format.ts';
+export { hasNoValues, parseKeysFile } from './file/keys-file.ts';
 export {
   enclosingItems,
   type FileContents,
   findConflict,
   type KeysAndLists,
   mergeKeysFiles,
-} from './file/lists.js';
-export { flatten } from './flatten.js';
-export { consulVariables, vaultVariables } from './hashicorp-variables.js';
-export { withStoreChanges } from './layered/stack.js';
-export { LocalRevisions } from './local-revisions.js';
-export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
-export { itemsOfList } from './numbered-entries.js';
-export { type ProposedKey, updatesOf } from './proposed-keys.js';
+} from './file/lists.ts';
+export { flatten } from './flatten.ts';
+export { consulVariables, vaultVariables } from './hashicorp-variables.ts';
+export { withStoreChanges } from './layered/stack.ts';
+export { LocalRevisions } from './local-revisions.ts';
+export { inByteOrder, isHiddenKey, Mirror } from './mirror.ts';
+export { itemsOfList } from './numbered-entries.ts';
+export { type ProposedKey, updatesOf } from './proposed-keys.ts';
 export {
   type BackendSpec,
   layersOf,
@@ -58,8 +58,8 @@ export {
   type SourceSpec,
   sourceAddresses,
   storeOf,
-} from './registry.js';
-export type { RelistOptions } from './relisting.js';
+} from './registry.ts';
+export type { RelistOptions } from './relisting.ts';
 export type {
   ChangeBatch,
   ChangeOrigin,
@@ -76,9 +76,9 @@ export type {
   SourceTiming,
   StateFiles,
   Subtree,
-} from './source.js';
-export { isRestoredSince, REREAD_GAP_MS } from './source.js';
-export { type SrvSpec, srvNodes } from './srv.js';
+} from './source.ts';
+export { isRestoredSince, REREAD_GAP_MS } from './source.ts';
+export { type SrvSpec, srvNodes } from './srv.ts';
 export {
   cleanKey,
   combinedSubtrees,
@@ -94,6 +94,6 @@ export {
   SubtreeSet,
   slashlessRanges,
   textPrefix,
-} from './subtree.js';
-export { nodeTlsOptions, openTls, type TlsFiles } from './tls.js';
-export type { VaultAuth } from './vault/session.js';
+} from './subtree.ts';
+export { nodeTlsOptions, openTls, type TlsFiles } from './tls.ts';
+export type { VaultAuth } from './vault/session.ts';

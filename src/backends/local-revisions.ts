@@ -1,5 +1,5 @@
-import type { DeletionCause, KeyUpdate, Pair, Snapshot, Subtree } from './source.js';
-import { inSubtrees } from './subtree.js';
+import type { DeletionCause, KeyUpdate, Pair, Snapshot, Subtree } from './source.ts';
+import { inSubtrees } from './subtree.ts';
 
 /**
  * Assigns revisions to the keys of a store that has none. They count the changes that this process has seen, from 1,

@@ -1,8 +1,8 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
-import { assert, MAX_NAME_LENGTH, RESERVED_DIRECTORY } from '../lib/index.js';
-import { compareBytes, hasSurrogates } from '../lib/text/index.js';
-import type { ChangeBatch, LayerKeys, Pair, Snapshot, Subtree } from './source.js';
-import { cleanKey, inSubtrees, keyOfChange } from './subtree.js';
+import { assert, MAX_NAME_LENGTH, RESERVED_DIRECTORY } from '../lib/index.ts';
+import { compareBytes, hasSurrogates } from '../lib/text/index.ts';
+import type { ChangeBatch, LayerKeys, Pair, Snapshot, Subtree } from './source.ts';
+import { cleanKey, inSubtrees, keyOfChange } from './subtree.ts';
 
 /**
  * Names directly under a directory, each list sorted. A name is in both lists if `directory/name` and

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
-import { sleep, withDeadline } from '../lib/io/index.js';
-import { READ_TIMEOUT_MS, type Reader, ReadLoops, type RetryDeps, retryDelayMs } from './read-loops.js';
+import { sleep, withDeadline } from '../lib/io/index.ts';
+import { READ_TIMEOUT_MS, type Reader, ReadLoops, type RetryDeps, retryDelayMs } from './read-loops.ts';
 import {
   type Snapshot,
   type Source,
@@ -9,7 +9,7 @@ import {
   type SourceTiming,
   Subscriptions,
   type Subtree,
-} from './source.js';
+} from './source.ts';
 
 /** Wraps a source so that it is read periodically instead of being watched, as confd does without `-watch`. */
 export function withPolling(

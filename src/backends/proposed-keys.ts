@@ -1,4 +1,4 @@
-import type { KeyUpdate } from './source.js';
+import type { KeyUpdate } from './source.ts';
 
 /** A key with its proposed value, which is undefined if the key would be deleted. */
 export interface ProposedKey {

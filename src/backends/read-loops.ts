@@ -1,7 +1,7 @@
-import { type Backoff, backoffMs, messageOf } from '../lib/index.js';
-import { type Clock, type Random, sleep } from '../lib/io/index.js';
-import { ChangeSignal } from './change-signal.js';
-import { configuredBackoff, REREAD_GAP_MS, type SourceListener, type SourceTiming } from './source.js';
+import { type Backoff, backoffMs, messageOf } from '../lib/index.ts';
+import { type Clock, type Random, sleep } from '../lib/io/index.ts';
+import { ChangeSignal } from './change-signal.ts';
+import { configuredBackoff, REREAD_GAP_MS, type SourceListener, type SourceTiming } from './source.ts';
 
 export const READ_TIMEOUT_MS = 15_000;
 const READ_BACKOFF: Backoff = { initialMs: 100, maxMs: 10_000 };

@@ -1,21 +1,21 @@
-import type { Client } from '../client/index.js';
-import type { Clock, Log, Random } from '../lib/io/index.js';
-import { commandRunner } from '../lib/subprocess/index.js';
-import { withoutUserinfo } from '../lib/text/index.js';
-import { programOf } from './command/program.js';
-import type { CommandBackendSpec } from './command/store.js';
-import type { ConsulSpec } from './consul/store.js';
-import type { DirectorySpec } from './directory/store.js';
-import { EnvSource } from './env/source.js';
-import type { EtcdSpec } from './etcd/source.js';
-import type { ClusterClient } from './etcdv3/client.js';
-import type { FileSpec, WatchPaths } from './file/source.js';
-import type { RedisSpec } from './redis/connection.js';
-import type { KeyStore, RelistOptions } from './relisting.js';
-import type { Source, SourceTiming } from './source.js';
-import { nodeFinder } from './srv.js';
-import type { TlsProvider } from './tls.js';
-import type { VaultSpec } from './vault/session.js';
+import type { Client } from '../client/index.ts';
+import type { Clock, Log, Random } from '../lib/io/index.ts';
+import { commandRunner } from '../lib/subprocess/index.ts';
+import { withoutUserinfo } from '../lib/text/index.ts';
+import { programOf } from './command/program.ts';
+import type { CommandBackendSpec } from './command/store.ts';
+import type { ConsulSpec } from './consul/store.ts';
+import type { DirectorySpec } from './directory/store.ts';
+import { EnvSource } from './env/source.ts';
+import type { EtcdSpec } from './etcd/source.ts';
+import type { ClusterClient } from './etcdv3/client.ts';
+import type { FileSpec, WatchPaths } from './file/source.ts';
+import type { RedisSpec } from './redis/connection.ts';
+import type { KeyStore, RelistOptions } from './relisting.ts';
+import type { Source, SourceTiming } from './source.ts';
+import { nodeFinder } from './srv.ts';
+import type { TlsProvider } from './tls.ts';
+import type { VaultSpec } from './vault/session.ts';
 
 /** The settings of a source. They are plain data, because they are sent to the renderer's thread. */
 export type SourceSpec = BackendSpec | LayeredSpec;
@@ -67,7 +67,7 @@ export interface SourceDeps {
  */
 export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<Source> {
   if (spec.type === 'layered') {
-    const { LayeredSource } = await import('./layered/source.js');
+    const { LayeredSource } = await import('./layered/source.ts');
     const specs = withJoinedFiles(spec.layers);
     const layers = await Promise.all(
       specs.map((layer) => openSource(layer.type === 'vault' ? { ...layer, isLayer: true } : layer, deps)),
@@ -78,11 +78,11 @@ export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<So
   // The client of etcd's v3 API reads its TLS files itself.
   const isV3Only = spec.type === 'etcdv3' && spec.v2 === undefined;
   const tlsFiles = 'tls' in spec && !isV3Only ? spec.tls : undefined;
-  const tls = tlsFiles && (await (await import('./tls.js')).openTls(tlsFiles, deps));
+  const tls = tlsFiles && (await (await import('./tls.ts')).openTls(tlsFiles, deps));
   const source = await openBackend(spec, deps, tls);
   // Vault's store repeats single requests instead.
   if (timing?.loadAttempts === undefined || spec.type === 'vault') return source;
-  const { withRetries } = await import('./retry.js');
+  const { withRetries } = await import('./retry.ts');
   return withRetries(source, timing, deps);
 }
 
@@ -120,17 +120,17 @@ async function openBackend(
     case 'env':
       return new EnvSource(deps.env);
     case 'file': {
-      const { FileSource, pollPaths, watchAndPoll } = await import('./file/source.js');
+      const { FileSource, pollPaths, watchAndPoll } = await import('./file/source.ts');
       const watching = spec.intervalMs ? watchAndPoll(deps.watch, clock, spec.intervalMs) : deps.watch;
       const watch = pollMs === undefined ? watching : pollPaths(clock, pollMs);
       return new FileSource(spec.paths, watch, spec.filter, spec.strict, spec.above);
     }
     case 'directory': {
-      const { DirectoryStore } = await import('./directory/store.js');
+      const { DirectoryStore } = await import('./directory/store.ts');
       return relistingSource(new DirectoryStore(spec.path, clock), spec, deps);
     }
     case 'command': {
-      const { CommandStore } = await import('./command/store.js');
+      const { CommandStore } = await import('./command/store.ts');
       return relistingSource(
         new CommandStore(spec.command, { ...deps, run: commandRunner(clock) }),
         spec,
@@ -139,7 +139,7 @@ async function openBackend(
     }
     // Also the `etcd` backend, which is `etcdv3` with a v2 client in front of it.
     case 'etcdv3': {
-      const { EtcdV3Source } = await import('./etcdv3/source.js');
+      const { EtcdV3Source } = await import('./etcdv3/source.ts');
       const client = await (deps.clusterClient?.() ?? openClusterClient(spec, deps));
       let v3: Source = new EtcdV3Source({
         ...spec,
@@ -149,23 +149,23 @@ async function openBackend(
         client,
         onProgress: deps.onProgress,
       });
-      if (pollMs !== undefined) v3 = (await import('./polling.js')).withPolling(v3, pollMs, deps, timing);
+      if (pollMs !== undefined) v3 = (await import('./polling.ts')).withPolling(v3, pollMs, deps, timing);
       if (spec.v2 === undefined) return v3;
-      const { EtcdSource } = await import('./etcd/source.js');
+      const { EtcdSource } = await import('./etcd/source.ts');
       return new EtcdSource({ ...spec, v2: spec.v2 }, v3, deps, tls);
     }
     case 'consul': {
-      const { ConsulStore, readToken } = await import('./consul/store.js');
+      const { ConsulStore, readToken } = await import('./consul/store.ts');
       // Reports an unreadable token file at startup instead of at the first request.
       await readToken(spec);
       return relistingSource(new ConsulStore(spec, clock, tls), spec, deps);
     }
     case 'redis': {
-      const { RedisStore } = await import('./redis/store.js');
+      const { RedisStore } = await import('./redis/store.ts');
       return relistingSource(new RedisStore(spec, clock, tls, nodeFinder(spec.srv, clock)), spec, deps);
     }
     case 'vault': {
-      const { VaultStore } = await import('./vault/store.js');
+      const { VaultStore } = await import('./vault/store.ts');
       return relistingSource(new VaultStore(spec, deps, tls), spec, deps);
     }
   }
@@ -179,7 +179,7 @@ export async function openClusterClient(
   spec: EtcdSpec,
   deps: Pick<SourceDeps, 'clock' | 'random' | 'log'>,
 ): Promise<Client> {
-  return await (await import('./etcdv3/open-client.js')).openClient(spec, deps);
+  return await (await import('./etcdv3/open-client.ts')).openClient(spec, deps);
 }
 
 async function relistingSource(
@@ -187,7 +187,7 @@ async function relistingSource(
   { intervalMs, watch, timing }: RelistOptions & CommonSpec,
   { clock, random }: SourceDeps,
 ): Promise<Source> {
-  const { RelistingSource } = await import('./relisting.js');
+  const { RelistingSource } = await import('./relisting.ts');
   return new RelistingSource(store, { clock, random, intervalMs, watch, timing });
 }
 

@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, messageOf } from '../lib/index.js';
-import { type Clock, sleep, withDeadline } from '../lib/io/index.js';
-import { subtreesToRequest } from './denials.js';
-import { deletionsOf, LocalRevisions } from './local-revisions.js';
-import { READ_TIMEOUT_MS, type Reader, ReadLoops, type RetryDeps, retryDelayMs } from './read-loops.js';
+import { ConfetdError, messageOf } from '../lib/index.ts';
+import { type Clock, sleep, withDeadline } from '../lib/io/index.ts';
+import { subtreesToRequest } from './denials.ts';
+import { deletionsOf, LocalRevisions } from './local-revisions.ts';
+import { READ_TIMEOUT_MS, type Reader, ReadLoops, type RetryDeps, retryDelayMs } from './read-loops.ts';
 import {
   type DeletionCause,
   type Denial,
@@ -15,8 +15,8 @@ import {
   type SourceTiming,
   Subscriptions,
   type Subtree,
-} from './source.js';
-import { inSubtree } from './subtree.js';
+} from './source.ts';
+import { inSubtree } from './subtree.ts';
 
 /** Changes often come in bursts, and each listing fetches all keys from the store. */
 const DEBOUNCE_MS = 20;

@@ -1,7 +1,7 @@
-import { type Backoff, backoffMs, ConfetdError, systemCode } from '../lib/index.js';
-import { DeadlineError, sleep } from '../lib/io/index.js';
-import type { RetryDeps } from './read-loops.js';
-import { configuredBackoff, type Source, type SourceTiming } from './source.js';
+import { type Backoff, backoffMs, ConfetdError, systemCode } from '../lib/index.ts';
+import { DeadlineError, sleep } from '../lib/io/index.ts';
+import type { RetryDeps } from './read-loops.ts';
+import { configuredBackoff, type Source, type SourceTiming } from './source.ts';
 
 const LOAD_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 /** If only time limits the attempts, a longer delay would miss a store that starts shortly before the time is up. */

@@ -1,6 +1,6 @@
-import type { Backoff } from '../lib/index.js';
-import type { Log } from '../lib/io/index.js';
-import type { NamedAuthor } from '../lib/text/index.js';
+import type { Backoff } from '../lib/index.ts';
+import type { Log } from '../lib/io/index.ts';
+import type { NamedAuthor } from '../lib/text/index.ts';
 
 /**
  * A key and its value as text, for templates and hooks. lib/text/byte-text.ts describes how bytes that aren't UTF-8 are

@@ -1,6 +1,6 @@
-import { ConfetdError, messageOf } from '../lib/index.js';
-import { type Clock, type Dns, srvAddresses, withTimeout } from '../lib/io/index.js';
-import { nodeDns } from '../lib/net/index.js';
+import { ConfetdError, messageOf } from '../lib/index.ts';
+import { type Clock, type Dns, srvAddresses, withTimeout } from '../lib/io/index.ts';
+import { nodeDns } from '../lib/net/index.ts';
 
 const MIN_LOOKUP_INTERVAL_MS = 2_000;
 /** A DNS server that hangs must not delay the return to a known node for long. */

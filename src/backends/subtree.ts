@@ -1,5 +1,5 @@
-import { ALL_KEYS, assert, type KeyRange, utf8ToByteString } from '../lib/index.js';
-import type { KeyUpdate, Subtree } from './source.js';
+import { ALL_KEYS, assert, type KeyRange, utf8ToByteString } from '../lib/index.ts';
+import type { KeyUpdate, Subtree } from './source.ts';
 
 /**
  * Returns the name under which a template sees a key: with a leading slash, without empty or `.` segments, and without

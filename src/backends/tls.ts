@@ -1,11 +1,11 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { type TlsOptions, tlsOptions } from '../client/index.js';
-import { readSmallFile } from '../lib/fs/index.js';
-import { ConfetdError, messageOf } from '../lib/index.js';
-import type { Clock, Log } from '../lib/io/index.js';
-import { hostCaOption, loadReloadableTls, type PemFile, serverName } from '../lib/net/index.js';
+import { type TlsOptions, tlsOptions } from '../client/index.ts';
+import { readSmallFile } from '../lib/fs/index.ts';
+import { ConfetdError, messageOf } from '../lib/index.ts';
+import type { Clock, Log } from '../lib/io/index.ts';
+import { hostCaOption, loadReloadableTls, type PemFile, serverName } from '../lib/net/index.ts';
 
 /**
  * The files given by `--client-cert`, `--client-key` and `--client-ca-keys`. Plain data, because it is sent to the

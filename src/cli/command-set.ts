@@ -12,8 +12,8 @@ import {
   type Settings,
   type UsageRow,
   wrapLines,
-} from '../lib/flags/index.js';
-import { ConfetdError, messageOf } from '../lib/index.js';
+} from '../lib/flags/index.ts';
+import { ConfetdError, messageOf } from '../lib/index.ts';
 
 /** The commands of a program, by name (one or two words), and the flags that they share. */
 export interface CommandSet<

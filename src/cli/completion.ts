@@ -1,7 +1,7 @@
 // Shell completion for both programs.
-import { type FlagSet, findFlag } from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { type CommandSet, findCommand, leadingWords } from './command-set.js';
+import { type FlagSet, findFlag } from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { type CommandSet, findCommand, leadingWords } from './command-set.ts';
 
 /** Scripts by shell. They get the completions from `PROGRAM __complete`, so they needn't change with its commands. */
 const SCRIPTS: Readonly<Record<string, (program: string) => string>> = {

@@ -1,4 +1,4 @@
-import { isRemoteEtcdError } from '../lib/index.js';
+import { isRemoteEtcdError } from '../lib/index.ts';
 
 /** The exit codes of etcdctl's API 3. */
 export const EXIT = {

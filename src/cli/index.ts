@@ -24,17 +24,17 @@
  * versions.
  */
 
-export { complete, completionInstructions, completionScript, SHELLS } from './completion.js';
+export { complete, completionInstructions, completionScript, SHELLS } from './completion.ts';
 export type {
   CliDeps,
   CommandExit,
   MemberIdentity,
   RegisterDeps,
   SnapshotFiles,
-} from './confetctl/invocation/deps.js';
-export { isConfetctlCommand } from './confetctl/registry.js';
-export { runConfetctl } from './confetctl/run.js';
-export type { Output } from './output/printer.js';
-export type { StatusStream } from './progress.js';
-export { DaemonProgress, OnetimeProgress } from './status-lines.js';
-export { ETCD_API_VERSION, packageVersion } from './version.js';
+} from './confetctl/invocation/deps.ts';
+export { isConfetctlCommand } from './confetctl/registry.ts';
+export { runConfetctl } from './confetctl/run.ts';
+export type { Output } from './output/printer.ts';
+export type { StatusStream } from './progress.ts';
+export { DaemonProgress, OnetimeProgress } from './status-lines.ts';
+export { ETCD_API_VERSION, packageVersion } from './version.ts';

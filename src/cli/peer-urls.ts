@@ -1,5 +1,5 @@
-import type { Member, MemberAddResponse } from '../proto/generated/etcd_rpc.js';
-import { failure } from './exit-error.js';
+import type { Member, MemberAddResponse } from '../proto/generated/etcd_rpc.ts';
+import { failure } from './exit-error.ts';
 
 /** Splits a comma-separated list of peer URLs and validates them before they are sent, as etcdctl does. */
 export function parsePeerUrls(text: string): string[] {

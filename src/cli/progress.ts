@@ -1,6 +1,6 @@
-import { type Clock, type Log, logTo, type Timer } from '../lib/io/index.js';
-import { printableLine, truncatedList } from '../lib/text/index.js';
-import { displayWidth } from './width.js';
+import { type Clock, type Log, logTo, type Timer } from '../lib/io/index.ts';
+import { printableLine, truncatedList } from '../lib/text/index.ts';
+import { displayWidth } from './width.ts';
 
 /** The terminal stream, usually standard error, on which a status line may be shown. */
 export interface StatusStream {

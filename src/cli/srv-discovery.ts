@@ -1,6 +1,6 @@
-import { describeOrigin, type FlagOrigin, overriddenWarning } from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { type Dns, etcdSrvRecords, etcdSrvUrls } from '../lib/io/index.js';
+import { describeOrigin, type FlagOrigin, overriddenWarning } from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { type Dns, etcdSrvRecords, etcdSrvUrls } from '../lib/io/index.ts';
 
 export interface SrvFlags {
   readonly 'discovery-srv': string;

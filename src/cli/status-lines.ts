@@ -1,10 +1,10 @@
 // The status lines that confetd shows on a terminal while it waits for something.
 
 import { relative } from 'node:path';
-import { type SourceSpec, sourceAddresses } from '../backends/index.js';
-import type { Clock } from '../lib/io/index.js';
-import type { Activity } from '../render/index.js';
-import { abbreviateList, formatElapsed, ProgressLine, type StatusStream } from './progress.js';
+import { type SourceSpec, sourceAddresses } from '../backends/index.ts';
+import type { Clock } from '../lib/io/index.ts';
+import type { Activity } from '../render/index.ts';
+import { abbreviateList, formatElapsed, ProgressLine, type StatusStream } from './progress.ts';
 
 /** The status line of `confetd --onetime` and `confetd render`: the backend, file or command that they are waiting for. */
 export class OnetimeProgress extends ProgressLine {

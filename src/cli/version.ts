@@ -1,4 +1,4 @@
-import { readPackageFile } from '../lib/index.js';
+import { readPackageFile } from '../lib/index.ts';
 
 /** Version of this package. */
 export function packageVersion(): string {

@@ -1,4 +1,4 @@
-import { loadPackage } from '../lib/index.js';
+import { loadPackage } from '../lib/index.ts';
 
 /** The number of columns that a line takes on a terminal: two for a Chinese character, and none for a combining mark. */
 export function displayWidth(text: string): number {

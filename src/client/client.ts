@@ -1,5 +1,5 @@
-import { unlessAborted } from '../lib/io/index.js';
-import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
+import { unlessAborted } from '../lib/io/index.ts';
+import type { ClusterViewResponse } from '../proto/generated/cluster_view.ts';
 import {
   AlarmRequest,
   type AlarmResponse,
@@ -27,7 +27,7 @@ import {
   type TxnRequest,
   type TxnResponse,
   type WatchResponse,
-} from '../proto/generated/etcd_rpc.js';
+} from '../proto/generated/etcd_rpc.ts';
 import type {
   ProposedKey,
   RenderHostResponse,
@@ -38,18 +38,18 @@ import type {
   RenderValidateResponse,
   RenderWaitRequest,
   RenderWaitResponse,
-} from '../proto/generated/render.js';
-import type { CallOptions, Method } from './connection.js';
-import { parseEndpoint } from './endpoint.js';
-import { type KeepAliveOptions, keepAlive } from './keepalive.js';
-import { type CallKind, type ClientOptions, Pool } from './pool.js';
+} from '../proto/generated/render.ts';
+import type { CallOptions, Method } from './connection.ts';
+import { parseEndpoint } from './endpoint.ts';
+import { type KeepAliveOptions, keepAlive } from './keepalive.ts';
+import { type CallKind, type ClientOptions, Pool } from './pool.ts';
 import {
   ResumingWatch,
   type WatchEnd,
   type WatchHandle,
   type WatchListener,
   type WatchOptions,
-} from './watch.js';
+} from './watch.ts';
 
 /** Longer than the daemon lets a check wait and run, so that its own message arrives. */
 const CHECK_TIMEOUT_MS = 5 * 60_000;
@@ -182,7 +182,7 @@ export class Client {
 
   /** Returns the cluster as the member at this endpoint sees it, without failover. etcd doesn't implement this. */
   async clusterView(endpoint: string): Promise<ClusterViewResponse> {
-    const { ClusterViewService } = await import('../proto/generated/cluster_view.js');
+    const { ClusterViewService } = await import('../proto/generated/cluster_view.ts');
     return await this.#callEndpoint(endpoint, ClusterViewService.get, {});
   }
 
@@ -209,7 +209,7 @@ export class Client {
   /** A daemon that is busy with thousands of files may answer late, so a wait passes its remaining time as `waitMs`. */
   async renderStatus(request: RenderStatusRequest = {}, waitMs = 0): Promise<RenderStatusResponse> {
     // Imported on demand: the renderer's backends don't need it, and loading takes milliseconds of a one-shot run.
-    const { RenderService } = await import('../proto/generated/render.js');
+    const { RenderService } = await import('../proto/generated/render.ts');
     const { requestTimeoutMs } = this.#pool.options;
     // A daemon that can't be reached gets no extra time.
     await this.#pool.ready(requestTimeoutMs);
@@ -224,7 +224,7 @@ export class Client {
 
   /** Says which host of the fleet the daemon is. See `RenderHostRequest`. */
   async renderHost(records = false): Promise<RenderHostResponse> {
-    const { RenderService } = await import('../proto/generated/render.js');
+    const { RenderService } = await import('../proto/generated/render.ts');
     return await this.call(RenderService.host, { records }, 'read');
   }
 
@@ -244,7 +244,7 @@ export class Client {
       ...others
     }: Partial<Omit<RenderWaitRequest, 'revision' | 'timeoutMs' | 'reveal'>> = {},
   ): Promise<RenderWaitResponse> {
-    const { RenderService } = await import('../proto/generated/render.js');
+    const { RenderService } = await import('../proto/generated/render.ts');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
@@ -267,7 +267,7 @@ export class Client {
 
   /** Asks the daemon at the current endpoint for the newest revision of its source. It gets at least a request's time. */
   async renderRefresh(waitMs: number): Promise<RenderRefreshResponse> {
-    const { RenderService } = await import('../proto/generated/render.js');
+    const { RenderService } = await import('../proto/generated/render.ts');
     const { requestTimeoutMs } = this.#pool.options;
     const connection = await this.#pool.readyAt(this.#pool.current, requestTimeoutMs);
     const timeoutMs = Math.ceil(Math.max(waitMs, requestTimeoutMs));
@@ -281,7 +281,7 @@ export class Client {
     timeoutMs: number,
     reveal = false,
   ): Promise<RenderValidateResponse> {
-    const { RenderService, RenderValidateRequest } = await import('../proto/generated/render.js');
+    const { RenderService, RenderValidateRequest } = await import('../proto/generated/render.ts');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     const [only, ...others] = keys;
     const single = only?.value && others.length === 0 && { key: only.key, value: only.value };
@@ -291,7 +291,7 @@ export class Client {
 
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
   async renderCheck(keys: readonly ProposedKey[], reveal = false): Promise<RenderPreviewResponse> {
-    const { RenderService } = await import('../proto/generated/render.js');
+    const { RenderService } = await import('../proto/generated/render.ts');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     const options = { timeoutMs: CHECK_TIMEOUT_MS };
     return await connection.unary(RenderService.check, { keys: [...keys], revision: 0, reveal }, options);

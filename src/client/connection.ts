@@ -7,15 +7,15 @@ import type {
   ServiceError,
   VerifyOptions,
 } from '@grpc/grpc-js';
-import { ConfetdError, changeMessageHeaders, codeOf, parseUnixUrl, USER_HEADER } from '../lib/index.js';
-import type { Clock } from '../lib/io/index.js';
-import { hostCaOption } from '../lib/net/index.js';
-import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
-import type { Endpoint } from './endpoint.js';
-import { callError } from './errors.js';
-import { diagnoseTlsFailure } from './tls-diagnosis.js';
-import type { TlsOptions } from './tls-options.js';
-import { WatchMonitor } from './watch-monitor.js';
+import { ConfetdError, changeMessageHeaders, codeOf, parseUnixUrl, USER_HEADER } from '../lib/index.ts';
+import type { Clock } from '../lib/io/index.ts';
+import { hostCaOption } from '../lib/net/index.ts';
+import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.ts';
+import type { Endpoint } from './endpoint.ts';
+import { callError } from './errors.ts';
+import { diagnoseTlsFailure } from './tls-diagnosis.ts';
+import type { TlsOptions } from './tls-options.ts';
+import { WatchMonitor } from './watch-monitor.ts';
 
 export type Grpc = typeof import('@grpc/grpc-js');
 

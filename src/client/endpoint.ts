@@ -1,5 +1,5 @@
-import { ConfetdError } from '../lib/index.js';
-import { withoutUserinfo } from '../lib/text/index.js';
+import { ConfetdError } from '../lib/index.ts';
+import { withoutUserinfo } from '../lib/text/index.ts';
 
 /** The address at which a member serves clients. */
 export interface Endpoint {

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOfStatus, type ErrorCode, etcdErrorName, RemoteEtcdError } from '../lib/index.js';
+import { ConfetdError, codeOfStatus, type ErrorCode, etcdErrorName, RemoteEtcdError } from '../lib/index.ts';
 
 /**
  * Converts the error of a call to a {@link ConfetdError} with the server's own message, or one that names the endpoint.

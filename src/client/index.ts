@@ -11,10 +11,10 @@
  * Start with `Client` in client.ts. pool.ts chooses the endpoint and retries; connection.ts is the channel to one endpoint.
  */
 
-export { type ChangeMessage, Client } from './client.js';
-export type { Method, UserCredentials } from './connection.js';
-export { importClient, importTlsOptions } from './lazy.js';
-export type { CallKind, ClientOptions } from './pool.js';
-export { diagnoseTlsFailure } from './tls-diagnosis.js';
-export { type TlsOptions, tlsOptions } from './tls-options.js';
-export type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from './watch.js';
+export { type ChangeMessage, Client } from './client.ts';
+export type { Method, UserCredentials } from './connection.ts';
+export { importClient, importTlsOptions } from './lazy.ts';
+export type { CallKind, ClientOptions } from './pool.ts';
+export { diagnoseTlsFailure } from './tls-diagnosis.ts';
+export { type TlsOptions, tlsOptions } from './tls-options.ts';
+export type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from './watch.ts';

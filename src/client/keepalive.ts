@@ -1,9 +1,9 @@
-import { type Backoff, backoffMs, ConfetdError, messageOf } from '../lib/index.js';
-import { sleep, type Timer } from '../lib/io/index.js';
-import { type LeaseKeepAliveResponse, LeaseService } from '../proto/generated/etcd_rpc.js';
-import type { Connection } from './connection.js';
-import { callError } from './errors.js';
-import type { Pool } from './pool.js';
+import { type Backoff, backoffMs, ConfetdError, messageOf } from '../lib/index.ts';
+import { sleep, type Timer } from '../lib/io/index.ts';
+import { type LeaseKeepAliveResponse, LeaseService } from '../proto/generated/etcd_rpc.ts';
+import type { Connection } from './connection.ts';
+import { callError } from './errors.ts';
+import type { Pool } from './pool.ts';
 
 const RECONNECT_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 

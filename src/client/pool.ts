@@ -1,5 +1,5 @@
-import { type Backoff, backoffMs, ConfetdError, codeOf, FailoverOrder } from '../lib/index.js';
-import { type Clock, type Random, sleep } from '../lib/io/index.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf, FailoverOrder } from '../lib/index.ts';
+import { type Clock, type Random, sleep } from '../lib/io/index.ts';
 import {
   type CallOptions,
   Connection,
@@ -7,10 +7,10 @@ import {
   type Grpc,
   type Method,
   type UserCredentials,
-} from './connection.js';
-import { type Endpoint, parseEndpoint } from './endpoint.js';
-import { callError, wasNeverSent } from './errors.js';
-import type { TlsOptions } from './tls-options.js';
+} from './connection.ts';
+import { type Endpoint, parseEndpoint } from './endpoint.ts';
+import { callError, wasNeverSent } from './errors.ts';
+import type { TlsOptions } from './tls-options.ts';
 
 export interface ClientOptions
   extends Pick<
@@ -258,6 +258,6 @@ function abortReason({ reason }: AbortSignal): string {
 
 async function privateSocketOf({ address }: Endpoint): Promise<string | undefined> {
   // Imported on demand, or the bundler would put it, with files that daemons need, into the client's file.
-  const { findPrivateSocket } = await import('../lib/local-socket/index.js');
+  const { findPrivateSocket } = await import('../lib/local-socket/index.ts');
   return address && (await findPrivateSocket(address, process.env));
 }

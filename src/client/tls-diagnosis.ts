@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { messageOf, systemCode } from '../lib/index.js';
-import type { Clock } from '../lib/io/index.js';
-import { alternativeNames, hostCaOption, serverName } from '../lib/net/index.js';
-import type { TlsOptions } from './tls-options.js';
+import { messageOf, systemCode } from '../lib/index.ts';
+import type { Clock } from '../lib/io/index.ts';
+import { alternativeNames, hostCaOption, serverName } from '../lib/net/index.ts';
+import type { TlsOptions } from './tls-options.ts';
 
 /** Time to wait for a rejection of the client's certificate, which in TLS 1.3 arrives after the handshake. */
 const HANDSHAKE_TIMEOUT_MS = 1_000;

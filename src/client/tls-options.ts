@@ -1,6 +1,6 @@
 import { createSecureContext } from 'node:tls';
-import { ConfetdError, messageOf } from '../lib/index.js';
-import { certificateIn, certificateWithKey, type PemFile } from '../lib/net/index.js';
+import { ConfetdError, messageOf } from '../lib/index.ts';
+import { certificateIn, certificateWithKey, type PemFile } from '../lib/net/index.ts';
 
 /** TLS settings of a client. The buffers hold the contents of PEM files. */
 export interface TlsOptions {

@@ -1,4 +1,4 @@
-import { type Clock, sleep, unlessAborted, withDeadline } from '../lib/io/index.js';
+import { type Clock, sleep, unlessAborted, withDeadline } from '../lib/io/index.ts';
 
 const PROBE_INTERVAL_MS = 15_000;
 export const PROBE_TIMEOUT_MS = 8_000;

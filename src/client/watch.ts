@@ -7,8 +7,8 @@ import {
   firstTermOf,
   isSameHistory,
   messageOf,
-} from '../lib/index.js';
-import { sleep } from '../lib/io/index.js';
+} from '../lib/index.ts';
+import { sleep } from '../lib/io/index.ts';
 import {
   KVService,
   RangeRequest,
@@ -16,11 +16,11 @@ import {
   type WatchRequest,
   type WatchResponse,
   WatchService,
-} from '../proto/generated/etcd_rpc.js';
-import type { Connection } from './connection.js';
-import { callError } from './errors.js';
-import type { Pool } from './pool.js';
-import { type MonitoredStream, PROBE_TIMEOUT_MS } from './watch-monitor.js';
+} from '../proto/generated/etcd_rpc.ts';
+import type { Connection } from './connection.ts';
+import { callError } from './errors.ts';
+import type { Pool } from './pool.ts';
+import { type MonitoredStream, PROBE_TIMEOUT_MS } from './watch-monitor.ts';
 
 export interface WatchOptions {
   readonly key: Buffer;

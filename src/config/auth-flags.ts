@@ -1,12 +1,12 @@
 // The flags of authentication that name files or have a syntax of their own: --auth-token and --root-password-file.
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { readSmallFile } from '../lib/fs/index.js';
-import { ConfetdError, messageOf, parseDuration } from '../lib/index.js';
-import type { Clock, Random } from '../lib/io/index.js';
-import { decodeText } from '../lib/text/index.js';
-import { importJwtTokens, SimpleTokens, type TokenProvider } from '../store/auth/index.js';
-import type { DaemonFlags } from './flags.js';
+import { readSmallFile } from '../lib/fs/index.ts';
+import { ConfetdError, messageOf, parseDuration } from '../lib/index.ts';
+import type { Clock, Random } from '../lib/io/index.ts';
+import { decodeText } from '../lib/text/index.ts';
+import { importJwtTokens, SimpleTokens, type TokenProvider } from '../store/auth/index.ts';
+import type { DaemonFlags } from './flags.ts';
 
 const JWT_OPTIONS = ['sign-method', 'pub-key', 'priv-key', 'ttl'] as const;
 type JwtSettings = Partial<Record<(typeof JWT_OPTIONS)[number], string>>;

@@ -1,13 +1,13 @@
-import { type FlagSet, flag } from '../lib/flags/index.js';
-import { COLOR_CHOICES } from '../lib/text/index.js';
+import { type FlagSet, flag } from '../lib/flags/index.ts';
+import { COLOR_CHOICES } from '../lib/text/index.ts';
 import {
   BUILT_IN_DEFAULTS,
   CONFD_DIRECTORY,
   CONFETD_DIRECTORY,
   MAX_OUTPUT_BYTES,
   PREFIX_MODES,
-} from '../render/confdir/index.js';
-import { under } from './headings.js';
+} from '../render/confdir/index.ts';
+import { under } from './headings.ts';
 
 /** All supported backends; only `embedded` runs a member. */
 export const BACKENDS = [

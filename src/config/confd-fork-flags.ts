@@ -1,6 +1,6 @@
-import { type FlagSet, flag } from '../lib/flags/index.js';
-import { BUILT_IN_DEFAULTS } from '../render/confdir/index.js';
-import { under } from './headings.js';
+import { type FlagSet, flag } from '../lib/flags/index.ts';
+import { BUILT_IN_DEFAULTS } from '../render/confdir/index.ts';
+import { under } from './headings.ts';
 
 /** Accepted so that existing command lines keep working; not listed in --help. */
 const hidden = true;

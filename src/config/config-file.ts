@@ -1,8 +1,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { Pair } from 'yaml';
-import { type FlagSet, flagNames, visibleNames } from '../lib/flags/index.js';
-import { ConfetdError, loadPackage, messageOf, systemCode } from '../lib/index.js';
-import { decodeText, didYouMeanClause } from '../lib/text/index.js';
+import { type FlagSet, flagNames, visibleNames } from '../lib/flags/index.ts';
+import { ConfetdError, loadPackage, messageOf, systemCode } from '../lib/index.ts';
+import { decodeText, didYouMeanClause } from '../lib/text/index.ts';
 import {
   Fields,
   Positions,
@@ -10,8 +10,8 @@ import {
   parseToml,
   readExec,
   type TomlTable,
-} from '../render/confdir/index.js';
-import type { ExecSettings } from '../services/index.js';
+} from '../render/confdir/index.ts';
+import type { ExecSettings } from '../services/index.ts';
 
 export interface ConfigFile {
   readonly path: string;

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import type { Credential } from '../lib/credentials/index.js';
+import type { Credential } from '../lib/credentials/index.ts';
 import {
   describeOrigin,
   type FlagOrigin,
@@ -8,25 +8,25 @@ import {
   overriddenWarning,
   parseFlags,
   type Settings,
-} from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
-import type { LogLevel } from '../lib/io/index.js';
-import { closestMatch } from '../lib/text/index.js';
-import { defaultWait, type KeyMatching, type LoadOptions, PREFIX_MODES } from '../render/confdir/index.js';
-import type { ExecSettings } from '../services/index.js';
-import { BACKENDS } from './confd-flags.js';
-import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
-import { execSettings } from './config-file.js';
-import { dataDirectory } from './data-directory.js';
-import { ETCD_IGNORED_REASONS, FEATURE_GATES, parseFeatureGates } from './etcd-ignored-flags.js';
-import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { backendNames, servesKeys, usesBackend } from './layers.js';
-import { PREVIEW_ALIASES, RUN_ONCE, readDaemonSettings, withBackendAsFlag } from './settings.js';
-import { checkSnapshotFlags } from './snapshot-flags.js';
-import { SUBCOMMAND_SUMMARIES } from './subcommand-summaries.js';
-import { TLS_FILE_FLAGS } from './tls-flags.js';
-import { checkTlsFlags } from './tls-settings.js';
-import { checkUnsupportedBackendFlags } from './unsupported-backends.js';
+} from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import type { LogLevel } from '../lib/io/index.ts';
+import { closestMatch } from '../lib/text/index.ts';
+import { defaultWait, type KeyMatching, type LoadOptions, PREFIX_MODES } from '../render/confdir/index.ts';
+import type { ExecSettings } from '../services/index.ts';
+import { BACKENDS } from './confd-flags.ts';
+import { CONFD_IGNORED_REASONS } from './confd-fork-flags.ts';
+import { execSettings } from './config-file.ts';
+import { dataDirectory } from './data-directory.ts';
+import { ETCD_IGNORED_REASONS, FEATURE_GATES, parseFeatureGates } from './etcd-ignored-flags.ts';
+import { DAEMON_FLAGS, type DaemonFlags } from './flags.ts';
+import { backendNames, servesKeys, usesBackend } from './layers.ts';
+import { PREVIEW_ALIASES, RUN_ONCE, readDaemonSettings, withBackendAsFlag } from './settings.ts';
+import { checkSnapshotFlags } from './snapshot-flags.ts';
+import { SUBCOMMAND_SUMMARIES } from './subcommand-summaries.ts';
+import { TLS_FILE_FLAGS } from './tls-flags.ts';
+import { checkTlsFlags } from './tls-settings.ts';
+import { checkUnsupportedBackendFlags } from './unsupported-backends.ts';
 
 /**
  * The configuration from the command line, the environment and the configuration file. Relative paths are relative to

@@ -1,6 +1,6 @@
 // Finds the passwords and tokens among confetd's settings.
 
-import type { Credential } from '../lib/credentials/index.js';
+import type { Credential } from '../lib/credentials/index.ts';
 import {
   credentialsInVariables,
   type FindSecrets,
@@ -8,8 +8,8 @@ import {
   passwordOfLogin,
   passwordsOfUrls,
   wholeValue,
-} from '../lib/flags/index.js';
-import { type Backend, type Layer, usesBackend } from './layers.js';
+} from '../lib/flags/index.ts';
+import { type Backend, type Layer, usesBackend } from './layers.ts';
 
 const FLAG_SECRETS = {
   password: wholeValue,

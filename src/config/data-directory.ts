@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from './flags.js';
+import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from './flags.ts';
 
 /** Where a member or a proxy keeps its data. */
 export function dataDirectory(flags: DaemonFlags): string {

@@ -1,5 +1,5 @@
-import { overriddenWarning } from '../lib/flags/index.js';
-import type { Backend, Layer } from './layers.js';
+import { overriddenWarning } from '../lib/flags/index.ts';
+import type { Backend, Layer } from './layers.ts';
 
 /** What Kubernetes appends to the name of a service, for the variables that it sets in every pod of the namespace. */
 const SERVICE_SUFFIX =

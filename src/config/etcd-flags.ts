@@ -1,7 +1,7 @@
-import { type FlagSet, flag } from '../lib/flags/index.js';
-import { MAX_BCRYPT_COST, MIN_BCRYPT_COST } from '../store/auth/index.js';
-import { ETCD_IGNORED_FLAGS } from './etcd-ignored-flags.js';
-import { under } from './headings.js';
+import { type FlagSet, flag } from '../lib/flags/index.ts';
+import { MAX_BCRYPT_COST, MIN_BCRYPT_COST } from '../store/auth/index.ts';
+import { ETCD_IGNORED_FLAGS } from './etcd-ignored-flags.ts';
+import { under } from './headings.ts';
 
 /** Other flags of etcd, for existing command lines and unit files. */
 export const ETCD_FLAGS = {

@@ -1,6 +1,6 @@
-import { type FlagSet, flag, parseFlagValue } from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { closestMatch } from '../lib/text/index.js';
+import { type FlagSet, flag, parseFlagValue } from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { closestMatch } from '../lib/text/index.ts';
 
 const V3_DISCOVERY = "it is for etcd's discovery with the v3 API: use --discovery";
 

@@ -1,13 +1,13 @@
-import { ETCD_API_VERSION } from '../cli/index.js';
-import { type FlagSet, type FlagValues, flag } from '../lib/flags/index.js';
-import { CONFD_FLAGS } from './confd-flags.js';
-import { CONFD_FORK_FLAGS } from './confd-fork-flags.js';
-import { DISCOVERY_FLAGS, ETCD_FLAGS, PROXY_FLAGS } from './etcd-flags.js';
-import { under } from './headings.js';
-import type { Layer } from './layers.js';
-import { SNAPSHOT_FLAGS } from './snapshot-flags.js';
-import { TLS_FLAGS } from './tls-flags.js';
-import { UNSUPPORTED_BACKEND_FLAGS } from './unsupported-backends.js';
+import { ETCD_API_VERSION } from '../cli/index.ts';
+import { type FlagSet, type FlagValues, flag } from '../lib/flags/index.ts';
+import { CONFD_FLAGS } from './confd-flags.ts';
+import { CONFD_FORK_FLAGS } from './confd-fork-flags.ts';
+import { DISCOVERY_FLAGS, ETCD_FLAGS, PROXY_FLAGS } from './etcd-flags.ts';
+import { under } from './headings.ts';
+import type { Layer } from './layers.ts';
+import { SNAPSHOT_FLAGS } from './snapshot-flags.ts';
+import { TLS_FLAGS } from './tls-flags.ts';
+import { UNSUPPORTED_BACKEND_FLAGS } from './unsupported-backends.ts';
 
 const GiB = 2 ** 30;
 

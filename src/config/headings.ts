@@ -1,4 +1,4 @@
-import type { FlagSet } from '../lib/flags/index.js';
+import type { FlagSet } from '../lib/flags/index.ts';
 
 /** The headings of the daemon's flags, in the order of --help-all and the manual. */
 export const HEADINGS = [

@@ -6,26 +6,26 @@
  * and completions follow from these definitions.
  */
 
-export { createTokens, readRootPassword } from './auth-flags.js';
-export { BACKENDS } from './confd-flags.js';
-export { type Config, confdirOptions, renderOptions } from './config.js';
-export { dataDirectory, namedStateDirectory } from './data-directory.js';
-export { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-export { HEADINGS } from './headings.js';
-export { backendNames, proxiesBackend, servesKeys, usesBackend, withMemberAsEtcd } from './layers.js';
-export { importConfig, importMemberConfig, importSettings } from './lazy.js';
-export { type MemberConfig, memberConfig } from './member-config.js';
-export { readMemberIdentity } from './member-identity.js';
-export { commandWithOtherPorts } from './other-ports.js';
+export { createTokens, readRootPassword } from './auth-flags.ts';
+export { BACKENDS } from './confd-flags.ts';
+export { type Config, confdirOptions, renderOptions } from './config.ts';
+export { dataDirectory, namedStateDirectory } from './data-directory.ts';
+export { DAEMON_FLAGS, type DaemonFlags } from './flags.ts';
+export { HEADINGS } from './headings.ts';
+export { backendNames, proxiesBackend, servesKeys, usesBackend, withMemberAsEtcd } from './layers.ts';
+export { importConfig, importMemberConfig, importSettings } from './lazy.ts';
+export { type MemberConfig, memberConfig } from './member-config.ts';
+export { readMemberIdentity } from './member-identity.ts';
+export { commandWithOtherPorts } from './other-ports.ts';
 export {
   type PreviewCommandLine,
   parsePreviewCommandLine,
   parseRevisionRange,
   RENDER_FLAGS,
   VALIDATE_FLAGS,
-} from './preview-flags.js';
-export { logSource, logsIn, mockSourceSpec, onetimeSourceSpec, sourceSpec } from './source-spec.js';
-export { withSrvNodes } from './srv.js';
-export { clientPortFlags, storeFlags } from './store-flags.js';
-export { SUBCOMMAND_SUMMARIES } from './subcommand-summaries.js';
-export { requiresPeerCertificate, tlsProtocol } from './tls-settings.js';
+} from './preview-flags.ts';
+export { logSource, logsIn, mockSourceSpec, onetimeSourceSpec, sourceSpec } from './source-spec.ts';
+export { withSrvNodes } from './srv.ts';
+export { clientPortFlags, storeFlags } from './store-flags.ts';
+export { SUBCOMMAND_SUMMARIES } from './subcommand-summaries.ts';
+export { requiresPeerCertificate, tlsProtocol } from './tls-settings.ts';

@@ -1,9 +1,9 @@
 // Converts --backend, and the flags of the backends, to layers.
 
-import { describeOrigin, type FlagOrigin, type FlagValues } from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
-import { UNSUPPORTED_BACKENDS } from './unsupported-backends.js';
+import { describeOrigin, type FlagOrigin, type FlagValues } from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { BACKEND_FLAGS, BACKENDS } from './confd-flags.ts';
+import { UNSUPPORTED_BACKENDS } from './unsupported-backends.ts';
 
 export type Backend = (typeof BACKENDS)[number];
 type BackendFlag = keyof typeof BACKEND_FLAGS;

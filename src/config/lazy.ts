@@ -1,5 +1,5 @@
 /** Loaders for the files that not every run needs. */
 
-export const importConfig = () => import('./config.js');
-export const importMemberConfig = () => import('./member-config.js');
-export const importSettings = () => import('./settings.js');
+export const importConfig = () => import('./config.ts');
+export const importMemberConfig = () => import('./member-config.ts');
+export const importSettings = () => import('./settings.ts');

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ConfetdError, parseDuration } from '../lib/index.js';
-import { type InitialCluster, parseInitialCluster } from '../store/cluster/index.js';
-import type { CompactionPolicy } from '../store/index.js';
-import type { Config } from './config.js';
-import { dataDirectory, quotaBytes } from './data-directory.js';
-import type { DaemonFlags } from './flags.js';
+import { ConfetdError, parseDuration } from '../lib/index.ts';
+import { type InitialCluster, parseInitialCluster } from '../store/cluster/index.ts';
+import type { CompactionPolicy } from '../store/index.ts';
+import type { Config } from './config.ts';
+import { dataDirectory, quotaBytes } from './data-directory.ts';
+import type { DaemonFlags } from './flags.ts';
 
 export interface MemberConfig {
   readonly directory: string;

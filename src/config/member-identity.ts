@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { MemberIdentity } from '../cli/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { decodeText } from '../lib/text/index.js';
-import { readConfig } from './config.js';
+import type { MemberIdentity } from '../cli/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { decodeText } from '../lib/text/index.ts';
+import { readConfig } from './config.ts';
 
 /**
  * The systemd units of the distribution package read this configuration file, unless their EnvironmentFile names

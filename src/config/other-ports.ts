@@ -1,5 +1,5 @@
-import { parseUnixUrl } from '../lib/index.js';
-import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
+import { parseUnixUrl } from '../lib/index.ts';
+import { DAEMON_FLAGS, type DaemonFlags } from './flags.ts';
 
 /** Offset of the suggested ports: 2379 → 12379. */
 const PORT_OFFSET = 10_000;

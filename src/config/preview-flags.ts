@@ -1,11 +1,11 @@
-import type { Credential } from '../lib/credentials/index.js';
-import { type FlagSet, type FlagValues, flag, parseFlags, resolveSettings } from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { SYNTAXES } from '../lib/syntax/index.js';
-import type { RevisionRange } from '../render/preview/index.js';
-import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
-import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { backendArgument, readSettings } from './settings.js';
+import type { Credential } from '../lib/credentials/index.ts';
+import { type FlagSet, type FlagValues, flag, parseFlags, resolveSettings } from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { SYNTAXES } from '../lib/syntax/index.ts';
+import type { RevisionRange } from '../render/preview/index.ts';
+import { BACKEND_FLAGS, BACKENDS } from './confd-flags.ts';
+import { DAEMON_FLAGS, type DaemonFlags } from './flags.ts';
+import { backendArgument, readSettings } from './settings.ts';
 
 const { backend, reveal, 'state-dir': stateDir, timeout } = DAEMON_FLAGS;
 

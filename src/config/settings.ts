@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Credential } from '../lib/credentials/index.js';
+import type { Credential } from '../lib/credentials/index.ts';
 import {
   type FlagOrigin,
   type FlagSet,
@@ -9,16 +9,16 @@ import {
   resolveSettings,
   type Settings,
   type SettingsOptions,
-} from '../lib/flags/index.js';
-import { ConfetdError, isExecutable, PACKAGE_ROOT } from '../lib/index.js';
-import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../render/confdir/index.js';
-import { BACKENDS } from './confd-flags.js';
-import { type ConfigFile, readConfigFile } from './config-file.js';
-import { findCredentials } from './credentials.js';
-import { backendVariableConflicts, isIgnoredByConfd, withoutServiceVariables } from './environment.js';
-import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { readLayers, usesBackend } from './layers.js';
-import { UNSUPPORTED_BACKENDS } from './unsupported-backends.js';
+} from '../lib/flags/index.ts';
+import { ConfetdError, isExecutable, PACKAGE_ROOT } from '../lib/index.ts';
+import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../render/confdir/index.ts';
+import { BACKENDS } from './confd-flags.ts';
+import { type ConfigFile, readConfigFile } from './config-file.ts';
+import { findCredentials } from './credentials.ts';
+import { backendVariableConflicts, isIgnoredByConfd, withoutServiceVariables } from './environment.ts';
+import { DAEMON_FLAGS, type DaemonFlags } from './flags.ts';
+import { readLayers, usesBackend } from './layers.ts';
+import { UNSUPPORTED_BACKENDS } from './unsupported-backends.ts';
 
 interface DaemonSettings extends Pick<Settings<typeof DAEMON_FLAGS>, 'values' | 'origins'> {
   readonly credentials: readonly Credential[];

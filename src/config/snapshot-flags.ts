@@ -1,6 +1,6 @@
-import { type FlagOrigin, type FlagValues, flag } from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { under } from './headings.js';
+import { type FlagOrigin, type FlagValues, flag } from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { under } from './headings.ts';
 
 export const SNAPSHOT_FLAGS = under('History, storage and snapshots', {
   'snapshot-dir': flag.string(

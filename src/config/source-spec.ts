@@ -10,13 +10,13 @@ import {
   type TlsFiles,
   type VaultAuth,
   vaultVariables,
-} from '../backends/index.js';
-import type { UserCredentials } from '../client/index.js';
-import { ConfetdError } from '../lib/index.js';
-import type { Log } from '../lib/io/index.js';
-import type { DaemonFlags } from './flags.js';
-import { backendNames, type Layer, withMemberAsEtcd } from './layers.js';
-import { srvOf } from './srv.js';
+} from '../backends/index.ts';
+import type { UserCredentials } from '../client/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import type { Log } from '../lib/io/index.ts';
+import type { DaemonFlags } from './flags.ts';
+import { backendNames, type Layer, withMemberAsEtcd } from './layers.ts';
+import { srvOf } from './srv.ts';
 
 /** Default addresses of the backends if --node isn't given. */
 const DEFAULT_NODES = {

@@ -1,7 +1,7 @@
-import { type SrvSpec, srvNodes } from '../backends/index.js';
-import type { Dns } from '../lib/io/index.js';
-import type { DaemonFlags } from './flags.js';
-import type { Layer } from './layers.js';
+import { type SrvSpec, srvNodes } from '../backends/index.ts';
+import type { Dns } from '../lib/io/index.ts';
+import type { DaemonFlags } from './flags.ts';
+import type { Layer } from './layers.ts';
 
 /** Undefined if the layer has neither --srv-record nor --srv-domain. */
 export function srvOf(layer: Layer): SrvSpec | undefined {

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
-import { storeOf } from '../backends/index.js';
-import { isTlsUrl } from '../lib/index.js';
-import { withoutUserinfo } from '../lib/text/index.js';
-import type { DaemonFlags } from './flags.js';
-import { sourceSpec } from './source-spec.js';
+import { storeOf } from '../backends/index.ts';
+import { isTlsUrl } from '../lib/index.ts';
+import { withoutUserinfo } from '../lib/text/index.ts';
+import type { DaemonFlags } from './flags.ts';
+import { sourceSpec } from './source-spec.ts';
 
 /** The spellings of the endpoint to which confetctl connects without a flag. */
 const DEFAULT_ENDPOINT = /^(http:\/\/)?(127\.0\.0\.1|localhost):2379\/?$/;

@@ -1,5 +1,5 @@
-import { type FlagSet, flag } from '../lib/flags/index.js';
-import { under } from './headings.js';
+import { type FlagSet, flag } from '../lib/flags/index.ts';
+import { under } from './headings.ts';
 
 /** The flags for TLS on client URLs and peer URLs. */
 export const TLS_FLAGS = {

@@ -1,10 +1,10 @@
 // Checks the TLS flags, and converts etcd's names of versions and cipher suites to those of Node.js.
 
-import type { FlagOrigin } from '../lib/flags/index.js';
-import { ConfetdError, isTlsUrl } from '../lib/index.js';
-import type { TlsProtocol } from '../server/index.js';
-import type { DAEMON_FLAGS, DaemonFlags } from './flags.js';
-import { proxiesBackend } from './layers.js';
+import type { FlagOrigin } from '../lib/flags/index.ts';
+import { ConfetdError, isTlsUrl } from '../lib/index.ts';
+import type { TlsProtocol } from '../server/index.ts';
+import type { DAEMON_FLAGS, DaemonFlags } from './flags.ts';
+import { proxiesBackend } from './layers.ts';
 
 /**
  * Checks the TLS flags. Like etcd, it returns warnings about certificates that have no effect because all client URLs are

@@ -1,7 +1,7 @@
 // The backends of confd and its forks that confetd lacks. They are known so that an error says so instead of suggesting
 // a typo.
-import { describeOrigin, type FlagSet, flag, type Settings } from '../lib/flags/index.js';
-import { ConfetdError } from '../lib/index.js';
+import { describeOrigin, type FlagSet, flag, type Settings } from '../lib/flags/index.ts';
+import { ConfetdError } from '../lib/index.ts';
 
 export const UNSUPPORTED_BACKENDS: readonly string[] = [
   'acm',

@@ -1,14 +1,14 @@
-import type { Client } from '../client/index.js';
-import { type ByteString, codeOf, prefixEnd, toBytes, utf8ToByteString } from '../lib/index.js';
-import { byteText } from '../lib/text/index.js';
-import { Event_EventType, type KeyValue } from '../proto/generated/etcd_kv.js';
+import type { Client } from '../client/index.ts';
+import { type ByteString, codeOf, prefixEnd, toBytes, utf8ToByteString } from '../lib/index.ts';
+import { byteText } from '../lib/text/index.ts';
+import { Event_EventType, type KeyValue } from '../proto/generated/etcd_kv.ts';
 import type {
   RangeRequest,
   RangeResponse,
   ResponseHeader,
   TxnRequest,
   TxnResponse,
-} from '../proto/generated/etcd_rpc.js';
+} from '../proto/generated/etcd_rpc.ts';
 
 /** The calls of etcd's API that hosts cooperate through. A client and this process's own member both implement them. */
 export interface FleetApi {

@@ -21,14 +21,14 @@
  * Records only gain fields: read `hosts/protocol.ts` before you change one.
  */
 
-export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './api.js';
-export { FleetHooks } from './daemon/hooks.js';
-export { describeHost } from './daemon/host.js';
-export { FleetReports } from './daemon/reports.js';
-export { FleetRequests } from './daemon/requests.js';
-export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
-export { FleetStore, type LocalMember } from './daemon/store.js';
-export { allOccurrences, type Cause, groupByCause, headingOf } from './hosts/causes.js';
+export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './api.ts';
+export { FleetHooks } from './daemon/hooks.ts';
+export { describeHost } from './daemon/host.ts';
+export { FleetReports } from './daemon/reports.ts';
+export { FleetRequests } from './daemon/requests.ts';
+export { FleetSlots, fleetHostName } from './daemon/rollout-slots.ts';
+export { FleetStore, type LocalMember } from './daemon/store.ts';
+export { allOccurrences, type Cause, groupByCause, headingOf } from './hosts/causes.ts';
 export {
   type ChangeSummary,
   type HostDetails,
@@ -36,7 +36,7 @@ export {
   isSkipped,
   isUnconfirmed,
   problemsOfDetails,
-} from './hosts/details.js';
+} from './hosts/details.ts';
 export {
   hostMatcher,
   isHostPattern,
@@ -45,21 +45,21 @@ export {
   unmatchedGlobs,
   withoutHosts,
   withoutSuffixes,
-} from './hosts/host-pattern.js';
+} from './hosts/host-pattern.ts';
 export {
   type HostRecords,
   type JoinedHost,
   joinHosts,
   limitOwnReport,
   problemsOfFiles,
-} from './hosts/join.js';
-export { type Host, listHosts, missedSubtrees, startingHost } from './hosts/list.js';
+} from './hosts/join.ts';
+export { type Host, listHosts, missedSubtrees, startingHost } from './hosts/list.ts';
 export {
   describeDownMembers,
   isHostOf,
   removedMembers,
   withPresence,
-} from './hosts/members.js';
+} from './hosts/members.ts';
 export {
   countedState,
   isHaltedRollout,
@@ -67,16 +67,16 @@ export {
   isStaleList,
   type Problem,
   problemOf,
-} from './hosts/problem.js';
-export { describeMismatch, speaksOtherProtocol } from './hosts/protocol.js';
+} from './hosts/problem.ts';
+export { describeMismatch, speaksOtherProtocol } from './hosts/protocol.ts';
 export {
   type Fleet,
   fleetOfOne,
   readDetails,
   readFleet,
   readResources,
-} from './hosts/read.js';
-export { buildReport } from './hosts/report.js';
+} from './hosts/read.ts';
+export { buildReport } from './hosts/report.ts';
 export {
   ALL_RESOURCES,
   type DifferentTemplate,
@@ -85,8 +85,8 @@ export {
   type HostWithResources,
   mayReadElsewhere,
   sensitiveSubtrees,
-} from './hosts/resources.js';
-export { type ReadKeys, SharedRecords } from './hosts/shared-records.js';
+} from './hosts/resources.ts';
+export { type ReadKeys, SharedRecords } from './hosts/shared-records.ts';
 export {
   bySeverity,
   describeTotals,
@@ -95,20 +95,20 @@ export {
   hostState,
   type Variant,
   variantsOf,
-} from './hosts/totals.js';
-export { ALIVE_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys } from './keys.js';
-export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.js';
-export { CLAIM_TTL_MS, PrefixClaim } from './list-syncs/claim.js';
-export { isListSyncLease, type KeyLease, keyLease } from './list-syncs/key-lease.js';
+} from './hosts/totals.ts';
+export { ALIVE_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys } from './keys.ts';
+export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.ts';
+export { CLAIM_TTL_MS, PrefixClaim } from './list-syncs/claim.ts';
+export { isListSyncLease, type KeyLease, keyLease } from './list-syncs/key-lease.ts';
 export {
   forgetFollowed,
   type ListSync,
   listFollowed,
   readFollowed,
   readListSyncKeys,
-} from './list-syncs/records.js';
-export { ListSyncReporter } from './list-syncs/reporter.js';
-export { StaleLists } from './list-syncs/stale-lists.js';
+} from './list-syncs/records.ts';
+export { ListSyncReporter } from './list-syncs/reporter.ts';
+export { StaleLists } from './list-syncs/stale-lists.ts';
 export {
   ASKING_READS,
   deployPermissions,
@@ -116,16 +116,16 @@ export {
   hasPermissions,
   OBSOLETE_PREFIXES,
   registerPermissions,
-} from './permissions.js';
-export { IgnoredRecord, parseRecord } from './records/parse.js';
-export type { HealthCheck } from './registration/health.js';
-export { probeCheckFactory } from './registration/probe-check.js';
-export { Registration } from './registration/registration.js';
-export { describeFailedRemoval, describeRegistration, roleAdvice } from './registration/state.js';
-export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/ask.js';
-export { applyControl, type Control, type Controls } from './requests/control.js';
-export { ControlAnswerSchema } from './requests/control-answer.js';
-export { answerPrefix, requestPrefix, SHARED_SCOPE, scopePrefix } from './requests/keys.js';
+} from './permissions.ts';
+export { IgnoredRecord, parseRecord } from './records/parse.ts';
+export type { HealthCheck } from './registration/health.ts';
+export { probeCheckFactory } from './registration/probe-check.ts';
+export { Registration } from './registration/registration.ts';
+export { describeFailedRemoval, describeRegistration, roleAdvice } from './registration/state.ts';
+export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/ask.ts';
+export { applyControl, type Control, type Controls } from './requests/control.ts';
+export { ControlAnswerSchema } from './requests/control-answer.ts';
+export { answerPrefix, requestPrefix, SHARED_SCOPE, scopePrefix } from './requests/keys.ts';
 export {
   type FleetAnswer,
   type FleetRequest,
@@ -134,10 +134,10 @@ export {
   possibleReadsOf,
   type RequestKind,
   unreadByAll,
-} from './requests/records.js';
-export { grantedScopes } from './requests/scopes.js';
-export { afterAction, type RolloutAction } from './rollout/actions.js';
-export { RolloutHalts } from './rollout/halts.js';
+} from './requests/records.ts';
+export { grantedScopes } from './requests/scopes.ts';
+export { afterAction, type RolloutAction } from './rollout/actions.ts';
+export { RolloutHalts } from './rollout/halts.ts';
 export {
   haltOf,
   haltReason,
@@ -145,5 +145,5 @@ export {
   type Rollout,
   type RolloutList,
   rolloutState,
-} from './rollout/list.js';
-export { ROLLOUTS_PREFIX } from './rollout/record.js';
+} from './rollout/list.ts';
+export { ROLLOUTS_PREFIX } from './rollout/record.ts';

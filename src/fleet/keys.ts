@@ -1,4 +1,4 @@
-import { RESERVED_DIRECTORY } from '../lib/index.js';
+import { RESERVED_DIRECTORY } from '../lib/index.ts';
 
 /** `hosts/NAME` holds the summary of a host. It has the lease of `--report-ttl`, so it outlives the host's confetd. */
 export const HOSTS_PREFIX = `${RESERVED_DIRECTORY}hosts/`;

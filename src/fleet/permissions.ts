@@ -1,11 +1,11 @@
 // What users other than hosts need of the fleet's keys. Roles are created from these lists, and checked against them.
 
-import { lacksPermission, RESERVED_DIRECTORY } from '../lib/index.js';
-import { bytesOf } from '../lib/text/index.js';
-import { putOp, rangeOp } from '../proto/index.js';
-import { type FleetApi, withPrefix } from './api.js';
-import { HOST_LIST_PREFIXES, listSyncKey } from './keys.js';
-import { ANSWERS_PREFIX, requestPrefix, scopeOfPath, scopePrefix } from './requests/keys.js';
+import { lacksPermission, RESERVED_DIRECTORY } from '../lib/index.ts';
+import { bytesOf } from '../lib/text/index.ts';
+import { putOp, rangeOp } from '../proto/index.ts';
+import { type FleetApi, withPrefix } from './api.ts';
+import { HOST_LIST_PREFIXES, listSyncKey } from './keys.ts';
+import { ANSWERS_PREFIX, requestPrefix, scopeOfPath, scopePrefix } from './requests/keys.ts';
 
 /** Prefixes of keys, by the access to them. */
 export interface FleetPermissions {

@@ -1,5 +1,5 @@
-import { keyRanges, slashlessRanges } from '../backends/index.js';
-import { codeOf, type KeyRange, withoutReserved } from '../lib/index.js';
+import { keyRanges, slashlessRanges } from '../backends/index.ts';
+import { codeOf, type KeyRange, withoutReserved } from '../lib/index.ts';
 
 /**
  * Calls `read` for each range that a template with these subtrees sees. As the renderer does, it skips the reserved keys,

@@ -1,4 +1,4 @@
-import type { Random } from './io/random.js';
+import type { Random } from './io/random.ts';
 
 /** The limits of an exponential backoff. */
 export interface Backoff {

@@ -1,4 +1,4 @@
-import { bytesOf, byteText } from './text/byte-text.js';
+import { bytesOf, byteText } from './text/byte-text.ts';
 
 /**
  * Keys are represented internally as latin1 strings with one character per byte, so that JavaScript's string order is

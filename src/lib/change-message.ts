@@ -1,6 +1,6 @@
 // The message of a change, which a client sends with a write to say why it is made.
 
-import { ConfetdError } from './errors.js';
+import { ConfetdError } from './errors.ts';
 
 /** The metadata, or HTTP header, that has the message of a write, percent-encoded. */
 export const MESSAGE_HEADER = 'confetd-message';

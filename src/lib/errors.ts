@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { AssertionError } from './assert.js';
+import { AssertionError } from './assert.ts';
 
 /**
  * Every error that a user or client may see has one of these codes. Where it leaves the process (as a gRPC status, an

@@ -1,4 +1,4 @@
-import { ConfetdError, type ErrorCode } from './errors.js';
+import { ConfetdError, type ErrorCode } from './errors.ts';
 
 /** The codes and messages of etcd 3.4, word for word, because clients compare them. */
 const ETCD_ERRORS = {

@@ -21,10 +21,10 @@ export {
   type ServerAddress,
   withBrackets,
   withoutBrackets,
-} from './address.js';
-export { AssertionError, assert, unreachable } from './assert.js';
-export { type Backoff, backoffMs } from './backoff.js';
-export { isBackup, isBackupOfKeys, KEYS_EXTENSION, VOLUME_LINK } from './backup-files.js';
+} from './address.ts';
+export { AssertionError, assert, unreachable } from './assert.ts';
+export { type Backoff, backoffMs } from './backoff.ts';
+export { isBackup, isBackupOfKeys, KEYS_EXTENSION, VOLUME_LINK } from './backup-files.ts';
 export {
   ALL_KEYS,
   asBuffer,
@@ -41,7 +41,7 @@ export {
   toBytes,
   utf8ToByteString,
   writeByteString,
-} from './bytes.js';
+} from './bytes.ts';
 export {
   changeMessageHeaders,
   changeMessageProblem,
@@ -49,10 +49,10 @@ export {
   MESSAGE_HEADER,
   MESSAGE_NOT_KEPT,
   parseChangeMessage,
-} from './change-message.js';
-export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.js';
-export { crc32c } from './crc32c.js';
-export { formatDuration, formatSeconds, parseDuration } from './duration.js';
+} from './change-message.ts';
+export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.ts';
+export { crc32c } from './crc32c.ts';
+export { formatDuration, formatSeconds, parseDuration } from './duration.ts';
 export {
   ConfetdError,
   codeOf,
@@ -68,7 +68,7 @@ export {
   positionOf,
   systemCode,
   systemError,
-} from './errors.js';
+} from './errors.ts';
 export {
   ETCD_V2_UNAUTHORIZED,
   etcdError,
@@ -78,11 +78,11 @@ export {
   isRemoteEtcdError,
   lacksPermission,
   RemoteEtcdError,
-} from './etcd-errors.js';
-export { FailoverOrder } from './failover-order.js';
-export { groupBy, groupsOf } from './group-by.js';
-export { Histogram } from './histogram.js';
-export { isWithin } from './is-within.js';
+} from './etcd-errors.ts';
+export { FailoverOrder } from './failover-order.ts';
+export { groupBy, groupsOf } from './group-by.ts';
+export { Histogram } from './histogram.ts';
+export { isWithin } from './is-within.ts';
 export {
   isInRange,
   MAX_NAME_LENGTH,
@@ -92,14 +92,14 @@ export {
   SHARED_KEYS_HEADER,
   USER_HEADER,
   withoutReserved,
-} from './keyspace.js';
+} from './keyspace.ts';
 export {
   givenEnvironment,
   helperVariables,
   maskVariables,
   restoreVariables,
   snapshotEnvironment,
-} from './masked-variables.js';
+} from './masked-variables.ts';
 export {
   helperCommand,
   isExecutable,
@@ -107,9 +107,9 @@ export {
   loadPackage,
   PACKAGE_ROOT,
   readPackageFile,
-} from './package.js';
-export { compileGlob, doubleStarMistake, type Glob } from './path-match.js';
-export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced.js';
+} from './package.ts';
+export { compileGlob, doubleStarMistake, type Glob } from './path-match.ts';
+export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced.ts';
 export {
   clusterOf,
   firstForcedTerm,
@@ -122,14 +122,14 @@ export {
   predecessorKey,
   SOURCE_FILE,
   storeOrigin,
-} from './store-history.js';
+} from './store-history.ts';
 export {
   LAST_RUN_FILE,
   refuseNewerFormat,
   STATE_FILE_VERSIONS,
   type StateFileName,
   versionOf,
-} from './stored-formats.js';
-export type { Thenable } from './thenable.js';
-export { startThreadPool, threadsForFiles } from './thread-pool.js';
-export { isTlsUrl, parseUnixUrl } from './unix-url.js';
+} from './stored-formats.ts';
+export type { Thenable } from './thenable.ts';
+export { startThreadPool, threadsForFiles } from './thread-pool.ts';
+export { isTlsUrl, parseUnixUrl } from './unix-url.ts';

@@ -1,4 +1,4 @@
-import { type ByteString, FROM_KEY_END, type KeyRange, prefixEnd } from './bytes.js';
+import { type ByteString, FROM_KEY_END, type KeyRange, prefixEnd } from './bytes.ts';
 
 /** The keys with this prefix are reserved for confetd. Templates and hooks don't see them. */
 export const RESERVED_DIRECTORY = '/_confetd/';

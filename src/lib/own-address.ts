@@ -1,5 +1,5 @@
 import { networkInterfaces } from 'node:os';
-import { isLoopback } from './address.js';
+import { isLoopback } from './address.ts';
 
 /**
  * Whether an IP address belongs to this host.

@@ -1,5 +1,5 @@
-import { crc32c } from './crc32c.js';
-import { RESERVED_DIRECTORY } from './keyspace.js';
+import { crc32c } from './crc32c.ts';
+import { RESERVED_DIRECTORY } from './keyspace.ts';
 
 /**
  * A restored cluster keeps its ID, and its revisions soon exceed those of the lost one. Raft's term tells every client

@@ -1,6 +1,6 @@
-import { ConfetdError } from './errors.js';
-import { HOOKS_FILE, SOURCE_FILE } from './store-history.js';
-import { fieldsOf } from './text/json.js';
+import { ConfetdError } from './errors.ts';
+import { HOOKS_FILE, SOURCE_FILE } from './store-history.ts';
+import { fieldsOf } from './text/json.ts';
 
 /** Says where the last run with a state directory has found its configuration. */
 export const LAST_RUN_FILE = 'last-run';

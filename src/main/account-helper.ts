@@ -1,9 +1,9 @@
 // Entry point of the process that becomes a command with another account, on a host without util-linux. It takes the
 // options of setpriv(1) that `dropPrivileges` writes.
 import { parseArgs } from 'node:util';
-import { isExecutable, messageOf } from '../lib/index.js';
-import { exec, switchAccount } from '../lib/linux/index.js';
-import { writeStderr } from '../lib/log/index.js';
+import { isExecutable, messageOf } from '../lib/index.ts';
+import { exec, switchAccount } from '../lib/linux/index.ts';
+import { writeStderr } from '../lib/log/index.ts';
 
 const TEXT = { type: 'string' } as const;
 

@@ -1,6 +1,6 @@
-import { complete } from '../cli/index.js';
-import { BACKENDS, DAEMON_FLAGS } from '../config/index.js';
-import { SUBCOMMANDS } from './subcommands.js';
+import { complete } from '../cli/index.ts';
+import { BACKENDS, DAEMON_FLAGS } from '../config/index.ts';
+import { SUBCOMMANDS } from './subcommands.ts';
 
 /** Lists the completions of the last word of a command line of confetd. */
 export function completeConfetd(typed: readonly string[]): Promise<string> {

@@ -3,16 +3,16 @@
 import { createReadStream } from 'node:fs';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
-import { type CliDeps, type CommandExit, type Output, runConfetctl } from '../cli/index.js';
-import { protectCredentials } from '../lib/credentials/index.js';
-import { systemCode } from '../lib/index.js';
-import { accountName, importInitProcess } from '../lib/linux/index.js';
-import { nodeDns } from '../lib/net/index.js';
-import { NodeClock, NodeRandom } from '../lib/node/index.js';
-import { importLinuxOs } from '../services/index.js';
-import { interruptible } from './adapters/interruptible.js';
-import { statusStream } from './adapters/status-stream.js';
-import { dropForeignVariables } from './own-environment.js';
+import { type CliDeps, type CommandExit, type Output, runConfetctl } from '../cli/index.ts';
+import { protectCredentials } from '../lib/credentials/index.ts';
+import { systemCode } from '../lib/index.ts';
+import { accountName, importInitProcess } from '../lib/linux/index.ts';
+import { nodeDns } from '../lib/net/index.ts';
+import { NodeClock, NodeRandom } from '../lib/node/index.ts';
+import { importLinuxOs } from '../services/index.ts';
+import { interruptible } from './adapters/interruptible.ts';
+import { statusStream } from './adapters/status-stream.ts';
+import { dropForeignVariables } from './own-environment.ts';
 
 /** How etcdctl says why a program can't be run. */
 const GO_ERRORS: Readonly<Record<string, string>> = {
@@ -40,21 +40,21 @@ const deps: CliDeps = {
   },
   isTerminal: process.stdout.isTTY === true,
   status: statusStream(process.stderr),
-  readFile: async (path) => (await import('../lib/fs/index.js')).readSmallFile(path),
+  readFile: async (path) => (await import('../lib/fs/index.ts')).readSmallFile(path),
   streamFile: (path) => createReadStream(path),
-  listKeyFiles: async (path) => (await import('./adapters/key-files.js')).listKeyFiles(path),
-  localSockets: async () => (await import('../lib/local-socket/index.js')).findLocalSockets(process.env),
+  listKeyFiles: async (path) => (await import('./adapters/key-files.ts')).listKeyFiles(path),
+  localSockets: async () => (await import('../lib/local-socket/index.ts')).findLocalSockets(process.env),
   isListening: async (address, timeout) => {
-    const { connectionError } = await import('../lib/local-socket/index.js');
+    const { connectionError } = await import('../lib/local-socket/index.ts');
     return (await connectionError({ ...address, timeout })) === undefined;
   },
   foreignPortOwner: async (port) =>
-    (await import('../lib/local-socket/index.js')).foreignPortOwner(port, process.env),
-  snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
+    (await import('../lib/local-socket/index.ts')).foreignPortOwner(port, process.env),
+  snapshots: async () => (await import('./adapters/snapshot-files.ts')).snapshotFiles,
   configDigest: async (confdir) =>
-    (await import('../render/confdir/index.js')).requireConfigDigest(confdir, clock),
+    (await import('../render/confdir/index.ts')).requireConfigDigest(confdir, clock),
   operatingSystem: async () => (await importLinuxOs()).linuxOs(clock),
-  services: async () => (await import('./adapters/service-deps.js')).loadServiceDeps(),
+  services: async () => (await import('./adapters/service-deps.ts')).loadServiceDeps(),
   execute,
   protectCredentials,
   interruptSignal,
@@ -81,7 +81,7 @@ export async function main(argv = process.argv.slice(2)): Promise<void> {
 }
 
 async function promptForPassword(question: string): Promise<string> {
-  const { promptSecret } = await import('./adapters/password-prompt.js');
+  const { promptSecret } = await import('./adapters/password-prompt.ts');
   return await promptSecret(question);
 }
 
@@ -96,7 +96,7 @@ async function execute(
   env: Readonly<Record<string, string>>,
   stdin?: 'inherit' | 'ignore',
 ): Promise<CommandExit> {
-  const exit = await (await import('../lib/subprocess/index.js')).runInForeground(command, env, stdin);
+  const exit = await (await import('../lib/subprocess/index.ts')).runInForeground(command, env, stdin);
   if (exit.failure === undefined) return exit;
   const reason = GO_ERRORS[exit.code];
   return { failure: reason === undefined ? exit.failure : `fork/exec ${command[0]}: ${reason}` };

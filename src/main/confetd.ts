@@ -1,14 +1,14 @@
 // Entry point of confetd: parses the command line, and runs the daemon or one of the commands that run once.
 
 import { isatty } from 'node:tty';
-import { packageVersion } from '../cli/index.js';
-import { type Config, importConfig, importSettings } from '../config/index.js';
-import { protectCredentials } from '../lib/credentials/index.js';
-import { codeOf, givenEnvironment, messageOf, snapshotEnvironment, startThreadPool } from '../lib/index.js';
-import { importInitProcess, raise } from '../lib/linux/index.js';
-import { logToStderr, writeStdout } from '../lib/log/index.js';
-import { dropForeignVariables } from './own-environment.js';
-import { SUBCOMMANDS } from './subcommands.js';
+import { packageVersion } from '../cli/index.ts';
+import { type Config, importConfig, importSettings } from '../config/index.ts';
+import { protectCredentials } from '../lib/credentials/index.ts';
+import { codeOf, givenEnvironment, messageOf, snapshotEnvironment, startThreadPool } from '../lib/index.ts';
+import { importInitProcess, raise } from '../lib/linux/index.ts';
+import { logToStderr, writeStdout } from '../lib/log/index.ts';
+import { dropForeignVariables } from './own-environment.ts';
+import { SUBCOMMANDS } from './subcommands.ts';
 
 /** How long the process may continue after the daemon has closed everything. */
 const EXIT_TIMEOUT_MS = 5_000;
@@ -47,7 +47,7 @@ function handleEarlySignals(): () => void {
 
 /** Sets the exit code: 0 on success, otherwise see {@link exitCodeForError}. */
 export async function main(): Promise<void> {
-  if (process.argv[2] === 'ctl') return await (await import('./confetctl.js')).main(process.argv.slice(3));
+  if (process.argv[2] === 'ctl') return await (await import('./confetctl.ts')).main(process.argv.slice(3));
   dropForeignVariables();
   snapshotEnvironment();
   startThreadPool();
@@ -60,7 +60,7 @@ async function run(): Promise<number> {
   const [first = '', ...rest] = argv;
   // The scripts of `completion` run this hidden command.
   if (first === '__complete') {
-    writeStdout(await (await import('./complete.js')).completeConfetd(rest));
+    writeStdout(await (await import('./complete.ts')).completeConfetd(rest));
     return 0;
   }
   const subcommand = Object.hasOwn(SUBCOMMANDS, first) ? await SUBCOMMANDS[first]?.load() : undefined;
@@ -75,12 +75,12 @@ async function run(): Promise<number> {
     const isRejected = codeOf(error) === 'config';
     const advice = argv.some((word) => /^--template(?:=|$)/.test(word))
       ? '--template is a flag of confetd render, as in: confetd render env --template IN:OUT -- COMMAND\n'
-      : ((await import('./help.js')).referToConfetctl(first) ?? 'Try confetd --help.\n');
+      : ((await import('./help.ts')).referToConfetctl(first) ?? 'Try confetd --help.\n');
     logToStderr(`confetd: ${messageOf(error)}\n${advice}`, 'error');
     return isRejected ? 1 : 2;
   }
   if (config === undefined) {
-    writeStdout((await import('./help.js')).daemonHelp(argv));
+    writeStdout((await import('./help.ts')).daemonHelp(argv));
     return 0;
   }
   if (config.flags.version) {
@@ -96,15 +96,15 @@ async function run(): Promise<number> {
     protectCredentials(config.credentials, flags['pass-env']);
     const { PREVIEW_ALIASES } = await importSettings();
     if (PREVIEW_ALIASES.some((name) => flags[name]))
-      return await (await import('./commands/aliases.js')).runAlias(config, givenEnvironment());
+      return await (await import('./commands/aliases.ts')).runAlias(config, givenEnvironment());
     if (flags.onetime) {
       // Nothing is left to do by then, but Node.js would still free its memory piece by piece. One more iteration of
       // the event loop delivers a signal that has arrived during the last step.
       process.once('beforeExit', () => setImmediate(() => process.exit()));
-      return await (await import('./commands/onetime.js')).onetime(config);
+      return await (await import('./commands/onetime.ts')).onetime(config);
     }
     const removeEarlyListeners = handleEarlySignals();
-    const { daemon } = await import('./daemon/daemon.js');
+    const { daemon } = await import('./daemon/daemon.ts');
     return await daemon(config, removeEarlyListeners).finally(scheduleForcedExit);
   } catch (error) {
     logToStderr(`confetd: ${messageOf(error)}\n`, 'error');

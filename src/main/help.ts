@@ -1,6 +1,6 @@
 // The help of confetd and its subcommands. docs/generator builds the man page and the reference from the same parts.
-import { isConfetctlCommand } from '../cli/index.js';
-import { BACKENDS, DAEMON_FLAGS, HEADINGS, SUBCOMMAND_SUMMARIES } from '../config/index.js';
+import { isConfetctlCommand } from '../cli/index.ts';
+import { BACKENDS, DAEMON_FLAGS, HEADINGS, SUBCOMMAND_SUMMARIES } from '../config/index.ts';
 import {
   asksForAllHelp,
   type FlagSet,
@@ -9,8 +9,8 @@ import {
   type Sections,
   type UsageRow,
   wrapLines,
-} from '../lib/flags/index.js';
-import type { Subcommand } from './commands/subcommand.js';
+} from '../lib/flags/index.ts';
+import type { Subcommand } from './commands/subcommand.ts';
 
 export const ABOUT = 'confetd stores keys like etcd, and renders configuration files from them like confd.\n';
 

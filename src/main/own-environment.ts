@@ -1,6 +1,6 @@
-import { isExecutable, maskVariables, messageOf } from '../lib/index.js';
-import { exec } from '../lib/linux/index.js';
-import { writeStderr } from '../lib/log/index.js';
+import { isExecutable, maskVariables, messageOf } from '../lib/index.ts';
+import { exec } from '../lib/linux/index.ts';
+import { writeStderr } from '../lib/log/index.ts';
 
 /**
  * Frees this process from the variables that are meant for another Node.js program. If Node.js has applied one already,

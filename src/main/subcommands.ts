@@ -1,5 +1,5 @@
-import { SUBCOMMAND_SUMMARIES } from '../config/index.js';
-import type { Subcommand } from './commands/subcommand.js';
+import { SUBCOMMAND_SUMMARIES } from '../config/index.ts';
+import type { Subcommand } from './commands/subcommand.ts';
 
 interface SubcommandEntry {
   readonly summary: string;
@@ -9,11 +9,11 @@ interface SubcommandEntry {
 type Name = keyof typeof SUBCOMMAND_SUMMARIES;
 
 const LOADERS: Readonly<Record<Name, SubcommandEntry['load']>> = {
-  init: async () => (await import('./commands/init/init.js')).initSubcommand,
-  render: async () => (await import('./commands/render.js')).renderSubcommand,
-  validate: async () => (await import('./commands/validate.js')).validateSubcommand,
-  schema: async () => (await import('./commands/schema.js')).schemaSubcommand,
-  completion: async () => (await import('./commands/completion.js')).completionSubcommand,
+  init: async () => (await import('./commands/init/init.ts')).initSubcommand,
+  render: async () => (await import('./commands/render.ts')).renderSubcommand,
+  validate: async () => (await import('./commands/validate.ts')).validateSubcommand,
+  schema: async () => (await import('./commands/schema.ts')).schemaSubcommand,
+  completion: async () => (await import('./commands/completion.ts')).completionSubcommand,
 };
 
 /** The commands by name. A command's module is loaded when it runs, and must not import this one. */

@@ -1,5 +1,5 @@
-import { enumName } from './enum-name.js';
-import { AlarmType } from './generated/etcd_rpc.js';
+import { enumName } from './enum-name.ts';
+import { AlarmType } from './generated/etcd_rpc.ts';
 
 /**
  * An alarm that etcd doesn't have: the store has handed its keys over to another one, so its keys, leases and users no

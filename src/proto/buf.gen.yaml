@@ -5,7 +5,7 @@ plugins:
     opt:
       - env=node
       - esModuleInterop=true
-      - importSuffix=.js
+      - importSuffix=.ts
       - forceLong=bigint
       - useJsTypeOverride=true
       - oneof=unions-value

@@ -1,6 +1,6 @@
 // What follows from the connections of one member. See `ClusterViewResponse` in cluster_view.proto.
 
-import type { ClusterViewResponse, MemberState } from './generated/cluster_view.js';
+import type { ClusterViewResponse, MemberState } from './generated/cluster_view.ts';
 
 export type ClusterView = Pick<ClusterViewResponse, 'name' | 'members'>;
 

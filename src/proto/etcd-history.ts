@@ -1,16 +1,16 @@
 // `History.Changes` for etcd, which lacks that service: the same pages, from reads of earlier revisions and from watches.
 
-import { ConfetdError, codeOf } from '../lib/index.js';
-import type { Clock } from '../lib/io/index.js';
-import type { KeyValue } from './generated/etcd_kv.js';
-import type { RangeRequest, RangeResponse, WatchResponse } from './generated/etcd_rpc.js';
+import { ConfetdError, codeOf } from '../lib/index.ts';
+import type { Clock } from '../lib/io/index.ts';
+import type { KeyValue } from './generated/etcd_kv.ts';
+import type { RangeRequest, RangeResponse, WatchResponse } from './generated/etcd_rpc.ts';
 import type {
   ChangeCursor,
   ChangesRequest,
   ChangesResponse,
   KeyChange,
   KeyChange_Kind,
-} from './generated/history.js';
+} from './generated/history.ts';
 
 /** A client of etcd. */
 export interface EtcdReader {

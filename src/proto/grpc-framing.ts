@@ -1,4 +1,4 @@
-import { ConfetdError } from '../lib/index.js';
+import { ConfetdError } from '../lib/index.ts';
 
 /** The prefix of a gRPC message: a compressed flag and a 32-bit length (Length-Prefixed-Message in PROTOCOL-HTTP2.md). */
 export const MESSAGE_PREFIX_BYTES = 5;

@@ -6,16 +6,16 @@
  * loads only the schemas that it uses. wire.ts has the reader and the writer that they call.
  */
 
-export { alarmName, FROZEN_ALARM } from './alarms.js';
-export { type ClusterView, describeDown, describeLostMajority, downMembers } from './cluster-view.js';
-export { enumName } from './enum-name.js';
+export { alarmName, FROZEN_ALARM } from './alarms.ts';
+export { type ClusterView, describeDown, describeLostMajority, downMembers } from './cluster-view.ts';
+export { enumName } from './enum-name.ts';
 export {
   type EtcdReader,
   MAX_SEARCHED_REVISIONS,
   type SearchedChanges,
   searchChanges,
-} from './etcd-history.js';
-export type { EveryField } from './every-field.js';
+} from './etcd-history.ts';
+export type { EveryField } from './every-field.ts';
 export {
   framed,
   framedParts,
@@ -24,7 +24,7 @@ export {
   percentEncoded,
   tooLarge,
   writeMessagePrefix,
-} from './grpc-framing.js';
+} from './grpc-framing.ts';
 export {
   commandLine,
   isForOwnHost,
@@ -33,14 +33,14 @@ export {
   type Step,
   type StepCommand,
   stepText,
-} from './next-steps.js';
-export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
+} from './next-steps.ts';
+export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.ts';
 export {
   abridgeProblems,
   problemsOfStatus,
   referenceStep,
   type Severity,
-} from './problems.js';
+} from './problems.ts';
 export {
   type BriefStatus,
   countFiles,
@@ -60,6 +60,6 @@ export {
   stateText,
   WAIT_LIMITS,
   warningLabel,
-} from './render-status.js';
-export { varintBytes, writeVarint } from './varint.js';
-export { BinaryReader, type BinaryWriter, EMPTY, takeWriter, WireType } from './wire.js';
+} from './render-status.ts';
+export { varintBytes, writeVarint } from './varint.ts';
+export { BinaryReader, type BinaryWriter, EMPTY, takeWriter, WireType } from './wire.ts';

@@ -1,7 +1,7 @@
 // The next steps that a daemon suggests for a problem, as command lines for the log, confetctl and the web page.
 
-import { shellQuote } from '../lib/text/index.js';
-import type { NextStep } from './generated/render.js';
+import { shellQuote } from '../lib/text/index.ts';
+import type { NextStep } from './generated/render.ts';
 
 /** Commands of confetctl that act on the daemon that has the problem. With `--hosts`, they reach it through the store. */
 const HOST_COMMANDS = ['retry', 'accept', 'pause', 'resume'] as const;

@@ -5,7 +5,7 @@ import {
   PutRequest,
   RangeRequest,
   type RequestOp,
-} from './generated/etcd_rpc.js';
+} from './generated/etcd_rpc.ts';
 
 /* The operations and comparisons of a transaction. */
 

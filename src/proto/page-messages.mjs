@@ -38,7 +38,7 @@ export function pageMessagesCode(files) {
   const block = (entries, line) => `{\n${[...entries].map((entry) => `  ${line(...entry)}\n`).join('')}}`;
   const modules = new Set([...messages.values()].map(({ module }) => module));
   const imports = [...modules]
-    .map((module) => `import type * as ${module} from "./${module}.js";\n`)
+    .map((module) => `import type * as ${module} from "./${module}.ts";\n`)
     .join('');
   const declarations = `
 /** The messages that the web page decodes. */

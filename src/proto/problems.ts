@@ -1,8 +1,8 @@
 // What the lists of problems of a renderer and of a member have in common. See `Problem` in render.proto.
 
-import { groupsOf } from '../lib/index.js';
-import { NextStep, Problem, type Reason, type RenderStatusResponse } from './generated/render.js';
-import type { BriefStatus } from './render-status.js';
+import { groupsOf } from '../lib/index.ts';
+import { NextStep, Problem, type Reason, type RenderStatusResponse } from './generated/render.ts';
+import type { BriefStatus } from './render-status.ts';
 
 /** Alerts have the same names in their label `severity`. */
 export type Severity = 'critical' | 'warning';

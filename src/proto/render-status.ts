@@ -1,15 +1,15 @@
 // The names of states and reasons, which confetctl, the hosts' reports, the metrics and the web page have in common.
 
-import { MAX_NAME_LENGTH } from '../lib/index.js';
-import { TRIGGER_TEXT } from '../lib/text/index.js';
-import { enumName } from './enum-name.js';
+import { MAX_NAME_LENGTH } from '../lib/index.ts';
+import { TRIGGER_TEXT } from '../lib/text/index.ts';
+import { enumName } from './enum-name.ts';
 import {
   RenderReconcile_Trigger,
   type RenderStatusResponse,
   type ResourceStatus,
   type Status,
   Status_State,
-} from './generated/render.js';
+} from './generated/render.ts';
 
 const MAX_WAIT_KEYS = 1_000;
 /** A third of the server's default limit for a request. */

@@ -56,7 +56,7 @@ const REWRITES = [
   {
     from: /import \{ BinaryReader, BinaryWriter \} from "@bufbuild\/protobuf\/wire";/g,
     to: (_line, _offset, code) =>
-      `import { BinaryReader, type BinaryWriter, ${/\bEMPTY\b/.test(code) ? 'EMPTY, ' : ''}takeWriter, wrongWireType } from "../wire.js";`,
+      `import { BinaryReader, type BinaryWriter, ${/\bEMPTY\b/.test(code) ? 'EMPTY, ' : ''}takeWriter, wrongWireType } from "../wire.ts";`,
     removes: /@bufbuild/,
   },
 ];

@@ -1,8 +1,8 @@
 import { once, setMaxListeners } from 'node:events';
-import type { SourcePosition } from '../backends/index.js';
-import { type Backoff, backoffMs, Mutex, messageOf } from '../lib/index.js';
-import { type Clock, type Log, sleep, type Timer, unlessAborted } from '../lib/io/index.js';
-import { type ConfigDirectory, type PathWatcher, QUIET_PERIOD_MS } from './confdir/index.js';
+import type { SourcePosition } from '../backends/index.ts';
+import { type Backoff, backoffMs, Mutex, messageOf } from '../lib/index.ts';
+import { type Clock, type Log, sleep, type Timer, unlessAborted } from '../lib/io/index.ts';
+import { type ConfigDirectory, type PathWatcher, QUIET_PERIOD_MS } from './confdir/index.ts';
 
 /** Delays before a configuration that couldn't be read is loaded again. */
 const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };

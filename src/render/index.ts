@@ -38,7 +38,7 @@ export {
   MirrorView,
   Templates,
   TextDisk,
-} from './desired/index.js';
+} from './desired/index.ts';
 export {
   fileOperations,
   hostAccounts,
@@ -48,7 +48,7 @@ export {
   NodeLocks,
   NodeRenderFiles,
   WORLD_READABLE,
-} from './disk/index.js';
+} from './disk/index.ts';
 export type {
   Activity,
   Release,
@@ -57,9 +57,9 @@ export type {
   RolloutStop,
   RunPlace,
   StateKind,
-} from './model/index.js';
-export { describeReason, nextSteps } from './model/index.js';
-export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.js';
+} from './model/index.ts';
+export { describeReason, nextSteps } from './model/index.ts';
+export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.ts';
 export type {
   RolloutMember,
   RolloutReport,
@@ -67,9 +67,9 @@ export type {
   SlotDecision,
   SlotOutcome,
   SlotRequest,
-} from './reconcile/index.js';
-export { destinationOf, movedPath, parseLastRun, recordedFiles, type StateReader } from './releases/index.js';
-export { RendererSession, type SessionDeps, type SessionWaitOptions } from './session.js';
+} from './reconcile/index.ts';
+export { destinationOf, movedPath, parseLastRun, recordedFiles, type StateReader } from './releases/index.ts';
+export { RendererSession, type SessionDeps, type SessionWaitOptions } from './session.ts';
 export {
   type DrainQuery,
   encodeReason,
@@ -77,5 +77,5 @@ export {
   listProblems,
   type RenderSummary,
   terminal,
-} from './status/index.js';
-export type { RenderDeps } from './wiring.js';
+} from './status/index.ts';
+export type { RenderDeps } from './wiring.ts';

@@ -1,28 +1,28 @@
-import type { ProposedKey, Source, SourcePosition } from '../backends/index.js';
-import { ConfetdError, messageOf } from '../lib/index.js';
-import { unlessAborted, withDeadline } from '../lib/io/index.js';
+import type { ProposedKey, Source, SourcePosition } from '../backends/index.ts';
+import { ConfetdError, messageOf } from '../lib/index.ts';
+import { unlessAborted, withDeadline } from '../lib/io/index.ts';
 import {
   type RenderAcceptResponse,
   type RenderRefreshResponse,
   type RenderStatusResponse,
   RenderWaitResponse,
   RenderWhyResponse,
-} from '../proto/generated/render.js';
-import type { BriefStatus, FileSelection } from '../proto/index.js';
-import type { Quarantine } from '../templates/index.js';
+} from '../proto/generated/render.ts';
+import type { BriefStatus, FileSelection } from '../proto/index.ts';
+import type { Quarantine } from '../templates/index.ts';
 import {
   type ConfigDirectory,
   type Configuration,
   NO_DEFINITIONS,
   type Problem,
   unloadedHookPrefixes,
-} from './confdir/index.js';
-import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.js';
-import { Renderer, type RendererSettings } from './daemon.js';
-import { nearMisses } from './desired/index.js';
-import { StateDirectory } from './disk/index.js';
-import { type HookOutcome, type HookReport, HookSet, type HookSetDeps, situationOf } from './hooks/index.js';
-import { changesText, explain } from './model/index.js';
+} from './confdir/index.ts';
+import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.ts';
+import { Renderer, type RendererSettings } from './daemon.ts';
+import { nearMisses } from './desired/index.ts';
+import { StateDirectory } from './disk/index.ts';
+import { type HookOutcome, type HookReport, HookSet, type HookSetDeps, situationOf } from './hooks/index.ts';
+import { changesText, explain } from './model/index.ts';
 import {
   hookEvent,
   type RenderSummary,
@@ -30,8 +30,8 @@ import {
   type WaitOptions,
   withHookOutcomes,
   withHooks,
-} from './status/index.js';
-import type { RenderDeps } from './wiring.js';
+} from './status/index.ts';
+import type { RenderDeps } from './wiring.ts';
 
 /** How long a wait that skips hooks gives them after its files, so that it doesn't warn of each hook that has just begun. */
 export const HOOK_GRACE_MS = 200;

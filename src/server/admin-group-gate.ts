@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
-import type { AdminGroup } from './authorization/admin-group.js';
-import { isPageToken, presentedPageToken } from './authorization/page-token.js';
-import { exempt, restrict, restrictionMessage } from './authorization/restricted-callers.js';
-import { endWithError } from './grpc/response.js';
-import { Status } from './grpc/status.js';
-import type { HttpHandler } from './http/messages.js';
-import { isMonitoring, isPageFile } from './http/public-paths.js';
-import { json, send } from './http/response.js';
-import type { ServeStream } from './http2/stream.js';
+import type { AdminGroup } from './authorization/admin-group.ts';
+import { isPageToken, presentedPageToken } from './authorization/page-token.ts';
+import { exempt, restrict, restrictionMessage } from './authorization/restricted-callers.ts';
+import { endWithError } from './grpc/response.ts';
+import { Status } from './grpc/status.ts';
+import type { HttpHandler } from './http/messages.ts';
+import { isMonitoring, isPageFile } from './http/public-paths.ts';
+import { json, send } from './http/response.ts';
+import type { ServeStream } from './http2/stream.ts';
 
 /** Whether the cluster requires its clients to log in. */
 export interface Authentication {

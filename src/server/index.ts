@@ -17,16 +17,16 @@
  * `render-api.ts` for a daemon without a member. `local-api.ts` serves the Unix socket of `confetctl status`.
  */
 
-export { AdminGroup } from './authorization/admin-group.js';
-export { ConnectionAccounts } from './authorization/connection-accounts.js';
-export { ClientApi } from './client-api.js';
-export { type BrowserPolicy, listedHosts, ownHosts, readHostNames } from './http/browser-policy.js';
-export { readPage } from './http/page-files.js';
-export type { ServeStream } from './http2/stream.js';
-export { importLocalApi, importRenderApi } from './lazy.js';
-export { Exposure } from './listener/exposure.js';
-export { type BoundAddress, type ConfiguredAddress, parseListenUrl } from './listener/listen-url.js';
-export { selfSignedCertificate } from './listener/self-signed.js';
+export { AdminGroup } from './authorization/admin-group.ts';
+export { ConnectionAccounts } from './authorization/connection-accounts.ts';
+export { ClientApi } from './client-api.ts';
+export { type BrowserPolicy, listedHosts, ownHosts, readHostNames } from './http/browser-policy.ts';
+export { readPage } from './http/page-files.ts';
+export type { ServeStream } from './http2/stream.ts';
+export { importLocalApi, importRenderApi } from './lazy.ts';
+export { Exposure } from './listener/exposure.ts';
+export { type BoundAddress, type ConfiguredAddress, parseListenUrl } from './listener/listen-url.ts';
+export { selfSignedCertificate } from './listener/self-signed.ts';
 export {
   type ListenerTls,
   lookAtListeners,
@@ -34,29 +34,29 @@ export {
   renewableTls,
   type TlsDeps,
   type TlsProtocol,
-} from './listener/tls-files.js';
-export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js';
-export type { LocalApi } from './local-api.js';
-export type { CheckRequest, RenderControl } from './methods/render-control.js';
-export { apiVersions } from './methods/versions.js';
-export { metricsAddresses } from './metrics/addresses.js';
-export { registerCertificateMetrics } from './metrics/certificates.js';
-export { registerClusterMetrics } from './metrics/cluster.js';
-export { openMetricsListeners } from './metrics/listener.js';
+} from './listener/tls-files.ts';
+export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.ts';
+export type { LocalApi } from './local-api.ts';
+export type { CheckRequest, RenderControl } from './methods/render-control.ts';
+export { apiVersions } from './methods/versions.ts';
+export { metricsAddresses } from './metrics/addresses.ts';
+export { registerCertificateMetrics } from './metrics/certificates.ts';
+export { registerClusterMetrics } from './metrics/cluster.ts';
+export { openMetricsListeners } from './metrics/listener.ts';
 export {
   type MemberMeters,
   registerMemberCounts,
   registerMetrics,
   registerSnapshotMetrics,
-} from './metrics/member.js';
-export { registerProblemMetric } from './metrics/problems.js';
-export { registerRenderMetrics } from './metrics/render.js';
-export { registerPeerTraffic } from './metrics/traffic.js';
-export { Registry } from './metrics-registry/registry.js';
-export { PeerApi } from './peer-api.js';
-export { GrpcNetwork } from './peers/grpc-network.js';
-export { checkPeerIdentity, peerListenerAccess } from './peers/peer-identity.js';
-export { type CertificateLook, certificateProblems } from './problems/certificates.js';
-export type { OwnProblems } from './problems/list.js';
-export { watchMemberProblems } from './problems/member.js';
-export type { RenderApi } from './render-api.js';
+} from './metrics/member.ts';
+export { registerProblemMetric } from './metrics/problems.ts';
+export { registerRenderMetrics } from './metrics/render.ts';
+export { registerPeerTraffic } from './metrics/traffic.ts';
+export { Registry } from './metrics-registry/registry.ts';
+export { PeerApi } from './peer-api.ts';
+export { GrpcNetwork } from './peers/grpc-network.ts';
+export { checkPeerIdentity, peerListenerAccess } from './peers/peer-identity.ts';
+export { type CertificateLook, certificateProblems } from './problems/certificates.ts';
+export type { OwnProblems } from './problems/list.ts';
+export { watchMemberProblems } from './problems/member.ts';
+export type { RenderApi } from './render-api.ts';

@@ -1,17 +1,17 @@
 import type { Socket } from 'node:net';
-import { isTrusted } from '../lib/fs/index.js';
-import { ConfetdError } from '../lib/index.js';
-import { type Clock, type Log, withTimeout } from '../lib/io/index.js';
-import { type ConnectionOwner, importSocketOwner } from '../lib/linux/index.js';
-import type { AdminGroup } from './authorization/admin-group.js';
-import { localRootConnections } from './authorization/connection-accounts.js';
-import { RequestBudget } from './connection/request-budget.js';
-import { markAsUnix } from './connection/unix-socket.js';
-import { endWithError } from './grpc/response.js';
-import { toGrpcStatus } from './grpc/status.js';
-import { DEFAULT_HTTP2_LIMITS } from './http2/limits.js';
-import { Http2Server } from './http2/server.js';
-import type { Http2Stream, ServeStream } from './http2/stream.js';
+import { isTrusted } from '../lib/fs/index.ts';
+import { ConfetdError } from '../lib/index.ts';
+import { type Clock, type Log, withTimeout } from '../lib/io/index.ts';
+import { type ConnectionOwner, importSocketOwner } from '../lib/linux/index.ts';
+import type { AdminGroup } from './authorization/admin-group.ts';
+import { localRootConnections } from './authorization/connection-accounts.ts';
+import { RequestBudget } from './connection/request-budget.ts';
+import { markAsUnix } from './connection/unix-socket.ts';
+import { endWithError } from './grpc/response.ts';
+import { toGrpcStatus } from './grpc/status.ts';
+import { DEFAULT_HTTP2_LIMITS } from './http2/limits.ts';
+import { Http2Server } from './http2/server.ts';
+import type { Http2Stream, ServeStream } from './http2/stream.ts';
 
 const SERVED_METHODS = /^\/(?:confetdpb\.(?:Render|ClusterView)\/\w+|etcdserverpb\.Auth\/Authenticate)$/;
 /** The renderer has stopped by the time the socket closes, so only its last responses remain to be sent. */

@@ -1,16 +1,16 @@
 import type { Socket } from 'node:net';
-import { type Clock, type Log, rateLimitedLog, withTimeout } from '../lib/io/index.js';
-import type { MemberService } from '../store/index.js';
-import type { AdminGroup } from './authorization/admin-group.js';
-import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
-import type { OutgoingResponse } from './http/messages.js';
-import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
-import { send, text } from './http/response.js';
-import { httpRouter } from './http/router.js';
-import { type Http2Service, Listener, type ListenerLimits, type Upgrade } from './listener/listener.js';
-import type { ListenerTls } from './listener/tls-files.js';
-import { peerPaths } from './methods/http-paths.js';
-import type { ApiVersions } from './methods/versions.js';
+import { type Clock, type Log, rateLimitedLog, withTimeout } from '../lib/io/index.ts';
+import type { MemberService } from '../store/index.ts';
+import type { AdminGroup } from './authorization/admin-group.ts';
+import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.ts';
+import type { OutgoingResponse } from './http/messages.ts';
+import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.ts';
+import { send, text } from './http/response.ts';
+import { httpRouter } from './http/router.ts';
+import { type Http2Service, Listener, type ListenerLimits, type Upgrade } from './listener/listener.ts';
+import type { ListenerTls } from './listener/tls-files.ts';
+import { peerPaths } from './methods/http-paths.ts';
+import type { ApiVersions } from './methods/versions.ts';
 
 const MAX_BODY_BYTES = 64 * 1024;
 /** How long a rejected connection has to show that it is more than a probe of the port. */

@@ -1,7 +1,7 @@
-import { type CommandSpec, describeExit, type RunCommand } from '../lib/subprocess/index.js';
-import { runForFiles } from './check/run.js';
-import type { Service } from './service.js';
-import type { ServiceChange, ServiceResult } from './types.js';
+import { type CommandSpec, describeExit, type RunCommand } from '../lib/subprocess/index.ts';
+import { runForFiles } from './check/run.ts';
+import type { Service } from './service.ts';
+import type { ServiceChange, ServiceResult } from './types.ts';
 
 /** A `reload_cmd` as a service. Its exit code is the only proof, and nothing else is known about what it reloads. */
 export function commandService(run: RunCommand, command: CommandSpec, timeoutMs: number): Service {

@@ -22,47 +22,47 @@
  * - `types.ts`: specs, changes and results
  */
 
-export { UNIT_USER } from './check/context.js';
-export { StartInspector } from './check/inspector.js';
-export { type CommandFiles, runForFiles } from './check/run.js';
-export { commandService } from './command.js';
+export { UNIT_USER } from './check/context.ts';
+export { StartInspector } from './check/inspector.ts';
+export { type CommandFiles, runForFiles } from './check/run.ts';
+export { commandService } from './command.ts';
 export type {
   BackendHealth,
   DrainObservation,
   DrainRequest,
   DrainState,
-} from './drain/types.js';
-export type { FileUses } from './drivers/driver.js';
-export { createDriver } from './drivers/select.js';
-export { importLinuxOs } from './lazy.js';
-export { errorLines, type Prerequisite, pathsIn, prerequisitesIn, reportsHostError } from './os/errors.js';
-export { linuxOs } from './os/linux/operating-system.js';
-export { linuxProcesses } from './os/linux/processes.js';
-export { mayBeCut } from './os/log-tail.js';
-export type { OperatingSystem, ProcessInfo } from './os/operating-system.js';
-export type { SupervisedProgram } from './os/supervised-program.js';
-export { findMainProcess, type ProcessLookup } from './process/find.js';
-export { programNames } from './process/search.js';
-export type { ProcessId } from './process/tree.js';
-export type { ProbeBaseline } from './proof/change-probes.js';
-export { type ComparedService, compareFiles } from './proof/compare.js';
-export { probe } from './proof/probe.js';
-export type { DownBackend, ReadinessRequest } from './readiness.js';
-export { PROBE_ADDRESSES, probeKey, probesTimeoutMs } from './recipe/probe-settings.js';
-export { findMatches } from './recipe/regex-search.js';
-export { loadingOf, slowProofTimeoutMs } from './recipe/roles.js';
-export { redactNotInEffect, redactQuotes, redactResult } from './report/quotes.js';
-export type { ActivationContext, LoadBalancer, Preparation, Service, Services } from './service.js';
-export { createServices } from './services.js';
+} from './drain/types.ts';
+export type { FileUses } from './drivers/driver.ts';
+export { createDriver } from './drivers/select.ts';
+export { importLinuxOs } from './lazy.ts';
+export { errorLines, type Prerequisite, pathsIn, prerequisitesIn, reportsHostError } from './os/errors.ts';
+export { linuxOs } from './os/linux/operating-system.ts';
+export { linuxProcesses } from './os/linux/processes.ts';
+export { mayBeCut } from './os/log-tail.ts';
+export type { OperatingSystem, ProcessInfo } from './os/operating-system.ts';
+export type { SupervisedProgram } from './os/supervised-program.ts';
+export { findMainProcess, type ProcessLookup } from './process/find.ts';
+export { programNames } from './process/search.ts';
+export type { ProcessId } from './process/tree.ts';
+export type { ProbeBaseline } from './proof/change-probes.ts';
+export { type ComparedService, compareFiles } from './proof/compare.ts';
+export { probe } from './proof/probe.ts';
+export type { DownBackend, ReadinessRequest } from './readiness.ts';
+export { PROBE_ADDRESSES, probeKey, probesTimeoutMs } from './recipe/probe-settings.ts';
+export { findMatches } from './recipe/regex-search.ts';
+export { loadingOf, slowProofTimeoutMs } from './recipe/roles.ts';
+export { redactNotInEffect, redactQuotes, redactResult } from './report/quotes.ts';
+export type { ActivationContext, LoadBalancer, Preparation, Service, Services } from './service.ts';
+export { createServices } from './services.ts';
 export {
   type GracefulStop,
   mainProcesses,
   namedBy,
   stopGracefully,
   stopServices,
-} from './supervisor/graceful-stop.js';
-export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.js';
-export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
+} from './supervisor/graceful-stop.ts';
+export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.ts';
+export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.ts';
 export type {
   BackendCause,
   CheckContext,
@@ -85,4 +85,4 @@ export type {
   TimeoutSetting,
   UnprovenBackend,
   WarningSource,
-} from './types.js';
+} from './types.ts';

@@ -1,8 +1,8 @@
 // What is asked of a load balancer that checks its servers: whether those that a change has put into service are up, and
 // whether a change has taken a backend down.
 
-import type { ProcessInfo } from './os/operating-system.js';
-import type { FileChange, ServiceSpec } from './types.js';
+import type { ProcessInfo } from './os/operating-system.ts';
+import type { FileChange, ServiceSpec } from './types.ts';
 
 /** A change that has been applied. A wait asks repeatedly about the same change. */
 export interface ReadinessRequest {

@@ -3,13 +3,13 @@
  * `supervisor/service.ts` for the supervised command.
  */
 
-import type { Lookups } from './drain/targets.js';
-import type { DrainObservation, DrainRequest } from './drain/types.js';
-import type { Analysis, FileRole, FileUses, SyntaxLookup } from './drivers/driver.js';
-import type { Plan } from './plan/plan.js';
-import type { ProbeBaseline } from './proof/change-probes.js';
-import type { ProofPoll } from './proof/strategy.js';
-import type { DownBackend, Readiness, ReadinessRequest } from './readiness.js';
+import type { Lookups } from './drain/targets.ts';
+import type { DrainObservation, DrainRequest } from './drain/types.ts';
+import type { Analysis, FileRole, FileUses, SyntaxLookup } from './drivers/driver.ts';
+import type { Plan } from './plan/plan.ts';
+import type { ProbeBaseline } from './proof/change-probes.ts';
+import type { ProofPoll } from './proof/strategy.ts';
+import type { DownBackend, Readiness, ReadinessRequest } from './readiness.ts';
 import type {
   BackendCause,
   CheckContext,
@@ -27,7 +27,7 @@ import type {
   ServiceWarning,
   ShadowedFiles,
   WarningSource,
-} from './types.js';
+} from './types.ts';
 
 /**
  * A service on this host: three operations that every service has, and three optional capabilities. Calls never reject and

@@ -1,45 +1,45 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Mutex, messageOf } from '../lib/index.js';
-import { unlessAborted, withDeadline } from '../lib/io/index.js';
-import { activate } from './activation/activate.js';
-import { DeferredCheck, REFUSED } from './activation/deferred-check.js';
-import { Interference } from './activation/interference.js';
-import { unobservable } from './activation/result.js';
-import type { Activation } from './activation/task.js';
-import { UNIT_USER, WORKER_USER } from './check/context.js';
-import { StartInspector } from './check/inspector.js';
-import { canRestart } from './control/reload.js';
-import { DrainObserver } from './drain/observer.js';
-import { whyNotStopped } from './drain/stopped.js';
-import type { Lookups } from './drain/targets.js';
-import type { DrainObservation, DrainRequest } from './drain/types.js';
-import type { Analysis, AnalyzedChange, Driver, FileRole, FileUses, SyntaxLookup } from './drivers/driver.js';
-import { findLinkedSince } from './drivers/links.js';
-import { type CreateDriver, createDriver } from './drivers/select.js';
-import { ServiceObserver, type Subject } from './observation/observer.js';
-import { OldWorkers } from './observation/old-workers.js';
-import { recheck } from './observation/recheck.js';
-import type { ServiceState } from './observation/state.js';
-import { UnprovenBackends } from './observation/unproven-backends.js';
-import { markLogEnd } from './os/log-tail.js';
-import type { OperatingSystem, ProcessInfo } from './os/operating-system.js';
-import { pollUntil } from './os/poll.js';
-import { findConflicts, findIncompatibleSettings } from './plan/conflicts.js';
-import { staysStopped, timeOfCheck } from './plan/decide.js';
-import { type ObservedService, planChange } from './plan/plan.js';
-import { findSocketUnits, withSocketUnits } from './plan/socket-activation.js';
-import { findCredentials } from './process/copies.js';
-import type { ProcessLookup } from './process/find.js';
-import { SocketHolders } from './process/holders.js';
-import type { SocketUnit } from './process/systemd.js';
-import { isInTransition } from './process/transition.js';
-import { ifAlive } from './process/tree.js';
-import { defaultProbes, planProbes, probeBaseline, repeatProbes } from './proof/change-probes.js';
-import { ReplacedVersions } from './proof/replaced-versions.js';
-import type { ProofPoll } from './proof/strategy.js';
-import type { DownBackend, Readiness, ReadinessRequest } from './readiness.js';
-import { loadingOf, loadKey, planLoads } from './recipe/roles.js';
-import { StepRecorder } from './report/steps.js';
+import { Mutex, messageOf } from '../lib/index.ts';
+import { unlessAborted, withDeadline } from '../lib/io/index.ts';
+import { activate } from './activation/activate.ts';
+import { DeferredCheck, REFUSED } from './activation/deferred-check.ts';
+import { Interference } from './activation/interference.ts';
+import { unobservable } from './activation/result.ts';
+import type { Activation } from './activation/task.ts';
+import { UNIT_USER, WORKER_USER } from './check/context.ts';
+import { StartInspector } from './check/inspector.ts';
+import { canRestart } from './control/reload.ts';
+import { DrainObserver } from './drain/observer.ts';
+import { whyNotStopped } from './drain/stopped.ts';
+import type { Lookups } from './drain/targets.ts';
+import type { DrainObservation, DrainRequest } from './drain/types.ts';
+import type { Analysis, AnalyzedChange, Driver, FileRole, FileUses, SyntaxLookup } from './drivers/driver.ts';
+import { findLinkedSince } from './drivers/links.ts';
+import { type CreateDriver, createDriver } from './drivers/select.ts';
+import { ServiceObserver, type Subject } from './observation/observer.ts';
+import { OldWorkers } from './observation/old-workers.ts';
+import { recheck } from './observation/recheck.ts';
+import type { ServiceState } from './observation/state.ts';
+import { UnprovenBackends } from './observation/unproven-backends.ts';
+import { markLogEnd } from './os/log-tail.ts';
+import type { OperatingSystem, ProcessInfo } from './os/operating-system.ts';
+import { pollUntil } from './os/poll.ts';
+import { findConflicts, findIncompatibleSettings } from './plan/conflicts.ts';
+import { staysStopped, timeOfCheck } from './plan/decide.ts';
+import { type ObservedService, planChange } from './plan/plan.ts';
+import { findSocketUnits, withSocketUnits } from './plan/socket-activation.ts';
+import { findCredentials } from './process/copies.ts';
+import type { ProcessLookup } from './process/find.ts';
+import { SocketHolders } from './process/holders.ts';
+import type { SocketUnit } from './process/systemd.ts';
+import { isInTransition } from './process/transition.ts';
+import { ifAlive } from './process/tree.ts';
+import { defaultProbes, planProbes, probeBaseline, repeatProbes } from './proof/change-probes.ts';
+import { ReplacedVersions } from './proof/replaced-versions.ts';
+import type { ProofPoll } from './proof/strategy.ts';
+import type { DownBackend, Readiness, ReadinessRequest } from './readiness.ts';
+import { loadingOf, loadKey, planLoads } from './recipe/roles.ts';
+import { StepRecorder } from './report/steps.ts';
 import type {
   ActivationContext,
   ConfigurationInspector,
@@ -49,9 +49,9 @@ import type {
   ProcessMonitor,
   Service,
   Services,
-} from './service.js';
-import { SupervisedService } from './supervisor/service.js';
-import { SUPERVISED_COMMAND } from './supervisor/settings.js';
+} from './service.ts';
+import { SupervisedService } from './supervisor/service.ts';
+import { SUPERVISED_COMMAND } from './supervisor/settings.ts';
 import type {
   BackendCause,
   CheckContext,
@@ -69,8 +69,8 @@ import type {
   ServiceWarning,
   ShadowedFiles,
   WarningSource,
-} from './types.js';
-import { applyWithoutProc, isStoppedWithoutProc, NO_PROC } from './without-proc.js';
+} from './types.ts';
+import { applyWithoutProc, isStoppedWithoutProc, NO_PROC } from './without-proc.ts';
 
 /** Timeout for inspecting a service without changing it. */
 const INSPECT_TIMEOUT_MS = 5_000;

@@ -1,4 +1,4 @@
-import type { CommandContext, CommandSpec, Exit } from '../lib/subprocess/index.js';
+import type { CommandContext, CommandSpec, Exit } from '../lib/subprocess/index.ts';
 
 /**
  * One running service: its recipe with all settings filled in. Commands contain

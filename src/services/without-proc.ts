@@ -1,13 +1,13 @@
 // Without /proc, as on macOS, confetd sees no processes. It can reload a service, but neither verify that nor start it.
-import { sleep } from '../lib/io/index.js';
-import type { StartInspector } from './check/inspector.js';
-import { type ReloadResult, reloadByCommand } from './control/reload.js';
-import type { OperatingSystem } from './os/operating-system.js';
-import { programNames } from './process/search.js';
-import { judgeByProbe, type PlannedProbe, recordProbes, runProbes } from './proof/change-probes.js';
-import { type Load, planLoads } from './recipe/roles.js';
-import type { StepRecorder } from './report/steps.js';
-import type { ServiceChange, ServiceResult, ServiceSpec } from './types.js';
+import { sleep } from '../lib/io/index.ts';
+import type { StartInspector } from './check/inspector.ts';
+import { type ReloadResult, reloadByCommand } from './control/reload.ts';
+import type { OperatingSystem } from './os/operating-system.ts';
+import { programNames } from './process/search.ts';
+import { judgeByProbe, type PlannedProbe, recordProbes, runProbes } from './proof/change-probes.ts';
+import { type Load, planLoads } from './recipe/roles.ts';
+import type { StepRecorder } from './report/steps.ts';
+import type { ServiceChange, ServiceResult, ServiceSpec } from './types.ts';
 
 export const NO_PROC = 'this host has no /proc, so confetd sees no processes';
 

@@ -8,4 +8,4 @@
  * etcd's format.
  */
 
-export * from './member/index.js';
+export * from './member/index.ts';

@@ -1,7 +1,7 @@
 // The only grader of problems.
 
-import type { Severity } from '../proto/index.js';
-import { caveatOf, FAILURES, type Finding } from './findings.js';
+import type { Severity } from '../proto/index.ts';
+import { caveatOf, FAILURES, type Finding } from './findings.ts';
 import {
   type Cell,
   type Code,
@@ -12,7 +12,7 @@ import {
   type Question,
   type Row,
   TABLE,
-} from './table.js';
+} from './table.ts';
 
 /** The failures of files that are up to date all the same. A drain goes on in spite of them. */
 const NAMED_FAILURES: ReadonlyMap<string, Finding> = new Map([

@@ -6,9 +6,9 @@
  * file with proposed values, and unloadable.ts has the one that takes the answers of all hosts. Nothing here does I/O.
  */
 
-export { carriedGrades, fails, findingOf, gradesOf, gradesOfRow, type Strictness } from './fails.js';
-export { caveatOf, FINDINGS, type Finding } from './findings.js';
-export { findingOfProposal, findingsOfCheck } from './proposal.js';
-export { type Code, type Graded, QUESTIONS, type Question, TABLE } from './table.js';
-export { keysMeantForUnloadable } from './unloadable.js';
-export { isWarning, sortedBySeverity, verdictOf } from './verdict.js';
+export { carriedGrades, fails, findingOf, gradesOf, gradesOfRow, type Strictness } from './fails.ts';
+export { caveatOf, FINDINGS, type Finding } from './findings.ts';
+export { findingOfProposal, findingsOfCheck } from './proposal.ts';
+export { type Code, type Graded, QUESTIONS, type Question, TABLE } from './table.ts';
+export { keysMeantForUnloadable } from './unloadable.ts';
+export { isWarning, sortedBySeverity, verdictOf } from './verdict.ts';

@@ -1,7 +1,7 @@
 // Apart from `findings.ts`, because a one-shot run doesn't load the generated code.
 
-import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from '../proto/generated/render.js';
-import type { Finding } from './findings.js';
+import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from '../proto/generated/render.ts';
+import type { Finding } from './findings.ts';
 
 /** The fields of a `PreviewedFile` that decide its findings. */
 export interface ProposedFileResult {

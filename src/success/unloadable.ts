@@ -2,7 +2,7 @@
 // is probably meant for it, and the wait must not succeed without any effect. Otherwise, one typing mistake must not stop
 // other people's deployments.
 
-import type { PossibleReads } from '../proto/generated/render.js';
+import type { PossibleReads } from '../proto/generated/render.ts';
 
 /**
  * The keys for which a host's templates and resources that can't be loaded fail a wait; undefined if they don't. `unread`

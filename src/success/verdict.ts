@@ -1,9 +1,9 @@
 // Reads the response to a wait, which the daemon has summed up in `render/status/sum-up.ts`.
 
-import { ConfetdError } from '../lib/index.js';
-import { type Problem, type RenderWaitResponse, Status_State } from '../proto/generated/render.js';
-import { STATES, stateName } from '../proto/index.js';
-import { FINDINGS } from './findings.js';
+import { ConfetdError } from '../lib/index.ts';
+import { type Problem, type RenderWaitResponse, Status_State } from '../proto/generated/render.ts';
+import { STATES, stateName } from '../proto/index.ts';
+import { FINDINGS } from './findings.ts';
 
 /**
  * A finding that only a newer version knows counts as a failure.

@@ -1,11 +1,11 @@
-import { ConfetdError } from '../lib/index.js';
-import { printableLine, truncatedList } from '../lib/text/index.js';
-import type { FunctionContext } from './function.js';
-import { withoutFinalBreak } from './line-breaks.js';
-import { type Phrase, phrase, plain } from './phrase.js';
-import { quotedKey } from './skipped-keys.js';
-import type { KeyView } from './types.js';
-import { KvPair, type Value } from './values.js';
+import { ConfetdError } from '../lib/index.ts';
+import { printableLine, truncatedList } from '../lib/text/index.ts';
+import type { FunctionContext } from './function.ts';
+import { withoutFinalBreak } from './line-breaks.ts';
+import { type Phrase, phrase, plain } from './phrase.ts';
+import { quotedKey } from './skipped-keys.ts';
+import type { KeyView } from './types.ts';
+import { KvPair, type Value } from './values.ts';
 
 /** Maximum number of keys that an error names. */
 const MAX_NAMED_KEYS = 3;

@@ -1,10 +1,10 @@
 import { getSystemErrorMap } from 'node:util';
-import { messageOf, systemCode } from '../lib/index.js';
-import type { LookupTracker } from './lookups.js';
-import { type Phrase, phrase, plain } from './phrase.js';
-import type { SkippedKeys } from './skipped-keys.js';
-import type { KeyView } from './types.js';
-import type { Value, ValueMap } from './values.js';
+import { messageOf, systemCode } from '../lib/index.ts';
+import type { LookupTracker } from './lookups.ts';
+import { type Phrase, phrase, plain } from './phrase.ts';
+import type { SkippedKeys } from './skipped-keys.ts';
+import type { KeyView } from './types.ts';
+import type { Value, ValueMap } from './values.ts';
 
 /** What a render provides to the functions that it calls. */
 export interface FunctionContext {

@@ -3,9 +3,9 @@
  * other rules, it hides that only one of its two queries was answered, and it blocks a thread during an outage.
  */
 import { isIPv4, isIPv6 } from 'node:net';
-import { canonicalHost } from '../lib/index.js';
-import type { AddressLookup } from './lookups.js';
-import type { SrvRecord } from './values.js';
+import { canonicalHost } from '../lib/index.ts';
+import type { AddressLookup } from './lookups.ts';
+import type { SrvRecord } from './values.ts';
 
 /** What the rules need of a host. A query resolves with no records if there are none, and rejects without an answer. */
 export interface NameSources {

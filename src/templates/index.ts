@@ -12,15 +12,15 @@
  * Start with types.ts and template-engine.ts, then read function.ts and the engine.ts of either language. Each engine is loaded on first use.
  */
 
-export { allNodes, type CommandNode, type Statements } from './engines/gotemplate/parse/nodes.js';
-export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
-export { goPosition } from './engines/gotemplate/parse/token-stream.js';
-export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
-export { bracesInKey, canMatch, keyArgument, mistakeInPath } from './functions/key-arguments.js';
-export { pathBase } from './functions/paths.js';
-export type { Helpers, HelperTexts } from './helpers/helpers.js';
-export { KeyCopies } from './key-copies.js';
-export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.js';
+export { allNodes, type CommandNode, type Statements } from './engines/gotemplate/parse/nodes.ts';
+export { parseGoTemplate } from './engines/gotemplate/parse/parser.ts';
+export { goPosition } from './engines/gotemplate/parse/token-stream.ts';
+export { Handlebars, parseHandlebars } from './engines/handlebars/parse.ts';
+export { bracesInKey, canMatch, keyArgument, mistakeInPath } from './functions/key-arguments.ts';
+export { pathBase } from './functions/paths.ts';
+export type { Helpers, HelperTexts } from './helpers/helpers.ts';
+export { KeyCopies } from './key-copies.ts';
+export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.ts';
 export {
   asksDns,
   describeUnanswered,
@@ -32,13 +32,13 @@ export {
   type Resolver,
   serviceName,
   type Unanswered,
-} from './lookups.js';
-export { CurrentTemplate, Quarantine, type QuarantineData, type TemplateRun } from './quarantine.js';
-export { fetchLookup, renderWithLookups } from './render-with-lookups.js';
-export { nodeResolver } from './resolver.js';
-export { describeSkipped } from './skipped-keys.js';
-export type { TagNames } from './tag-names.js';
-export type { CompileOptions, TemplateEngine } from './template-engine.js';
+} from './lookups.ts';
+export { CurrentTemplate, Quarantine, type QuarantineData, type TemplateRun } from './quarantine.ts';
+export { fetchLookup, renderWithLookups } from './render-with-lookups.ts';
+export { nodeResolver } from './resolver.ts';
+export { describeSkipped } from './skipped-keys.ts';
+export type { TagNames } from './tag-names.ts';
+export type { CompileOptions, TemplateEngine } from './template-engine.ts';
 export type {
   Dependencies,
   KeyArgument,
@@ -55,5 +55,5 @@ export type {
   Template,
   TemplateDisk,
   Validation,
-} from './types.js';
-export { looksLikeVariable } from './variable-names.js';
+} from './types.ts';
+export { looksLikeVariable } from './variable-names.ts';

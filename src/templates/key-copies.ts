@@ -1,7 +1,7 @@
 // A function such as `merge` needs a directory's keys as a map. Making that copy uses no key: only what the template does
 // with the map does. So a map remembers its directories, and the engines report each use that names no field.
 
-import { isList, type Value } from './values.js';
+import { isList, type Value } from './values.ts';
 
 /** What one render has done with its copies. Directories have neither the prefix nor a trailing slash. */
 export class KeyCopies {

@@ -1,4 +1,4 @@
-import { compareBytes } from '../lib/text/index.js';
+import { compareBytes } from '../lib/text/index.ts';
 
 /** A part of a key that is a whole number, as the names of a list's items are. */
 const NUMBER = /(?<=^|\/)(?:0|[1-9]\d{0,14})(?=\/|$)/g;

@@ -1,5 +1,5 @@
-import { withoutByteOrderMark } from '../lib/text/index.js';
-import { isList, isMap, KvPair, newMap, type Value } from './values.js';
+import { withoutByteOrderMark } from '../lib/text/index.ts';
+import { isList, isMap, KvPair, newMap, type Value } from './values.ts';
 
 /**
  * Removes what `echo` or an editor adds to a text: a byte order mark, and after a single line, LF, CRLF or the CR that a

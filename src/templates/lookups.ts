@@ -1,6 +1,6 @@
-import { printableLine } from '../lib/text/index.js';
-import type { Phrase } from './phrase.js';
-import type { SrvRecord } from './values.js';
+import { printableLine } from '../lib/text/index.ts';
+import type { Phrase } from './phrase.ts';
+import type { SrvRecord } from './values.ts';
 
 /**
  * Data from outside the store. Rendering is synchronous: a render that lacks a result throws {@link MissingLookups} and

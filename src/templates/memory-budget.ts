@@ -1,4 +1,4 @@
-import type { Memory } from '../lib/io/index.js';
+import type { Memory } from '../lib/io/index.ts';
 
 const MIB = 1024 * 1024;
 const MIN_BUDGET = 256 * MIB;

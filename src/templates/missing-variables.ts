@@ -1,7 +1,7 @@
-import { ConfetdError } from '../lib/index.js';
-import { truncatedList } from '../lib/text/index.js';
-import { FunctionError } from './function.js';
-import type { Phrase } from './phrase.js';
+import { ConfetdError } from '../lib/index.ts';
+import { truncatedList } from '../lib/text/index.ts';
+import { FunctionError } from './function.ts';
+import type { Phrase } from './phrase.ts';
 
 const MAX_SKIPPED_ERRORS = 1000;
 const MAX_NAMED_VARIABLES = 50;

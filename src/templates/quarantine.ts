@@ -1,7 +1,7 @@
-import { ConfetdError } from '../lib/index.js';
-import { shellQuote } from '../lib/text/index.js';
-import type { TemplateEngine } from './template-engine.js';
-import type { Template } from './types.js';
+import { ConfetdError } from '../lib/index.ts';
+import { shellQuote } from '../lib/text/index.ts';
+import type { TemplateEngine } from './template-engine.ts';
+import type { Template } from './types.ts';
 
 /** The state that the main thread passes to a new renderer thread. */
 export interface QuarantineData {

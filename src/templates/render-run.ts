@@ -1,19 +1,19 @@
-import { ConfetdError } from '../lib/index.js';
-import type { FileSyntax } from '../lib/syntax/index.js';
-import { byteLength, truncatedList } from '../lib/text/index.js';
-import { isStoredPair, possibleCauses, withKeys } from './error-keys.js';
-import { type FunctionContext, FunctionError } from './function.js';
-import { useWhole } from './key-copies.js';
-import { describeUnanswered, LookupTracker } from './lookups.js';
-import { MemoryBudget } from './memory-budget.js';
-import { MissingVariables, missingVariableOf } from './missing-variables.js';
-import { type Phrase, plain } from './phrase.js';
-import { describeSkipped, SkippedKeys } from './skipped-keys.js';
-import { checkValues, describeRefusal } from './syntax/check.js';
-import { GRAMMARS } from './syntax/grammars.js';
-import { Marks, type Origin } from './syntax/marks.js';
-import type { KeyView, RenderContext, RenderResult } from './types.js';
-import { isList, type KvPair, realValue, Traced, type Value } from './values.js';
+import { ConfetdError } from '../lib/index.ts';
+import type { FileSyntax } from '../lib/syntax/index.ts';
+import { byteLength, truncatedList } from '../lib/text/index.ts';
+import { isStoredPair, possibleCauses, withKeys } from './error-keys.ts';
+import { type FunctionContext, FunctionError } from './function.ts';
+import { useWhole } from './key-copies.ts';
+import { describeUnanswered, LookupTracker } from './lookups.ts';
+import { MemoryBudget } from './memory-budget.ts';
+import { MissingVariables, missingVariableOf } from './missing-variables.ts';
+import { type Phrase, plain } from './phrase.ts';
+import { describeSkipped, SkippedKeys } from './skipped-keys.ts';
+import { checkValues, describeRefusal } from './syntax/check.ts';
+import { GRAMMARS } from './syntax/grammars.ts';
+import { Marks, type Origin } from './syntax/marks.ts';
+import type { KeyView, RenderContext, RenderResult } from './types.ts';
+import { isList, type KvPair, realValue, Traced, type Value } from './values.ts';
 
 /** Number of steps between two checks of the deadline and the memory. */
 const TICKS_PER_CHECK = 64;

@@ -1,6 +1,6 @@
-import { ConfetdError } from '../lib/index.js';
-import { type Clock, unlessAborted, withDeadline } from '../lib/io/index.js';
-import { FunctionError, phraseOf } from './function.js';
+import { ConfetdError } from '../lib/index.ts';
+import { type Clock, unlessAborted, withDeadline } from '../lib/io/index.ts';
+import { FunctionError, phraseOf } from './function.ts';
 import {
   describeLookup,
   type LastAnswers,
@@ -9,9 +9,9 @@ import {
   type LookupOutcome,
   MissingLookups,
   type Resolver,
-} from './lookups.js';
-import { phrase, plain } from './phrase.js';
-import type { RenderContext, RenderResult, Template } from './types.js';
+} from './lookups.ts';
+import { phrase, plain } from './phrase.ts';
+import type { RenderContext, RenderResult, Template } from './types.ts';
 
 export interface LookupOptions {
   /** Timeout for each lookup. */

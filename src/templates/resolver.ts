@@ -2,14 +2,14 @@ import { Resolver as DnsClient } from 'node:dns/promises';
 import { closeSync, constants, readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import pLimit from 'p-limit';
-import { openFile, readToEnd, withEntry } from '../lib/fs/index.js';
-import { ConfetdError, systemCode } from '../lib/index.js';
-import { byteText } from '../lib/text/index.js';
-import { FunctionError } from './function.js';
-import { findAddresses, findServices, type NameSources } from './host-names.js';
-import { type Lookup, type LookupResult, type Resolver, serviceName } from './lookups.js';
-import { plain } from './phrase.js';
-import type { SrvRecord } from './values.js';
+import { openFile, readToEnd, withEntry } from '../lib/fs/index.ts';
+import { ConfetdError, systemCode } from '../lib/index.ts';
+import { byteText } from '../lib/text/index.ts';
+import { FunctionError } from './function.ts';
+import { findAddresses, findServices, type NameSources } from './host-names.ts';
+import { type Lookup, type LookupResult, type Resolver, serviceName } from './lookups.ts';
+import { plain } from './phrase.ts';
+import type { SrvRecord } from './values.ts';
 
 /** Maximum size of a file that a template reads. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024;

@@ -1,5 +1,5 @@
-import { compareBytes, goQuote, truncated } from '../lib/text/index.js';
-import type { KeyView, SkippedKey } from './types.js';
+import { compareBytes, goQuote, truncated } from '../lib/text/index.ts';
+import type { KeyView, SkippedKey } from './types.ts';
 
 /** Maximum number of keys that one warning names. */
 const MAX_LISTED_KEYS = 5;

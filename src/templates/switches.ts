@@ -1,5 +1,5 @@
-import { withoutFinalBreak } from './line-breaks.js';
-import { isTruthy, type Value } from './values.js';
+import { withoutFinalBreak } from './line-breaks.ts';
+import { isTruthy, type Value } from './values.ts';
 
 export const SWITCH_WORDS = 'true or false, on or off, yes or no, or 1 or 0';
 

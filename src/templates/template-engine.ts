@@ -1,5 +1,5 @@
-import type { TemplateFunction } from './function.js';
-import type { Delimiters, Template } from './types.js';
+import type { TemplateFunction } from './function.ts';
+import type { Delimiters, Template } from './types.ts';
 
 export interface CompileOptions {
   /** In a partial, fields can't be checked, because only the including files know its data. */

@@ -1,10 +1,10 @@
-import type { Pair } from '../backends/index.js';
-import type { ConfetdError, ErrorPosition } from '../lib/index.js';
-import type { Memory, ReadOnlyDisk } from '../lib/io/index.js';
-import type { FileSyntax } from '../lib/syntax/index.js';
-import type { KeyCopies } from './key-copies.js';
-import type { Lookup, LookupCache } from './lookups.js';
-import type { TagNames } from './tag-names.js';
+import type { Pair } from '../backends/index.ts';
+import type { ConfetdError, ErrorPosition } from '../lib/index.ts';
+import type { Memory, ReadOnlyDisk } from '../lib/io/index.ts';
+import type { FileSyntax } from '../lib/syntax/index.ts';
+import type { KeyCopies } from './key-copies.ts';
+import type { Lookup, LookupCache } from './lookups.ts';
+import type { TagNames } from './tag-names.ts';
 
 /** What the first argument of a function that reads the store names. */
 export type KeyArgument = 'key' | 'glob' | 'directory';

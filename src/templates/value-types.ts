@@ -1,13 +1,13 @@
 import { isIPv4, isIPv6 } from 'node:net';
-import { messageOf } from '../lib/index.js';
-import { closestMatch, printableLine, truncated } from '../lib/text/index.js';
-import { unmarshalJson } from './encoding/json.js';
-import { FunctionError } from './function.js';
-import { scalarText } from './functions/conversions.js';
-import { compilePattern } from './functions/regex.js';
-import { phrase, plain } from './phrase.js';
-import { parseSwitch, SWITCH_WORDS } from './switches.js';
-import { Float64, isAbsent, isList, isMap, type Value, type ValueMap } from './values.js';
+import { messageOf } from '../lib/index.ts';
+import { closestMatch, printableLine, truncated } from '../lib/text/index.ts';
+import { unmarshalJson } from './encoding/json.ts';
+import { FunctionError } from './function.ts';
+import { scalarText } from './functions/conversions.ts';
+import { compilePattern } from './functions/regex.ts';
+import { phrase, plain } from './phrase.ts';
+import { parseSwitch, SWITCH_WORDS } from './switches.ts';
+import { Float64, isAbsent, isList, isMap, type Value, type ValueMap } from './values.ts';
 
 /**
  * Returns why a value is invalid, such as `its value must be …`; undefined if it is valid. Never quotes the value. White

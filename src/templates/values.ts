@@ -1,4 +1,4 @@
-import { truncated } from '../lib/text/index.js';
+import { truncated } from '../lib/text/index.ts';
 
 /**
  * The values in templates, shared by both engines. Go's int is an {@link Int} and its float64 a {@link Float64}, so

@@ -1,9 +1,9 @@
 // Finds out which of the serving host's files a change has altered. The `keys` of a resource only say what its
 // template may read, so the host has to render the files before and after the change.
 
-import type { ByteString } from '../lib/index.js';
-import { toNumber } from './api/gateway.js';
-import { fetchPreview } from './api/render.js';
+import type { ByteString } from '../lib/index.ts';
+import { toNumber } from './api/gateway.ts';
+import { fetchPreview } from './api/render.ts';
 
 const MAX_CACHED = 200;
 

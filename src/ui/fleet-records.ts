@@ -11,10 +11,10 @@ import {
   ROLLOUTS_PREFIX,
   type RolloutList,
   SharedRecords,
-} from '../fleet/index.js';
-import { type ByteString, type KeyRange, prefixEnd } from '../lib/index.js';
-import { decodeUtf8, encodeUtf8 } from './api/bytes.js';
-import { type KeyValue, rangeRequest, readRanges, txn } from './api/kv.js';
+} from '../fleet/index.ts';
+import { type ByteString, type KeyRange, prefixEnd } from '../lib/index.ts';
+import { decodeUtf8, encodeUtf8 } from './api/bytes.ts';
+import { type KeyValue, rangeRequest, readRanges, txn } from './api/kv.ts';
 
 /** What the page knows of the keys below `/_confetd/`. */
 export interface Fleet {

@@ -10,12 +10,12 @@
  * This file is the entry point of the browser's bundle (build.mjs). No other module imports src/ui.
  */
 
-import { takePageToken } from './api/page-token.js';
-import { maintainConnection, reconnect } from './live.js';
-import { mountPage } from './page.js';
-import { guardPendingEdits } from './pending-edits.js';
-import { onHashChange } from './route.js';
-import { trackUser } from './sign-out.js';
+import { takePageToken } from './api/page-token.ts';
+import { maintainConnection, reconnect } from './live.ts';
+import { mountPage } from './page.tsx';
+import { guardPendingEdits } from './pending-edits.ts';
+import { onHashChange } from './route.ts';
+import { trackUser } from './sign-out.ts';
 
 takePageToken();
 void maintainConnection();

@@ -1,7 +1,7 @@
-import { ALL_KEYS, type ByteString, type KeyRange, prefixEnd, RESERVED_DIRECTORY } from '../lib/index.js';
-import { textMatcher } from './api/bytes.js';
-import { type KeyValue, readRange, readRanges } from './api/kv.js';
-import { isMasked } from './masking.js';
+import { ALL_KEYS, type ByteString, type KeyRange, prefixEnd, RESERVED_DIRECTORY } from '../lib/index.ts';
+import { textMatcher } from './api/bytes.ts';
+import { type KeyValue, readRange, readRanges } from './api/kv.ts';
+import { isMasked } from './masking.ts';
 
 /** A key, or a directory: all keys that share a prefix up to the next slash. */
 export interface TreeEntry {

@@ -1,19 +1,19 @@
 import { batch, effect } from '@preact/signals';
-import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '../lib/index.js';
-import type { ClusterViewResponse } from '../proto/generated/cluster_view.js';
-import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
-import type { RenderStatusResponse } from '../proto/generated/render.js';
-import type { ClusterView } from '../proto/index.js';
-import type { Access } from './api/access.js';
-import { decode } from './api/decode.js';
-import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
-import { fetchRenderStatus, withOwnStates } from './api/render.js';
-import { fetchSession } from './api/session.js';
-import { type KeyEvent, watch } from './api/watch.js';
-import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.js';
-import { isChanging } from './model/host.js';
-import { RecentChanges } from './recent-changes.js';
-import { route } from './route.js';
+import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '../lib/index.ts';
+import type { ClusterViewResponse } from '../proto/generated/cluster_view.ts';
+import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.ts';
+import type { RenderStatusResponse } from '../proto/generated/render.ts';
+import type { ClusterView } from '../proto/index.ts';
+import type { Access } from './api/access.ts';
+import { decode } from './api/decode.ts';
+import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.ts';
+import { fetchRenderStatus, withOwnStates } from './api/render.ts';
+import { fetchSession } from './api/session.ts';
+import { type KeyEvent, watch } from './api/watch.ts';
+import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.ts';
+import { isChanging } from './model/host.ts';
+import { RecentChanges } from './recent-changes.ts';
+import { route } from './route.ts';
 import {
   changes,
   cluster,
@@ -26,7 +26,7 @@ import {
   memberProblems,
   now,
   session,
-} from './state.js';
+} from './state.ts';
 
 /** Minimum time between two fetches of data that the watch doesn't deliver, such as the authors of changes. */
 const MIN_REFRESH_INTERVAL_MS = 1_000;

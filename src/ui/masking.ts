@@ -1,10 +1,10 @@
 import { computed, signal } from '@preact/signals';
-import { cleanKey, containsSubtree, inSubtrees } from '../backends/index.js';
-import { sensitiveSubtrees } from '../fleet/index.js';
-import { type ByteString, isInRange, RESERVED } from '../lib/index.js';
-import { hasPrivateKey, isSecretName } from '../lib/text/index.js';
-import { decodeUtf8 } from './api/bytes.js';
-import { cluster, fleet, localStatus, session } from './state.js';
+import { cleanKey, containsSubtree, inSubtrees } from '../backends/index.ts';
+import { sensitiveSubtrees } from '../fleet/index.ts';
+import { type ByteString, isInRange, RESERVED } from '../lib/index.ts';
+import { hasPrivateKey, isSecretName } from '../lib/text/index.ts';
+import { decodeUtf8 } from './api/bytes.ts';
+import { cluster, fleet, localStatus, session } from './state.ts';
 
 /** The key paths that any host's sensitive files or hooks (those that may contain secrets) may read. */
 const sensitive = computed((): readonly string[] => {

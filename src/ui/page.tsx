@@ -1,20 +1,20 @@
 import { computed, effect } from '@preact/signals';
 import { render } from 'preact';
-import { route } from './route.js';
-import { isSigningOut } from './sign-out.js';
-import { cluster, connection, heading, hosts, session } from './state.js';
-import { ClusterPage } from './views/cluster/cluster.js';
-import { ErrorBoundary } from './views/error-boundary.js';
-import { Header, StatusLine } from './views/header.js';
-import { Answers } from './views/hosts/answers.js';
-import { FilePage } from './views/hosts/file.js';
-import { HostPage } from './views/hosts/host.js';
-import { OverviewPage } from './views/hosts/overview.js';
-import { KeysPage } from './views/keys/keys.js';
-import { MessageNotice } from './views/keys/message.js';
-import { PendingTransaction } from './views/keys/transaction.js';
-import { UndoDialog } from './views/keys/undo.js';
-import { AccessDenied, SignedOut, SignIn } from './views/sign-in.js';
+import { route } from './route.ts';
+import { isSigningOut } from './sign-out.ts';
+import { cluster, connection, heading, hosts, session } from './state.ts';
+import { ClusterPage } from './views/cluster/cluster.tsx';
+import { ErrorBoundary } from './views/error-boundary.tsx';
+import { Header, StatusLine } from './views/header.tsx';
+import { Answers } from './views/hosts/answers.tsx';
+import { FilePage } from './views/hosts/file.tsx';
+import { HostPage } from './views/hosts/host.tsx';
+import { OverviewPage } from './views/hosts/overview.tsx';
+import { KeysPage } from './views/keys/keys.tsx';
+import { MessageNotice } from './views/keys/message.tsx';
+import { PendingTransaction } from './views/keys/transaction.tsx';
+import { UndoDialog } from './views/keys/undo.tsx';
+import { AccessDenied, SignedOut, SignIn } from './views/sign-in.tsx';
 
 const needsSignIn = computed(() => session.value?.isAuthEnabled === true && session.value.user === undefined);
 

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
-import type { ByteString } from '../lib/index.js';
-import type { KeyValue, KeyWrite } from './api/kv.js';
-import { hasTypedText } from './typed-text.js';
+import type { ByteString } from '../lib/index.ts';
+import type { KeyValue, KeyWrite } from './api/kv.ts';
+import { hasTypedText } from './typed-text.tsx';
 
 export interface Edit extends KeyWrite {
   readonly base: KeyValue | undefined;

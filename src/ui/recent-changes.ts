@@ -1,6 +1,6 @@
-import { type ByteString, type KeyRange, withoutReserved } from '../lib/index.js';
-import { fetchHistory, type HistoryChange } from './api/history.js';
-import { commonDirectory, groupByRevision, MAX_TXN_KEYS } from './model/transactions.js';
+import { type ByteString, type KeyRange, withoutReserved } from '../lib/index.ts';
+import { fetchHistory, type HistoryChange } from './api/history.ts';
+import { commonDirectory, groupByRevision, MAX_TXN_KEYS } from './model/transactions.ts';
 
 /** Number of recent revisions to keep, and of older ones to load at once. */
 const PAGE_SIZE = 30;

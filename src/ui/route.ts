@@ -1,7 +1,7 @@
 import { computed, signal } from '@preact/signals';
-import type { ByteString } from '../lib/index.js';
-import { decodeUtf8, encodeUtf8, percentDecode, percentEncode } from './api/bytes.js';
-import { mayDiscard } from './typed-text.js';
+import type { ByteString } from '../lib/index.ts';
+import { decodeUtf8, encodeUtf8, percentDecode, percentEncode } from './api/bytes.ts';
+import { mayDiscard } from './typed-text.tsx';
 
 /** The view that the URL's fragment selects. */
 export type Route =

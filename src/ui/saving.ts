@@ -1,10 +1,10 @@
 // Writes the user's edits, and finds out what has become of a write that got no response.
 
 import { signal } from '@preact/signals';
-import { GRPC_CODE, RpcError } from './api/gateway.js';
-import { compareAndSwap, type KeyValue, type KeyWrite, readVersions } from './api/kv.js';
-import { fetchChangesSince } from './recent-changes.js';
-import { cluster } from './state.js';
+import { GRPC_CODE, RpcError } from './api/gateway.ts';
+import { compareAndSwap, type KeyValue, type KeyWrite, readVersions } from './api/kv.ts';
+import { fetchChangesSince } from './recent-changes.ts';
+import { cluster } from './state.ts';
 
 export type Outcome =
   /** `isMessageKept` is undefined if the keys have the new values, but no response says which write has set them. */

@@ -1,10 +1,10 @@
 // Any module may hold what a user has seen, so the next user always gets a newly loaded page.
 
 import { effect, signal } from '@preact/signals';
-import { endToken, forgetToken } from './api/session.js';
-import { reconnect } from './live.js';
-import { pendingEdits } from './pending-edits.js';
-import { session } from './state.js';
+import { endToken, forgetToken } from './api/session.ts';
+import { reconnect } from './live.ts';
+import { pendingEdits } from './pending-edits.ts';
+import { session } from './state.ts';
 
 const RETRY_MS = 1_000;
 

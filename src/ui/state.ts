@@ -1,15 +1,15 @@
 import { computed, signal } from '@preact/signals';
-import { describeDownMembers, joinHosts, withPresence } from '../fleet/index.js';
-import type { Problem, RenderStatusResponse } from '../proto/generated/render.js';
-import { type ClusterView, describeLostMajority, downMembers } from '../proto/index.js';
-import { serverTime } from './api/gateway.js';
-import type { HistoryChange } from './api/history.js';
-import type { Session } from './api/session.js';
-import { type Fleet, NO_FLEET } from './fleet-records.js';
-import { headline } from './model/headline.js';
-import { toHostView } from './model/host.js';
-import { findingsOf } from './model/problems.js';
-import { capitalize } from './model/text.js';
+import { describeDownMembers, joinHosts, withPresence } from '../fleet/index.ts';
+import type { Problem, RenderStatusResponse } from '../proto/generated/render.ts';
+import { type ClusterView, describeLostMajority, downMembers } from '../proto/index.ts';
+import { serverTime } from './api/gateway.ts';
+import type { HistoryChange } from './api/history.ts';
+import type { Session } from './api/session.ts';
+import { type Fleet, NO_FLEET } from './fleet-records.ts';
+import { headline } from './model/headline.ts';
+import { toHostView } from './model/host.ts';
+import { findingsOf } from './model/problems.ts';
+import { capitalize } from './model/text.ts';
 
 export interface MemberSummary {
   /** In hexadecimal, as confetctl prints it. */

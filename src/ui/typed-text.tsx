@@ -2,7 +2,7 @@
 
 import { type Signal, signal } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
-import { session } from './state.js';
+import { session } from './state.ts';
 
 /** Marks its place in the page as having typed text, for as long as it is rendered. */
 export function TypedText() {

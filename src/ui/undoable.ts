@@ -1,14 +1,14 @@
 // Reads from the history what an undo or a rollback would write.
 
-import { type ByteString, prefixEnd } from '../lib/index.js';
-import { displayLine } from './api/bytes.js';
-import { GRPC_CODE, RpcError } from './api/gateway.js';
-import type { HistoryChange } from './api/history.js';
-import { type KeyValue, readVersions } from './api/kv.js';
-import { findEndedLeases } from './api/leases.js';
-import { MAX_TXN_KEYS, netChanges } from './model/transactions.js';
-import { fetchChangesSince, fetchTransaction } from './recent-changes.js';
-import { session } from './state.js';
+import { type ByteString, prefixEnd } from '../lib/index.ts';
+import { displayLine } from './api/bytes.ts';
+import { GRPC_CODE, RpcError } from './api/gateway.ts';
+import type { HistoryChange } from './api/history.ts';
+import { type KeyValue, readVersions } from './api/kv.ts';
+import { findEndedLeases } from './api/leases.ts';
+import { MAX_TXN_KEYS, netChanges } from './model/transactions.ts';
+import { fetchChangesSince, fetchTransaction } from './recent-changes.ts';
+import { session } from './state.ts';
 
 /** A change to take back. Its `previous` is the value to restore. */
 export interface Restoration extends HistoryChange {

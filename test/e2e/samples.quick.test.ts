@@ -1,11 +1,11 @@
 import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../support/child.js';
-import { Daemon, eventually, runConfetctl, scratch, waitForFile } from '../support/daemon.js';
-import { BAD_VALUE } from '../support/messages.js';
-import { peer } from '../support/peers.js';
-import { ANY, reasonPattern } from '../support/reasons.js';
+import { run } from '../support/child.ts';
+import { Daemon, eventually, runConfetctl, scratch, waitForFile } from '../support/daemon.ts';
+import { BAD_VALUE } from '../support/messages.ts';
+import { peer } from '../support/peers.ts';
+import { ANY, reasonPattern } from '../support/reasons.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const SAMPLES = ['conf.d/changes.toml', 'conf.d/haproxy.toml', 'conf.d/nginx.toml', 'templates'];

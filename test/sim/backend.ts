@@ -1,5 +1,5 @@
-import { ConfetdError, systemCode } from '../../src/lib/errors.js';
-import type { Disk, DiskFile } from '../../src/lib/io/disk.js';
+import { ConfetdError, systemCode } from '../../src/lib/errors.ts';
+import type { Disk, DiskFile } from '../../src/lib/io/disk.ts';
 import {
   type Backend,
   type BackendCopy,
@@ -10,8 +10,8 @@ import {
   stateClosedError,
   type TableName,
   type Write,
-} from '../../src/store/mvcc/backend/backend.js';
-import { MemoryBackend } from '../support/memory-backend.js';
+} from '../../src/store/mvcc/backend/backend.ts';
+import { MemoryBackend } from '../support/memory-backend.ts';
 
 /** A database's file is one sector: the database's ID, and the number of batches written to it. */
 const ID_DIGITS = 16;

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../src/lib/io/clock.js';
-import type { Thenable } from '../../src/lib/thenable.js';
+import type { Clock, Timer } from '../../src/lib/io/clock.ts';
+import type { Thenable } from '../../src/lib/thenable.ts';
 
 interface Task {
   readonly atMs: number;

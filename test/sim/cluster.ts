@@ -1,6 +1,6 @@
-import type { Member as MemberRow } from '../../src/proto/generated/etcd_rpc.js';
-import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.js';
-import { type Machine, type Role, urlOf } from './machine.js';
+import type { Member as MemberRow } from '../../src/proto/generated/etcd_rpc.ts';
+import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.ts';
+import { type Machine, type Role, urlOf } from './machine.ts';
 
 const TOKEN = 'sim';
 

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Disk, type DiskFile, readFile } from '../../src/lib/io/disk.js';
-import { Prng } from '../../src/store/raft/prng.js';
-import { VirtualClock } from './clock.js';
-import { SimDisk } from './disk.js';
+import { type Disk, type DiskFile, readFile } from '../../src/lib/io/disk.ts';
+import { Prng } from '../../src/store/raft/prng.ts';
+import { VirtualClock } from './clock.ts';
+import { SimDisk } from './disk.ts';
 
 const SECTOR = 512;
 

@@ -1,8 +1,8 @@
-import { assert } from '../../src/lib/assert.js';
-import { type Clock, sleep } from '../../src/lib/io/clock.js';
-import type { Disk, DiskFile, OpenMode } from '../../src/lib/io/disk.js';
-import type { Prng } from '../../src/store/raft/prng.js';
-import { type Change, DirectoryNode, FileNode, type Node } from './inode.js';
+import { assert } from '../../src/lib/assert.ts';
+import { type Clock, sleep } from '../../src/lib/io/clock.ts';
+import type { Disk, DiskFile, OpenMode } from '../../src/lib/io/disk.ts';
+import type { Prng } from '../../src/store/raft/prng.ts';
+import { type Change, DirectoryNode, FileNode, type Node } from './inode.ts';
 
 const STREAM_BYTES = 4096;
 

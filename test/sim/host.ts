@@ -1,20 +1,20 @@
-import type { ConfetdError } from '../../src/lib/errors.js';
-import { silentLog } from '../../src/lib/io/log.js';
-import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.js';
-import type { Member } from '../../src/store/member/member.js';
-import type { MemberOptions } from '../../src/store/member/options.js';
-import { startMember } from '../../src/store/member/start.js';
-import { Prng } from '../../src/store/raft/prng.js';
-import { quickAuthProviders } from '../support/auth-providers.js';
-import type { MemoryBackend } from '../support/memory-backend.js';
-import { type SimBackend, SimBackends } from './backend.js';
-import type { VirtualClock } from './clock.js';
-import { SimDisk } from './disk.js';
-import './long-entries.js';
-import { Endpoint } from './network/endpoint.js';
-import { SimNetwork } from './network/network.js';
-import { ProcessClock } from './process-clock.js';
-import { Trace } from './trace.js';
+import type { ConfetdError } from '../../src/lib/errors.ts';
+import { silentLog } from '../../src/lib/io/log.ts';
+import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.ts';
+import type { Member } from '../../src/store/member/member.ts';
+import type { MemberOptions } from '../../src/store/member/options.ts';
+import { startMember } from '../../src/store/member/start.ts';
+import { Prng } from '../../src/store/raft/prng.ts';
+import { quickAuthProviders } from '../support/auth-providers.ts';
+import type { MemoryBackend } from '../support/memory-backend.ts';
+import { type SimBackend, SimBackends } from './backend.ts';
+import type { VirtualClock } from './clock.ts';
+import { SimDisk } from './disk.ts';
+import './long-entries.ts';
+import { Endpoint } from './network/endpoint.ts';
+import { SimNetwork } from './network/network.ts';
+import { ProcessClock } from './process-clock.ts';
+import { Trace } from './trace.ts';
 
 const PEER_URL = 'http://localhost:2380';
 

@@ -1,4 +1,4 @@
-import type { Prng } from '../../src/store/raft/prng.js';
+import type { Prng } from '../../src/store/raft/prng.ts';
 
 /** Number of bytes that a disk writes atomically. */
 const SECTOR = 512;

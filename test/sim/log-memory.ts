@@ -1,5 +1,5 @@
-import { MemoryStorage } from '../../src/store/raft/memory-storage.js';
-import { wrap } from './wrap.js';
+import { MemoryStorage } from '../../src/store/raft/memory-storage.ts';
+import { wrap } from './wrap.ts';
 
 let maxBytes = Number.POSITIVE_INFINITY;
 

@@ -1,6 +1,6 @@
-import { Tables } from '../../src/store/mvcc/tables.js';
-import { ProcessClock } from './process-clock.js';
-import { wrap } from './wrap.js';
+import { Tables } from '../../src/store/mvcc/tables.ts';
+import { ProcessClock } from './process-clock.ts';
+import { wrap } from './wrap.ts';
 
 /** Duration of an iteration of the event loop while a long entry is applied. */
 const YIELD_MS = 0.5;

@@ -1,10 +1,10 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { PLANTED_BUGS } from './planted/all.js';
-import { findPlantedBugs, runMany } from './pool.js';
-import { describeDetection, describeViolation, Summary } from './report.js';
-import type { Result } from './result.js';
-import { runSeed } from './run.js';
+import { PLANTED_BUGS } from './planted/all.ts';
+import { findPlantedBugs, runMany } from './pool.ts';
+import { describeDetection, describeViolation, Summary } from './report.ts';
+import type { Result } from './result.ts';
+import { runSeed } from './run.ts';
 
 const USAGE = `usage: npm run sim -- [--seed N | --seeds COUNT [--from N]] [--profile NAME] [--workers N] [--trace] [--hashes]
   --seed N      replay one seed; with --trace every event is printed, one line each

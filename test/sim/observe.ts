@@ -1,11 +1,11 @@
-import type { ConfState, Entry, SnapshotMetadata } from '../../src/proto/generated/raft.js';
-import { Store } from '../../src/store/mvcc/store.js';
-import { Tables } from '../../src/store/mvcc/tables.js';
-import { TxnBuffer } from '../../src/store/mvcc/txn-buffer.js';
-import type { StoreEvent } from '../../src/store/mvcc/types.js';
-import { RawNode } from '../../src/store/raft/rawnode.js';
-import { ProcessClock } from './process-clock.js';
-import { wrap } from './wrap.js';
+import type { ConfState, Entry, SnapshotMetadata } from '../../src/proto/generated/raft.ts';
+import { Store } from '../../src/store/mvcc/store.ts';
+import { Tables } from '../../src/store/mvcc/tables.ts';
+import { TxnBuffer } from '../../src/store/mvcc/txn-buffer.ts';
+import type { StoreEvent } from '../../src/store/mvcc/types.ts';
+import { RawNode } from '../../src/store/raft/rawnode.ts';
+import { ProcessClock } from './process-clock.ts';
+import { wrap } from './wrap.ts';
 
 /** The effect of an entry on the state, as a few numbers. */
 export interface Applied {

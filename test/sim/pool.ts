@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import type { Result } from './result.js';
+import type { Result } from './result.ts';
 
 /** The task of a thread. */
 export type Job =
@@ -49,7 +49,7 @@ async function runSharded<T>(
 
 function runWorker(workerData: Job, onMessage: (message: WorkerMessage) => void): Promise<void> {
   return new Promise((resolve, reject) => {
-    const worker = new Worker(new URL('./worker.js', import.meta.url), { workerData });
+    const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
     worker.on('message', onMessage);
     worker.on('error', reject);
     worker.on('exit', (code) =>

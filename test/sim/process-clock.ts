@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../src/lib/io/clock.js';
-import type { VirtualClock } from './clock.js';
+import type { Clock, Timer } from '../../src/lib/io/clock.ts';
+import type { VirtualClock } from './clock.ts';
 
 export interface ProcessTime {
   /**

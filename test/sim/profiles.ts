@@ -1,7 +1,7 @@
-import type { Prng } from '../../src/store/raft/prng.js';
-import type { FaultKind } from './faults/nemesis.js';
-import type { Tuning } from './machine.js';
-import { type NetworkConditions, RELIABLE } from './network/conditions.js';
+import type { Prng } from '../../src/store/raft/prng.ts';
+import type { FaultKind } from './faults/nemesis.ts';
+import type { Tuning } from './machine.ts';
+import { type NetworkConditions, RELIABLE } from './network/conditions.ts';
 
 /** A combination of faults and load. The seed selects one, so that rare combinations occur often in some runs. */
 export interface Profile {

@@ -1,4 +1,4 @@
-import type { Counts, Result } from './result.js';
+import type { Counts, Result } from './result.ts';
 
 const TAIL_LINES = 60;
 

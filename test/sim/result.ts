@@ -1,4 +1,4 @@
-import type { Violation } from './check/violations.js';
+import type { Violation } from './check/violations.ts';
 
 /** How often things have happened, by the name under which the summary lists them. */
 export type Counts = Readonly<Record<string, number>>;

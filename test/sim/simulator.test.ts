@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { NIGHTLY, SEED } from '../support/nightly.js';
-import { PLANTED_BUGS } from './planted/all.js';
-import { HOOK_INVARIANTS, INVARIANTS } from './renderer/check/invariants.js';
+import { NIGHTLY, SEED } from '../support/nightly.ts';
+import { PLANTED_BUGS } from './planted/all.ts';
+import { HOOK_INVARIANTS, INVARIANTS } from './renderer/check/invariants.ts';
 
 const SEEDS = NIGHTLY ? 200 : 40;
 /** Each night has new seeds. README.md says what to do if one fails. */

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/lib/io/clock.js';
+import type { Clock } from '../../src/lib/io/clock.ts';
 
 /** Number of recent lines that are kept to analyze a failure. */
 const TAIL_LINES = 400;

@@ -1,8 +1,8 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { PLANTED_BUGS } from './planted/all.js';
-import { findPlantedBug } from './planted/planted-bug.js';
-import type { Job, WorkerMessage } from './pool.js';
-import { runSeed } from './run.js';
+import { PLANTED_BUGS } from './planted/all.ts';
+import { findPlantedBug } from './planted/planted-bug.ts';
+import type { Job, WorkerMessage } from './pool.ts';
+import { runSeed } from './run.ts';
 
 const job = workerData as Job;
 const post = (message: WorkerMessage) => parentPort?.postMessage(message);

@@ -1,21 +1,21 @@
-import type { Hello } from '../../src/proto/generated/peer.js';
-import { type Message, MessageType } from '../../src/proto/generated/raft.js';
-import type { StartMemberDeps } from '../../src/store/member/options.js';
-import { Prng } from '../../src/store/raft/prng.js';
-import { HistoryCheck } from './check/history-check.js';
-import { LeaseCheck, MAX_RATE } from './check/lease-check.js';
-import { LogCheck } from './check/log-check.js';
-import type { Operation } from './check/operation.js';
-import { Violations } from './check/violations.js';
-import { VirtualClock } from './clock.js';
-import { bootstrapRole } from './cluster.js';
-import { Machine, type PortsWrapper, type ProcessExit, type Tuning } from './machine.js';
-import type { Endpoint } from './network/endpoint.js';
-import { SimNetwork } from './network/network.js';
-import type { Observer } from './observe.js';
-import type { ProcessClock } from './process-clock.js';
-import { type Profile, profileNamed, randomProfile } from './profiles.js';
-import { Trace } from './trace.js';
+import type { Hello } from '../../src/proto/generated/peer.ts';
+import { type Message, MessageType } from '../../src/proto/generated/raft.ts';
+import type { StartMemberDeps } from '../../src/store/member/options.ts';
+import { Prng } from '../../src/store/raft/prng.ts';
+import { HistoryCheck } from './check/history-check.ts';
+import { LeaseCheck, MAX_RATE } from './check/lease-check.ts';
+import { LogCheck } from './check/log-check.ts';
+import type { Operation } from './check/operation.ts';
+import { Violations } from './check/violations.ts';
+import { VirtualClock } from './clock.ts';
+import { bootstrapRole } from './cluster.ts';
+import { Machine, type PortsWrapper, type ProcessExit, type Tuning } from './machine.ts';
+import type { Endpoint } from './network/endpoint.ts';
+import { SimNetwork } from './network/network.ts';
+import type { Observer } from './observe.ts';
+import type { ProcessClock } from './process-clock.ts';
+import { type Profile, profileNamed, randomProfile } from './profiles.ts';
+import { Trace } from './trace.ts';
 
 export interface WorldOptions {
   /** The name of the profile, overriding the one that the seed selects. */

@@ -1,6 +1,6 @@
-import { redactQuotes, redactResult } from '../../src/services/report/quotes.js';
-import type { ActivationContext, Preparation, Service } from '../../src/services/service.js';
-import type { ServiceChange, ServiceResult } from '../../src/services/types.js';
+import { redactQuotes, redactResult } from '../../src/services/report/quotes.ts';
+import type { ActivationContext, Preparation, Service } from '../../src/services/service.ts';
+import type { ServiceChange, ServiceResult } from '../../src/services/types.ts';
 
 /** A change, and what its caller contributes. By default, there is no deferred check, and nothing is redacted. */
 export interface TestChange extends ServiceChange, Partial<Pick<ActivationContext, 'onRestart'>> {

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { Clock } from '../../src/lib/io/clock.js';
-import type { Random } from '../../src/lib/io/random.js';
-import type { Bcrypt } from '../../src/store/auth/bcrypt.js';
-import { Passwords } from '../../src/store/auth/passwords.js';
-import { SimpleTokens } from '../../src/store/auth/simple-tokens.js';
-import type { AuthProviders } from '../../src/store/auth/tokens.js';
+import type { Clock } from '../../src/lib/io/clock.ts';
+import type { Random } from '../../src/lib/io/random.ts';
+import type { Bcrypt } from '../../src/store/auth/bcrypt.ts';
+import { Passwords } from '../../src/store/auth/passwords.ts';
+import { SimpleTokens } from '../../src/store/auth/simple-tokens.ts';
+import type { AuthProviders } from '../../src/store/auth/tokens.ts';
 
 /** A fast fake of bcrypt, whose hashes have the same format. */
 export class QuickBcrypt implements Bcrypt {

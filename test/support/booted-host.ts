@@ -25,10 +25,10 @@ import {
   digestOfFiles,
   succeed,
   testedExecutable,
-} from './builds.js';
-import { type Result, run } from './child.js';
-import { NIGHTLY } from './nightly.js';
-import { missing, peers } from './peers.js';
+} from './builds.ts';
+import { type Result, run } from './child.ts';
+import { NIGHTLY } from './nightly.ts';
+import { missing, peers } from './peers.ts';
 
 /** Debian 12, Debian 13, and Debian's unstable suite, which is used only on demand. */
 export type Suite = 'bookworm' | 'trixie' | 'sid';

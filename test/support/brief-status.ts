@@ -1,5 +1,5 @@
-import type { RenderStatusResponse } from '../../src/proto/generated/render.js';
-import { type BriefStatus, stateName } from '../../src/proto/index.js';
+import type { RenderStatusResponse } from '../../src/proto/generated/render.ts';
+import { type BriefStatus, stateName } from '../../src/proto/index.ts';
 
 /** The brief status that a renderer with this whole status has. */
 export function briefOf({ resources, ...rest }: RenderStatusResponse): BriefStatus {

@@ -3,9 +3,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { run } from './child.js';
-import { peersDirectory } from './peers.js';
-import { EXECUTABLE } from './programs.js';
+import { run } from './child.ts';
+import { peersDirectory } from './peers.ts';
+import { EXECUTABLE } from './programs.ts';
 
 export const BUILD_TIMEOUT_MS = 900_000;
 export const COMMAND_TIMEOUT_MS = 120_000;

@@ -4,7 +4,7 @@ import {
   createCertificate,
   generatePrivateKey,
   privateKeyPem,
-} from '../../src/lib/net/x509.js';
+} from '../../src/lib/net/x509.ts';
 
 export interface Issued {
   readonly name: string;

@@ -1,6 +1,6 @@
 // Clocks for unit tests. VirtualClock in test/sim/clock.ts also runs what its timers cause before it moves on.
-import type { Clock, Timer } from '../../src/lib/io/clock.js';
-import { NodeClock } from '../../src/lib/node/clock.js';
+import type { Clock, Timer } from '../../src/lib/io/clock.ts';
+import { NodeClock } from '../../src/lib/node/clock.ts';
 
 /** Time that moves only when told to. */
 export class ManualClock implements Clock {

@@ -3,12 +3,12 @@ import {
   MaintenanceService,
   StatusRequest,
   type StatusResponse,
-} from '../../src/proto/generated/etcd_rpc.js';
-import { Child, type Exit } from './child.js';
-import { eventually, withArguments } from './daemon.js';
-import { peer } from './peers.js';
-import { CONFETD, type CommandLine } from './programs.js';
-import { channelTo, type UnaryResult, unary } from './unary.js';
+} from '../../src/proto/generated/etcd_rpc.ts';
+import { Child, type Exit } from './child.ts';
+import { eventually, withArguments } from './daemon.ts';
+import { peer } from './peers.ts';
+import { CONFETD, type CommandLine } from './programs.ts';
+import { channelTo, type UnaryResult, unary } from './unary.ts';
 
 export type ClusterKind = 'confetd' | 'etcd';
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { ClusterService, type Member, MemberAddRequest } from '../../src/proto/generated/etcd_rpc.js';
-import { type Result, run } from './child.js';
-import { type ClusterKind, ClusterMember } from './cluster-member.js';
-import { claimPort, eventually, scratch } from './daemon.js';
-import { PeerNetwork } from './peer-network.js';
-import { peer } from './peers.js';
+import { ClusterService, type Member, MemberAddRequest } from '../../src/proto/generated/etcd_rpc.ts';
+import { type Result, run } from './child.ts';
+import { type ClusterKind, ClusterMember } from './cluster-member.ts';
+import { claimPort, eventually, scratch } from './daemon.ts';
+import { PeerNetwork } from './peer-network.ts';
+import { peer } from './peers.ts';
 
 /** The implementation under test. `TEST_E2E_PEER=etcd` verifies that the tests expect no more than etcd provides. */
 export const CLUSTER_KIND: ClusterKind = process.env.TEST_E2E_PEER === 'etcd' ? 'etcd' : 'confetd';

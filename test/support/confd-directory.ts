@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { runConfetd, scratch, spawnConfetd, waitForFile, writeFiles } from './daemon.js';
+import { runConfetd, scratch, spawnConfetd, waitForFile, writeFiles } from './daemon.ts';
 
 /** Creates a typical confd configuration directory, with one resource that renders the keys under /app. */
 export function confdir(resource = '', extra: Readonly<Record<string, string>> = {}): string {

@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
-import { listKeyFiles } from '../../src/backends/index.js';
-import type { CliDeps, CommandExit } from '../../src/cli/confetctl/invocation/deps.js';
-import { runConfetctl } from '../../src/cli/confetctl/run.js';
-import type { Timer } from '../../src/lib/io/clock.js';
-import { findLocalSockets } from '../../src/lib/local-socket/index.js';
-import { nodeDns } from '../../src/lib/net/dns.js';
-import { NodeClock } from '../../src/lib/node/clock.js';
-import { NodeRandom } from '../../src/lib/node/random.js';
+import { listKeyFiles } from '../../src/backends/index.ts';
+import type { CliDeps, CommandExit } from '../../src/cli/confetctl/invocation/deps.ts';
+import { runConfetctl } from '../../src/cli/confetctl/run.ts';
+import type { Timer } from '../../src/lib/io/clock.ts';
+import { findLocalSockets } from '../../src/lib/local-socket/index.ts';
+import { nodeDns } from '../../src/lib/net/dns.ts';
+import { NodeClock } from '../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../src/lib/node/random.ts';
 
 export interface Run {
   readonly exitCode: number;
@@ -137,16 +137,16 @@ export class RunningCommand {
       // The client then finds out by itself whether the default endpoint answers.
       isListening: async () => true,
       foreignPortOwner: async () => undefined,
-      snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
+      snapshots: async () => (await import('../../src/main/adapters/snapshot-files.ts')).snapshotFiles,
       services: async () => {
-        const { loadServiceDeps } = await import('../../src/main/adapters/service-deps.js');
+        const { loadServiceDeps } = await import('../../src/main/adapters/service-deps.ts');
         const onSignal = (listener: (signal: NodeJS.Signals) => void): void => {
           this.#signalled = listener;
         };
         return { ...(await loadServiceDeps()), onSignal };
       },
       configDigest: async (confdir) =>
-        (await import('../../src/render/confdir/digest.js')).requireConfigDigest(confdir, new NodeClock()),
+        (await import('../../src/render/confdir/digest.ts')).requireConfigDigest(confdir, new NodeClock()),
       operatingSystem: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),
       account: async () => 'tester',

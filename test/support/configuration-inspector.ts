@@ -1,4 +1,4 @@
-import type { ConfigurationInspector } from '../../src/services/service.js';
+import type { ConfigurationInspector } from '../../src/services/service.ts';
 
 /** The base of a fake inspector. Its callers treat each of these answers like a service that has no inspector. */
 export const NO_FINDINGS: Omit<ConfigurationInspector, 'checkContext'> = {

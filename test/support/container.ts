@@ -1,8 +1,8 @@
 // Runs a program as process 1, in namespaces like those of a container. Needs no root.
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
-import type { Child } from './child.js';
-import { type CommandLine, inShell } from './programs.js';
+import type { Child } from './child.ts';
+import { type CommandLine, inShell } from './programs.ts';
 
 const NAMESPACES = ['--user', '--map-root-user', '--pid', '--fork', '--mount-proc', '--kill-child'];
 

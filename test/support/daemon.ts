@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { Child, type ChildOptions, type Exit, type Result, run, WAIT_MS } from './child.js';
-import { claimPort } from './ports.js';
-import { CONFETCTL, CONFETD, type CommandLine } from './programs.js';
+import { Child, type ChildOptions, type Exit, type Result, run, WAIT_MS } from './child.ts';
+import { claimPort } from './ports.ts';
+import { CONFETCTL, CONFETD, type CommandLine } from './programs.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -130,7 +130,7 @@ export class Daemon {
    * the function {@link runConfetctl}.
    */
   async confetctl(...args: readonly string[]): Promise<Result> {
-    const { confetctl: runHere } = await import('./confetctl.js');
+    const { confetctl: runHere } = await import('./confetctl.ts');
     const { exitCode, stdout, stderr } = await runHere(['--endpoints', this.endpoint, ...args]);
     return { code: exitCode, signal: null, stdout: Buffer.from(stdout, 'latin1').toString('utf8'), stderr };
   }

@@ -1,10 +1,10 @@
 // Resources and hooks for tests. confetd's own parser makes them, so a new setting needs no change in any test.
 
-import { parseFile } from '../../src/render/confdir/file.js';
-import { optionsContext } from '../../src/render/confdir/load.js';
-import { Recipes } from '../../src/render/confdir/recipes/recipes.js';
-import type { FileContext } from '../../src/render/confdir/resource.js';
-import type { Configuration, Hook, Resource } from '../../src/render/confdir/types.js';
+import { parseFile } from '../../src/render/confdir/file.ts';
+import { optionsContext } from '../../src/render/confdir/load.ts';
+import { Recipes } from '../../src/render/confdir/recipes/recipes.ts';
+import type { FileContext } from '../../src/render/confdir/resource.ts';
+import type { Configuration, Hook, Resource } from '../../src/render/confdir/types.ts';
 
 /** The context of a file in conf.d, for a daemon without flags or environment variables. */
 export function fileContext(more: Partial<FileContext> = {}): FileContext {

@@ -1,6 +1,6 @@
-import { COMMAND_TIMEOUT_MS } from './builds.js';
-import { scratch } from './daemon.js';
-import type { IsolatedHost } from './isolated-host.js';
+import { COMMAND_TIMEOUT_MS } from './builds.ts';
+import { scratch } from './daemon.ts';
+import type { IsolatedHost } from './isolated-host.ts';
 
 /**
  * Starts Docker's daemon on `host`, apart from any that this machine runs. It keeps its images and volumes in the

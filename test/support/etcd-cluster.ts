@@ -4,8 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { claimPort } from './daemon.js';
-import { peer } from './peers.js';
+import { claimPort } from './daemon.ts';
+import { peer } from './peers.ts';
 
 const url = (port: number): string => `http://127.0.0.1:${port}`;
 

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { peer } from './peers.js';
-import { claimPort } from './ports.js';
+import { peer } from './peers.ts';
+import { claimPort } from './ports.ts';
 
 /** A real single-member etcd, for tests that compare with it or read from it. */
 export interface RealEtcd {

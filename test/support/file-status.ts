@@ -1,7 +1,7 @@
 // The status of a file as the API returns it, and as a host reports it.
 
-import type { ReportedFile } from '../../src/fleet/hosts/details.js';
-import { type DeepPartial, type Reason, Status, Status_State } from '../../src/proto/generated/render.js';
+import type { ReportedFile } from '../../src/fleet/hosts/details.ts';
+import { type DeepPartial, type Reason, Status, Status_State } from '../../src/proto/generated/render.ts';
 
 type Fields = DeepPartial<Omit<Status, 'state' | 'reason'>>;
 

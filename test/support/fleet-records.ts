@@ -1,12 +1,12 @@
 // The records of hosts that don't exist, as their daemons would write them.
 
 import { createHash } from 'node:crypto';
-import { type HostDetails, NO_DETAILS, type ReportedFile } from '../../src/fleet/hosts/details.js';
-import type { Host, Presence } from '../../src/fleet/hosts/list.js';
-import type { HostResources } from '../../src/fleet/hosts/resources.js';
-import type { HostSummary } from '../../src/fleet/hosts/summary.js';
-import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, RESOURCES_PREFIX } from '../../src/fleet/keys.js';
-import { STATES } from '../../src/proto/render-status.js';
+import { type HostDetails, NO_DETAILS, type ReportedFile } from '../../src/fleet/hosts/details.ts';
+import type { Host, Presence } from '../../src/fleet/hosts/list.ts';
+import type { HostResources } from '../../src/fleet/hosts/resources.ts';
+import type { HostSummary } from '../../src/fleet/hosts/summary.ts';
+import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, RESOURCES_PREFIX } from '../../src/fleet/keys.ts';
+import { STATES } from '../../src/proto/render-status.ts';
 
 export interface FakeHost {
   readonly name: string;

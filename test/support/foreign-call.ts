@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PeerRequest, PeerService } from '../../src/proto/generated/peer.js';
-import { framed } from '../../src/proto/index.js';
+import { PeerRequest, PeerService } from '../../src/proto/generated/peer.ts';
+import { framed } from '../../src/proto/index.ts';
 
 /** curl's arguments for calling a peer port as a member of another cluster, at `address`. Writes the request into `directory`. */
 export function foreignCall(peerUrl: string, address: string, directory: string): readonly string[] {

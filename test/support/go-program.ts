@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { run } from './child.js';
-import { scratch } from './daemon.js';
+import { run } from './child.ts';
+import { scratch } from './daemon.ts';
 
 /** With an empty cache, Go has to download and compile etcd's client. */
 export const GO_BUILD_TIMEOUT_MS = 360_000;

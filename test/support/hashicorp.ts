@@ -1,5 +1,5 @@
-import { Child } from './child.js';
-import { claimPort, eventually, scratch } from './daemon.js';
+import { Child } from './child.ts';
+import { claimPort, eventually, scratch } from './daemon.ts';
 
 /** A real Consul or Vault in development mode, which keeps its data in memory. Its root token is `root`. */
 export interface DevServer {

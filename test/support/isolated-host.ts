@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child, type Result, run } from './child.js';
-import { scratch, writeFiles } from './daemon.js';
+import { Child, type Result, run } from './child.ts';
+import { scratch, writeFiles } from './daemon.ts';
 
 /** Whether this process may create the namespaces of an {@link IsolatedHost}. */
 export const CAN_ISOLATE =

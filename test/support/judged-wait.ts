@@ -1,7 +1,7 @@
-import type { RequestedRenderer } from '../../src/fleet/requests/wait.js';
-import type { RenderWaitResponse } from '../../src/proto/generated/render.js';
-import type { Renderer } from '../../src/render/daemon.js';
-import { sumUp, type WaitOptions } from '../../src/render/status/index.js';
+import type { RequestedRenderer } from '../../src/fleet/requests/wait.ts';
+import type { RenderWaitResponse } from '../../src/proto/generated/render.ts';
+import type { Renderer } from '../../src/render/daemon.ts';
+import { sumUp, type WaitOptions } from '../../src/render/status/index.ts';
 
 /** The `wait` of a session, for files that have no session. */
 export function judgedWait(renderer: () => Renderer): RequestedRenderer['wait'] {

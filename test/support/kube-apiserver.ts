@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
-import type { Store } from '../compat/clients/store.js';
-import { Child } from './child.js';
-import { claimPort, eventually, scratch, writeFiles } from './daemon.js';
+import type { Store } from '../compat/clients/store.ts';
+import { Child } from './child.ts';
+import { claimPort, eventually, scratch, writeFiles } from './daemon.ts';
 
 const TOKEN = 'test-token';
 

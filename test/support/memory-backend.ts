@@ -1,6 +1,6 @@
-import { assert } from '../../src/lib/assert.js';
-import { toByteString, toBytes } from '../../src/lib/bytes.js';
-import { ConfetdError } from '../../src/lib/errors.js';
+import { assert } from '../../src/lib/assert.ts';
+import { toByteString, toBytes } from '../../src/lib/bytes.ts';
+import { ConfetdError } from '../../src/lib/errors.ts';
 import {
   type Backend,
   type BackendCopy,
@@ -11,9 +11,9 @@ import {
   TABLES,
   type TableName,
   type Write,
-} from '../../src/store/mvcc/backend/backend.js';
-import { type OrderedMap, orderedMap } from '../../src/store/mvcc/ordered-map.js';
-import { EMPTY_VALUE } from '../../src/store/mvcc/record.js';
+} from '../../src/store/mvcc/backend/backend.ts';
+import { type OrderedMap, orderedMap } from '../../src/store/mvcc/ordered-map.ts';
+import { EMPTY_VALUE } from '../../src/store/mvcc/record.ts';
 
 const CHUNK_BYTES = 64 * 1024;
 

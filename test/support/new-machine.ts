@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { type Result, run } from './child.js';
-import { writeFiles } from './daemon.js';
-import { type CommandLine, inShell } from './programs.js';
+import { type Result, run } from './child.ts';
+import { writeFiles } from './daemon.ts';
+import { type CommandLine, inShell } from './programs.ts';
 
 /**
  * Sets up a sandbox with its own /etc, /tmp, /var/log and loopback interface, which lasts until the test's script

@@ -1,10 +1,10 @@
-import { NodeClock } from '../../src/lib/node/clock.js';
+import { NodeClock } from '../../src/lib/node/clock.ts';
 import {
   type NginxConfiguration,
   readConfiguration,
-} from '../../src/services/drivers/nginx/configuration.js';
-import { FileCache, type FileDeps, Snapshot } from '../../src/services/drivers/nginx/files.js';
-import { linuxFiles } from '../../src/services/os/linux/files.js';
+} from '../../src/services/drivers/nginx/configuration.ts';
+import { FileCache, type FileDeps, Snapshot } from '../../src/services/drivers/nginx/files.ts';
+import { linuxFiles } from '../../src/services/os/linux/files.ts';
 
 /** Reads a configuration of nginx from the real disk, with the contents in `changed` in place of those at their paths. */
 export async function readNginx(

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { coalesced } from '../../src/lib/concurrency.js';
+import { coalesced } from '../../src/lib/concurrency.ts';
 
 /**
  * The state of one direction of a link. `stalled` silently delays all data until the link is healed, like packet loss

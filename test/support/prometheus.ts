@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { fencesOf } from '../e2e/docs/resource-page.js';
-import { Child } from './child.js';
-import { claimPort, directoryWith } from './daemon.js';
-import { peer } from './peers.js';
+import { fencesOf } from '../e2e/docs/resource-page.ts';
+import { Child } from './child.ts';
+import { claimPort, directoryWith } from './daemon.ts';
+import { peer } from './peers.ts';
 
 export const RULES = 'packaging/alerts.yml';
 

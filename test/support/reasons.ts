@@ -1,5 +1,5 @@
 // The messages of reasons and warnings, for tests that see only text. Only one test spells out each wording.
-import { describeReason, type Reason, type Warning } from '../../src/render/model/reasons/table.js';
+import { describeReason, type Reason, type Warning } from '../../src/render/model/reasons/table.ts';
 
 /** As a text field of a reason, or a part of one, matches anything within a line: see {@link reasonPattern}. */
 export const ANY = '<any>';

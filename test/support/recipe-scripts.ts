@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
-import { shippedRecipes } from '../../src/render/confdir/recipes/recipes.js';
+import { shippedRecipes } from '../../src/render/confdir/recipes/recipes.ts';
 
 /** Code for /bin/sh that confetd ships. */
 export interface Script {

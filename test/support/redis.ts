@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { createClient } from '@redis/client';
-import { Child } from './child.js';
-import { claimPort, eventually, scratch } from './daemon.js';
-import { peer } from './peers.js';
+import { Child } from './child.ts';
+import { claimPort, eventually, scratch } from './daemon.ts';
+import { peer } from './peers.ts';
 
 /** A running redis-server. */
 export interface Redis {

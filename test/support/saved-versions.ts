@@ -13,7 +13,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { expect, onTestFinished } from 'vitest';
-import { Child, run } from './child.js';
+import { Child, run } from './child.ts';
 import {
   Daemon,
   directoryWith,
@@ -22,8 +22,8 @@ import {
   waitForFile,
   withArguments,
   writeFiles,
-} from './daemon.js';
-import { CONFETCTL, CONFETD, type CommandLine } from './programs.js';
+} from './daemon.ts';
+import { CONFETCTL, CONFETD, type CommandLine } from './programs.ts';
 
 const ARCHIVES = 'test/support/fixtures/versions';
 

@@ -1,7 +1,7 @@
 // Compares the output that a page of the documentation shows with what its commands really print.
 
 import { expect } from 'vitest';
-import { maskDurations } from './durations.js';
+import { maskDurations } from './durations.ts';
 
 /** Replaces what differs from run to run: times, durations, revisions, IDs, and the widths of columns. */
 function normalize(text: string): string {

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { scratch } from './daemon.js';
+import { scratch } from './daemon.ts';
 
 /** Mounts a small tmpfs that a test can fill up. Returns undefined and prints the reason if mounting fails. */
 export function smallDisk(megabytes: number): string | undefined {

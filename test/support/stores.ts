@@ -1,8 +1,8 @@
-import { confetctl, type Run } from './confetctl.js';
-import { Daemon } from './daemon.js';
-import { startEtcdProgram } from './etcd.js';
-import { NIGHTLY } from './nightly.js';
-import { newestEtcd, peer } from './peers.js';
+import { confetctl, type Run } from './confetctl.ts';
+import { Daemon } from './daemon.ts';
+import { startEtcdProgram } from './etcd.ts';
+import { NIGHTLY } from './nightly.ts';
+import { newestEtcd, peer } from './peers.ts';
 
 /** A running store of one member, which renders nothing. */
 export interface Store {

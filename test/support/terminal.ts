@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
-import { Child, type ChildOptions } from './child.js';
+import { Child, type ChildOptions } from './child.ts';
 
 /** script(1) from util-linux, which every Debian system has. */
 const SCRIPT = '/usr/bin/script';

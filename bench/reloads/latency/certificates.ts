@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { createCertificate } from '../../../src/lib/net/x509.js';
-import { type BadChange, type Change, numbers, type ScenarioFile, siteName } from './scenario.js';
+import { createCertificate } from '../../../src/lib/net/x509.ts';
+import { type BadChange, type Change, numbers, type ScenarioFile, siteName } from './scenario.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls, createSecureContext } from 'node:tls';
-import { messageOf } from '../../../src/lib/errors.js';
-import { responseOf } from '../../../test/e2e/services/load.js';
-import { sleep } from '../../timeout.js';
-import { upstreamNumber } from '../upstreams.js';
+import { messageOf } from '../../../src/lib/errors.ts';
+import { responseOf } from '../../../test/e2e/services/load.ts';
+import { sleep } from '../../timeout.ts';
+import { upstreamNumber } from '../upstreams.ts';
 
 const TIMEOUT_MS = 120_000;
 /** The pause between two requests, as a part of the time waited so far. It limits both the error and the load. */

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { delimiter, dirname } from 'node:path';
-import { haproxy as installedHaproxy, type ServiceKind } from '../services.js';
-import type { Upstreams } from '../upstreams.js';
-import { certificateFiles, certificateKeys, renewal, wrongKey } from './certificates.js';
+import { haproxy as installedHaproxy, type ServiceKind } from '../services.ts';
+import type { Upstreams } from '../upstreams.ts';
+import { certificateFiles, certificateKeys, renewal, wrongKey } from './certificates.ts';
 import {
   type BadChange,
   type Change,
@@ -11,7 +11,7 @@ import {
   type Scenario,
   type ScenarioFile,
   siteName,
-} from './scenario.js';
+} from './scenario.ts';
 
 const BRANCH = '3.2';
 

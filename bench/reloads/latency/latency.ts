@@ -1,16 +1,16 @@
 import { spawnSync } from 'node:child_process';
-import { messageOf } from '../../../src/lib/errors.js';
-import type { Confd } from '../../confd.js';
-import { type Figure, median } from '../../report.js';
-import type { Bench } from '../../runner.js';
-import { latencyCells } from '../cells.js';
-import { confetdAndConfd } from '../programs.js';
-import { nameAndVersion, nginx } from '../services.js';
-import { Upstreams } from '../upstreams.js';
-import { HAPROXY_SCENARIOS, haproxy, withHaproxyInPath } from './haproxy.js';
-import { NGINX_SCENARIOS } from './nginx.js';
-import { type BadChange, type LatencyRow, type Scenario, UPSTREAMS } from './scenario.js';
-import { type RoundResult, Subject } from './subject.js';
+import { messageOf } from '../../../src/lib/errors.ts';
+import type { Confd } from '../../confd.ts';
+import { type Figure, median } from '../../report.ts';
+import type { Bench } from '../../runner.ts';
+import { latencyCells } from '../cells.ts';
+import { confetdAndConfd } from '../programs.ts';
+import { nameAndVersion, nginx } from '../services.ts';
+import { Upstreams } from '../upstreams.ts';
+import { HAPROXY_SCENARIOS, haproxy, withHaproxyInPath } from './haproxy.ts';
+import { NGINX_SCENARIOS } from './nginx.ts';
+import { type BadChange, type LatencyRow, type Scenario, UPSTREAMS } from './scenario.ts';
+import { type RoundResult, Subject } from './subject.ts';
 
 const SCENARIOS = [...HAPROXY_SCENARIOS, ...NGINX_SCENARIOS];
 

@@ -1,5 +1,5 @@
-import { nginx } from '../services.js';
-import { certificateFiles, certificateKeys, renewal, wrongKey } from './certificates.js';
+import { nginx } from '../services.ts';
+import { certificateFiles, certificateKeys, renewal, wrongKey } from './certificates.ts';
 import {
   type LatencyRow,
   numbers,
@@ -7,7 +7,7 @@ import {
   type ScenarioFile,
   siteName,
   UPSTREAMS,
-} from './scenario.js';
+} from './scenario.ts';
 
 const upstreamKey = (site: number): string => `/upstreams/${siteName(site)}`;
 

@@ -1,7 +1,7 @@
-import type { Writes } from '../../messages.js';
-import type { ServiceKind } from '../services.js';
-import type { Upstreams } from '../upstreams.js';
-import type { Client, Ports } from './client.js';
+import type { Writes } from '../../messages.ts';
+import type { ServiceKind } from '../services.ts';
+import type { Upstreams } from '../upstreams.ts';
+import type { Client, Ports } from './client.ts';
 
 /** Writes the parts of a file that depend on keys: either as a template, or with the values of the keys. */
 export interface KeySyntax {

@@ -1,13 +1,13 @@
-import { messageOf } from '../../../src/lib/errors.js';
-import { Load } from '../../../test/e2e/services/load.js';
-import { claimPort } from '../../../test/support/ports.js';
-import { sleep } from '../../timeout.js';
-import { untilIdle } from '../process-group.js';
-import type { Program, RunningOnEtcd } from '../programs.js';
-import { Service } from '../services.js';
-import type { Upstreams } from '../upstreams.js';
-import { Client, type Ports } from './client.js';
-import { AS_TEMPLATE, type BadChange, type LatencyRow, type Scenario, withValues } from './scenario.js';
+import { messageOf } from '../../../src/lib/errors.ts';
+import { Load } from '../../../test/e2e/services/load.ts';
+import { claimPort } from '../../../test/support/ports.ts';
+import { sleep } from '../../timeout.ts';
+import { untilIdle } from '../process-group.ts';
+import type { Program, RunningOnEtcd } from '../programs.ts';
+import { Service } from '../services.ts';
+import type { Upstreams } from '../upstreams.ts';
+import { Client, type Ports } from './client.ts';
+import { AS_TEMPLATE, type BadChange, type LatencyRow, type Scenario, withValues } from './scenario.ts';
 
 const WORKERS_POLL_MS = 20;
 const REPORT_TIMEOUT_MS = 120_000;

@@ -1,11 +1,11 @@
-import { percentiles } from '../../closed-loop.js';
-import type { Confd } from '../../confd.js';
-import { PATHS, put } from '../../messages.js';
-import type { Figure } from '../../report.js';
-import type { Bench } from '../../runner.js';
-import { sleep } from '../../timeout.js';
-import { Daemon } from './daemon.js';
-import { installedConfd, renderers } from './process.js';
+import { percentiles } from '../../closed-loop.ts';
+import type { Confd } from '../../confd.ts';
+import { PATHS, put } from '../../messages.ts';
+import type { Figure } from '../../report.ts';
+import type { Bench } from '../../runner.ts';
+import { sleep } from '../../timeout.ts';
+import { Daemon } from './daemon.ts';
+import { installedConfd, renderers } from './process.ts';
 
 const TEMPLATE = `upstream web {
 {{range gets "/services/web/*"}}

@@ -1,14 +1,14 @@
 import { type FSWatcher, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
-import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import type { Confd } from '../../confd.js';
-import { LoadClient } from '../../grpc-load.js';
-import { PATHS } from '../../messages.js';
-import { ProcessGroup } from '../../reloads/process-group.js';
-import { Server } from '../../servers.js';
-import { withTimeout } from '../../timeout.js';
-import { type Sample, writeConfdir } from './confdir.js';
+import { RenderStatusResponse } from '../../../src/proto/generated/render.ts';
+import { makeDirectory, removeDirectory } from '../../cleanup.ts';
+import type { Confd } from '../../confd.ts';
+import { LoadClient } from '../../grpc-load.ts';
+import { PATHS } from '../../messages.ts';
+import { ProcessGroup } from '../../reloads/process-group.ts';
+import { Server } from '../../servers.ts';
+import { withTimeout } from '../../timeout.ts';
+import { type Sample, writeConfdir } from './confdir.ts';
 
 /** A daemon that renders samples, with what is needed to observe it. */
 export class Daemon {

@@ -1,8 +1,8 @@
-import { percentiles } from '../../closed-loop.js';
-import { PATHS, put } from '../../messages.js';
-import type { Bench } from '../../runner.js';
-import { sleep } from '../../timeout.js';
-import { withDaemon } from './daemon.js';
+import { percentiles } from '../../closed-loop.ts';
+import { PATHS, put } from '../../messages.ts';
+import type { Bench } from '../../runner.ts';
+import { sleep } from '../../timeout.ts';
+import { withDaemon } from './daemon.ts';
 
 const TEMPLATES = 200;
 

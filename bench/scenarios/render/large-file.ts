@@ -1,12 +1,12 @@
-import { type Confd, originalConfd, requireFork } from '../../confd.js';
-import { PATHS, put } from '../../messages.js';
-import { requireConfd } from '../../reloads/programs.js';
-import { type Figure, median } from '../../report.js';
-import type { Bench } from '../../runner.js';
-import { sleep } from '../../timeout.js';
-import { Daemon } from './daemon.js';
-import { TEMPLATES } from './onetime.js';
-import { renderers } from './process.js';
+import { type Confd, originalConfd, requireFork } from '../../confd.ts';
+import { PATHS, put } from '../../messages.ts';
+import { requireConfd } from '../../reloads/programs.ts';
+import { type Figure, median } from '../../report.ts';
+import type { Bench } from '../../runner.ts';
+import { sleep } from '../../timeout.ts';
+import { Daemon } from './daemon.ts';
+import { TEMPLATES } from './onetime.ts';
+import { renderers } from './process.ts';
 
 const FILE = 'upstreams.conf';
 /** confd searches all keys for each `gets`, so the number of loops decides much of its time. */

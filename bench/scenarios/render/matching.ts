@@ -1,14 +1,14 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Mirror } from '../../../src/backends/mirror.js';
-import { NodeDisk } from '../../../src/lib/fs/disk.js';
-import { MirrorView } from '../../../src/render/desired/keys/view.js';
-import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.js';
-import type { Template } from '../../../src/templates/types.js';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { median } from '../../report.js';
-import type { Bench } from '../../runner.js';
+import { Mirror } from '../../../src/backends/mirror.ts';
+import { NodeDisk } from '../../../src/lib/fs/disk.ts';
+import { MirrorView } from '../../../src/render/desired/keys/view.ts';
+import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.ts';
+import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.ts';
+import type { Template } from '../../../src/templates/types.ts';
+import { makeDirectory, removeDirectory } from '../../cleanup.ts';
+import { median } from '../../report.ts';
+import type { Bench } from '../../runner.ts';
 
 const MATCHING = 100;
 const FEW = 10_000;

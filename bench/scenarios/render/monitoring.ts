@@ -1,13 +1,13 @@
-import { onFinished, withCleanups } from '../../../test/support/cleanups.js';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { perSecond, readUsage } from '../../footprint/usage.js';
-import { LoadClient } from '../../grpc-load.js';
-import type { Bench } from '../../runner.js';
-import { Server } from '../../servers.js';
-import { sleep } from '../../timeout.js';
-import { writeConfdir } from './confdir.js';
-import { cpuMsOnceIdle, figure, putSites, SITES } from './scale.js';
-import { comparison, until } from './sites.js';
+import { onFinished, withCleanups } from '../../../test/support/cleanups.ts';
+import { makeDirectory, removeDirectory } from '../../cleanup.ts';
+import { perSecond, readUsage } from '../../footprint/usage.ts';
+import { LoadClient } from '../../grpc-load.ts';
+import type { Bench } from '../../runner.ts';
+import { Server } from '../../servers.ts';
+import { sleep } from '../../timeout.ts';
+import { writeConfdir } from './confdir.ts';
+import { cpuMsOnceIdle, figure, putSites, SITES } from './scale.ts';
+import { comparison, until } from './sites.ts';
 
 const FEW = 10;
 const MANY = 2_100;

@@ -1,13 +1,13 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { LoadClient } from '../../grpc-load.js';
-import type { Figure } from '../../report.js';
-import type { Bench } from '../../runner.js';
-import { Server } from '../../servers.js';
-import { withTimeout } from '../../timeout.js';
-import { destination, writeConfdir } from './confdir.js';
-import { installedConfd, renderers, runToExit } from './process.js';
+import { makeDirectory, removeDirectory } from '../../cleanup.ts';
+import { LoadClient } from '../../grpc-load.ts';
+import type { Figure } from '../../report.ts';
+import type { Bench } from '../../runner.ts';
+import { Server } from '../../servers.ts';
+import { withTimeout } from '../../timeout.ts';
+import { destination, writeConfdir } from './confdir.ts';
+import { installedConfd, renderers, runToExit } from './process.ts';
 
 const SERVERS = 100;
 const TIMEOUT_MS = 60_000;

@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { benchPeer, confd } from '../../../test/support/peers.js';
-import { trackChild } from '../../cleanup.js';
-import { type Confd, originalConfd } from '../../confd.js';
-import { type Command, selected } from '../../distributions.js';
-import type { Bench } from '../../runner.js';
-import { withTimeout } from '../../timeout.js';
+import { benchPeer, confd } from '../../../test/support/peers.ts';
+import { trackChild } from '../../cleanup.ts';
+import { type Confd, originalConfd } from '../../confd.ts';
+import { type Command, selected } from '../../distributions.ts';
+import type { Bench } from '../../runner.ts';
+import { withTimeout } from '../../timeout.ts';
 
 const TIMEOUT_MS = 60_000;
 

@@ -1,9 +1,9 @@
-import type { Bench } from '../../runner.js';
-import { change } from './change.js';
-import { fanout } from './fanout.js';
-import { matching } from './matching.js';
-import { onetime } from './onetime.js';
-import { slow } from './slow.js';
+import type { Bench } from '../../runner.ts';
+import { change } from './change.ts';
+import { fanout } from './fanout.ts';
+import { matching } from './matching.ts';
+import { onetime } from './onetime.ts';
+import { slow } from './slow.ts';
 
 /** Nothing to compare with: confd has no store, and no counters of its renders. */
 const CONFETD_ONLY = { fanout, slow, matching };

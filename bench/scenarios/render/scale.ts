@@ -1,13 +1,13 @@
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { LoadClient } from '../../grpc-load.js';
-import { PATHS, put, putAll } from '../../messages.js';
-import { type Figure, median } from '../../report.js';
-import type { Bench } from '../../runner.js';
-import { Server } from '../../servers.js';
-import { sleep } from '../../timeout.js';
-import { writeConfdir } from './confdir.js';
-import { Destinations } from './daemon.js';
+import { makeDirectory, removeDirectory } from '../../cleanup.ts';
+import { LoadClient } from '../../grpc-load.ts';
+import { PATHS, put, putAll } from '../../messages.ts';
+import { type Figure, median } from '../../report.ts';
+import type { Bench } from '../../runner.ts';
+import { Server } from '../../servers.ts';
+import { sleep } from '../../timeout.ts';
+import { writeConfdir } from './confdir.ts';
+import { Destinations } from './daemon.ts';
 
 export const FEW = 100;
 /** Leaves room for the new items below the maximum of 10,000. */

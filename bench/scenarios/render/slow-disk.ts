@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FaultyDisk } from '../../../test/support/faulty-disk.js';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { numbers } from '../../reloads/latency/scenario.js';
-import type { Bench } from '../../runner.js';
-import { destination, writeConfdir } from './confdir.js';
-import { installedConfd, renderers, runToExit } from './process.js';
+import { FaultyDisk } from '../../../test/support/faulty-disk.ts';
+import { makeDirectory, removeDirectory } from '../../cleanup.ts';
+import { numbers } from '../../reloads/latency/scenario.ts';
+import type { Bench } from '../../runner.ts';
+import { destination, writeConfdir } from './confdir.ts';
+import { installedConfd, renderers, runToExit } from './process.ts';
 
 const FIGURE = {
   name: 'one-shot of 100 files with one `reload_cmd`, syncs of 8 ms',

@@ -1,9 +1,9 @@
-import { percentiles } from '../../closed-loop.js';
-import type { LoadClient } from '../../grpc-load.js';
-import { PATHS, put, putAll } from '../../messages.js';
-import type { Bench } from '../../runner.js';
-import { sleep, withTimeout } from '../../timeout.js';
-import { type Daemon, withDaemon } from './daemon.js';
+import { percentiles } from '../../closed-loop.ts';
+import type { LoadClient } from '../../grpc-load.ts';
+import { PATHS, put, putAll } from '../../messages.ts';
+import type { Bench } from '../../runner.ts';
+import { sleep, withTimeout } from '../../timeout.ts';
+import { type Daemon, withDaemon } from './daemon.ts';
 
 const NAME = 'slow.conf';
 const RENDER_MS = 2000;

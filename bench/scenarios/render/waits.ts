@@ -1,15 +1,15 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PutResponse } from '../../../src/proto/generated/etcd_rpc.js';
-import { RenderWaitRequest, RenderWaitResponse } from '../../../src/proto/generated/render.js';
-import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { LoadClient } from '../../grpc-load.js';
-import { PATHS, put } from '../../messages.js';
-import type { Bench } from '../../runner.js';
-import { Server } from '../../servers.js';
-import { type Sample, writeConfdir } from './confdir.js';
-import { Destinations } from './daemon.js';
-import { cpuMsOnceIdle, FEW, figure, putSites, SITES } from './scale.js';
+import { PutResponse } from '../../../src/proto/generated/etcd_rpc.ts';
+import { RenderWaitRequest, RenderWaitResponse } from '../../../src/proto/generated/render.ts';
+import { makeDirectory, removeDirectory } from '../../cleanup.ts';
+import { LoadClient } from '../../grpc-load.ts';
+import { PATHS, put } from '../../messages.ts';
+import type { Bench } from '../../runner.ts';
+import { Server } from '../../servers.ts';
+import { type Sample, writeConfdir } from './confdir.ts';
+import { Destinations } from './daemon.ts';
+import { cpuMsOnceIdle, FEW, figure, putSites, SITES } from './scale.ts';
 
 const MANY = 5_000;
 /** The kernel counts processor time in steps of 10 ms, so a figure needs many changes. */

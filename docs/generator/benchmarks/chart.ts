@@ -1,4 +1,4 @@
-import { formatRatio } from '../../../bench/report.js';
+import { formatRatio } from '../../../bench/report.ts';
 
 const WIDTH = 770;
 const NAMES_WIDTH = 400;

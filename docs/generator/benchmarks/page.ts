@@ -5,8 +5,8 @@
  * - `@setup` names the programs and the machine.
  */
 import { readFileSync } from 'node:fs';
-import { ratioChart } from './chart.js';
-import { Results } from './results.js';
+import { ratioChart } from './chart.ts';
+import { Results } from './results.ts';
 
 const FIGURE = /^@(figure|chart) (.+) \| (.+) \| (.+)$/gm;
 

@@ -1,6 +1,6 @@
 // Copies the headline figures of the benchmark into the READMEs' table.
 import { deepStrictEqual } from 'node:assert';
-import { Results, type Row } from './results.js';
+import { Results, type Row } from './results.ts';
 
 const FORK = 'The maintained fork of confd';
 

@@ -1,6 +1,6 @@
 // Makes confetd-conf.d(5) from the reference of conf.d. It knows only the Markdown that this page uses.
-import { type Block, code, type Manual, paragraph, section, terms } from '../manuals/manual.js';
-import { referencePage } from './page.js';
+import { type Block, code, type Manual, paragraph, section, terms } from '../manuals/manual.ts';
+import { referencePage } from './page.ts';
 
 /** A man page has no links, and its bold type is for code. */
 const plain = (text: string): string =>

@@ -4,7 +4,7 @@
 //   @shared TABLE           by the names of the keys that TABLE has in common with [template].
 // A setting that no line names is listed below the one that is declared before it.
 import { readFileSync } from 'node:fs';
-import { SETTINGS, type Setting } from './settings.js';
+import { SETTINGS, type Setting } from './settings.ts';
 
 const isSharedWithTemplate = ({ table, key, description }: Setting): boolean =>
   table !== 'template' &&

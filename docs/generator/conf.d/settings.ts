@@ -1,8 +1,8 @@
 // The settings of conf.d as the reference shows them, taken from the JSON Schema.
-import { Recipes } from '../../../src/render/confdir/recipes/recipes.js';
-import { confdSchema } from '../../../src/render/confdir/schema.js';
-import type { JsonSchema } from '../../../src/render/confdir/settings/json-schema.js';
-import { MODE } from '../../../src/render/confdir/settings/value-types.js';
+import { Recipes } from '../../../src/render/confdir/recipes/recipes.ts';
+import { confdSchema } from '../../../src/render/confdir/schema.ts';
+import type { JsonSchema } from '../../../src/render/confdir/settings/json-schema.ts';
+import { MODE } from '../../../src/render/confdir/settings/value-types.ts';
 
 /** One key of one table. The texts are Markdown. */
 export interface Setting {

@@ -1,11 +1,11 @@
 // The manual of confetctl. Commands and flags are described by the definitions that --help uses.
 import { isDeepStrictEqual } from 'node:util';
-import { API_2 } from '../../../src/cli/confetctl/etcdctl-v2/registry.js';
-import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.js';
-import { COMMANDS, COMMANDS_BY_HEADING } from '../../../src/cli/confetctl/registry.js';
-import { ExitError } from '../../../src/cli/exit-error.js';
-import { flagRows, type UsageRow } from '../../../src/lib/flags/usage.js';
-import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
+import { API_2 } from '../../../src/cli/confetctl/etcdctl-v2/registry.ts';
+import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.ts';
+import { COMMANDS, COMMANDS_BY_HEADING } from '../../../src/cli/confetctl/registry.ts';
+import { ExitError } from '../../../src/cli/exit-error.ts';
+import { flagRows, type UsageRow } from '../../../src/lib/flags/usage.ts';
+import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.ts';
 
 interface CommandHelp {
   readonly name: string;

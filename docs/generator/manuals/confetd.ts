@@ -1,18 +1,18 @@
 // The manual of confetd. Commands and flags are described by the definitions that --help uses.
 
-import { CONFD_IGNORED_REASONS } from '../../../src/config/confd-fork-flags.js';
-import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../src/config/etcd-ignored-flags.js';
-import { DAEMON_FLAGS } from '../../../src/config/flags.js';
-import { UNSUPPORTED_BACKEND_FLAGS } from '../../../src/config/unsupported-backends.js';
-import { formatDuration } from '../../../src/lib/duration.js';
-import type { FlagSet } from '../../../src/lib/flags/spec.js';
-import { flagRows, type UsageRow } from '../../../src/lib/flags/usage.js';
-import { groupsOf } from '../../../src/lib/index.js';
-import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../../../src/main/help.js';
-import { SUBCOMMANDS } from '../../../src/main/subcommands.js';
-import { EXEC_DEFAULTS } from '../../../src/services/supervisor/settings.js';
-import { FORWARDED_SIGNALS } from '../../../src/services/supervisor/supervisor.js';
-import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
+import { CONFD_IGNORED_REASONS } from '../../../src/config/confd-fork-flags.ts';
+import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../src/config/etcd-ignored-flags.ts';
+import { DAEMON_FLAGS } from '../../../src/config/flags.ts';
+import { UNSUPPORTED_BACKEND_FLAGS } from '../../../src/config/unsupported-backends.ts';
+import { formatDuration } from '../../../src/lib/duration.ts';
+import type { FlagSet } from '../../../src/lib/flags/spec.ts';
+import { flagRows, type UsageRow } from '../../../src/lib/flags/usage.ts';
+import { groupsOf } from '../../../src/lib/index.ts';
+import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../../../src/main/help.ts';
+import { SUBCOMMANDS } from '../../../src/main/subcommands.ts';
+import { EXEC_DEFAULTS } from '../../../src/services/supervisor/settings.ts';
+import { FORWARDED_SIGNALS } from '../../../src/services/supervisor/supervisor.ts';
+import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.ts';
 
 const FLAGS: FlagSet = DAEMON_FLAGS;
 

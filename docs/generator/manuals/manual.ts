@@ -1,5 +1,5 @@
 // A manual, apart from its format: roff.ts turns it into a man page, and markdown.ts into a page of docs/reference.
-import type { UsageRow } from '../../../src/lib/flags/usage.js';
+import type { UsageRow } from '../../../src/lib/flags/usage.ts';
 
 /** Text is plain, as in --help, except that backticks enclose code. */
 export type Block =

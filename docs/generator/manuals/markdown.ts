@@ -1,4 +1,4 @@
-import type { Block, Manual } from './manual.js';
+import type { Block, Manual } from './manual.ts';
 
 /** Sets flags as code, and escapes what Markdown would interpret in the rest of the text. */
 function inline(text: string): string {

@@ -1,4 +1,4 @@
-import type { Block, Manual } from './manual.js';
+import type { Block, Manual } from './manual.ts';
 
 const MARKS: Readonly<Record<string, string>> = {
   '\\': '\\e',

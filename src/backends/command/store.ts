@@ -1,15 +1,15 @@
 import { hash } from 'node:crypto';
-import { maskCredentials } from '../../lib/credentials/index.js';
-import { MAX_DOCUMENT_BYTES } from '../../lib/documents/index.js';
-import { messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { describeExit, type RunCommand, uninheritedVariables } from '../../lib/subprocess/index.js';
-import { decodeText, printableLine, truncated, withoutVolatile } from '../../lib/text/index.js';
-import { parseKeysFile } from '../file/keys-file.js';
-import type { KeyStore, Listing, RelistOptions } from '../relisting.js';
-import type { Subtree } from '../source.js';
-import { inSubtrees } from '../subtree.js';
-import { programOf } from './program.js';
+import { maskCredentials } from '../../lib/credentials/index.ts';
+import { MAX_DOCUMENT_BYTES } from '../../lib/documents/index.ts';
+import { messageOf } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { describeExit, type RunCommand, uninheritedVariables } from '../../lib/subprocess/index.ts';
+import { decodeText, printableLine, truncated, withoutVolatile } from '../../lib/text/index.ts';
+import { parseKeysFile } from '../file/keys-file.ts';
+import type { KeyStore, Listing, RelistOptions } from '../relisting.ts';
+import type { Subtree } from '../source.ts';
+import { inSubtrees } from '../subtree.ts';
+import { programOf } from './program.ts';
 
 export interface CommandBackendSpec extends RelistOptions {
   readonly type: 'command';

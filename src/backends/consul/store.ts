@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import type { UserCredentials } from '../../client/index.js';
-import { readSmallFile } from '../../lib/fs/index.js';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { type Clock, sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { byteText, decodeText, withoutUserinfo } from '../../lib/text/index.js';
+import type { UserCredentials } from '../../client/index.ts';
+import { readSmallFile } from '../../lib/fs/index.ts';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { type Clock, sleep, unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import { byteText, decodeText, withoutUserinfo } from '../../lib/text/index.ts';
 import {
   basicAuthorization,
   describeStatus,
@@ -12,12 +12,12 @@ import {
   lenient,
   type NodeResponse,
   parseBody,
-} from '../http-nodes.js';
-import type { KeyStore, Listing, RelistOptions, StoreVersion } from '../relisting.js';
-import type { SourceTiming, Subtree } from '../source.js';
-import { nodeFinder, type SrvSpec } from '../srv.js';
-import { cleanKey, inSubtree, textPrefix } from '../subtree.js';
-import type { TlsFiles, TlsProvider } from '../tls.js';
+} from '../http-nodes.ts';
+import type { KeyStore, Listing, RelistOptions, StoreVersion } from '../relisting.ts';
+import type { SourceTiming, Subtree } from '../source.ts';
+import { nodeFinder, type SrvSpec } from '../srv.ts';
+import { cleanKey, inSubtree, textPrefix } from '../subtree.ts';
+import type { TlsFiles, TlsProvider } from '../tls.ts';
 
 export interface ConsulSpec extends RelistOptions {
   readonly type: 'consul';

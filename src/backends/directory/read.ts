@@ -6,9 +6,9 @@ import {
   openFile,
   readToEnd,
   withEntry,
-} from '../../lib/fs/index.js';
-import { isBackup, messageOf, VOLUME_LINK } from '../../lib/index.js';
-import { byteText } from '../../lib/text/index.js';
+} from '../../lib/fs/index.ts';
+import { isBackup, messageOf, VOLUME_LINK } from '../../lib/index.ts';
+import { byteText } from '../../lib/text/index.ts';
 
 const MAX_ENTRIES = 10_000;
 const MAX_DEPTH = 32;

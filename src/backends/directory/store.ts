@@ -1,14 +1,14 @@
 import { statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { Debouncer, PathVersions, watchEntry } from '../../lib/fs/index.js';
-import { messageOf, systemCode } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { printableLine } from '../../lib/text/index.js';
-import { ChangeSignal } from '../change-signal.js';
-import type { KeyStore, Listing, RelistOptions } from '../relisting.js';
-import type { Subtree } from '../source.js';
-import { inSubtrees } from '../subtree.js';
-import { readDirectory } from './read.js';
+import { Debouncer, PathVersions, watchEntry } from '../../lib/fs/index.ts';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import { printableLine } from '../../lib/text/index.ts';
+import { ChangeSignal } from '../change-signal.ts';
+import type { KeyStore, Listing, RelistOptions } from '../relisting.ts';
+import type { Subtree } from '../source.ts';
+import { inSubtrees } from '../subtree.ts';
+import { readDirectory } from './read.ts';
 
 export interface DirectorySpec extends RelistOptions {
   readonly type: 'directory';

@@ -7,11 +7,11 @@ import {
   RESERVED_DIRECTORY,
   utf8ToByteString,
   withoutReserved,
-} from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { byteText } from '../../lib/text/index.js';
-import type { ChangeOrigin, KeyUpdate, Pair, SourcePosition } from '../source.js';
-import { inKeyRanges, keyRanges, slashlessRanges } from '../subtree.js';
+} from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import { byteText } from '../../lib/text/index.ts';
+import type { ChangeOrigin, KeyUpdate, Pair, SourcePosition } from '../source.ts';
+import { inKeyRanges, keyRanges, slashlessRanges } from '../subtree.ts';
 import type {
   EmbeddedFeed,
   FeedBatch,
@@ -20,8 +20,8 @@ import type {
   FeedRequest,
   FeedSink,
   FeedWatcher,
-} from './feed.js';
-import { LeaderMonitor } from './leader-monitor.js';
+} from './feed.ts';
+import { LeaderMonitor } from './leader-monitor.ts';
 
 export interface FeedServerOptions {
   readonly post: (message: FeedMessage) => void;

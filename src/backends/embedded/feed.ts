@@ -1,6 +1,6 @@
-import type { ByteString, KeyRange } from '../../lib/index.js';
-import type { NamedAuthor } from '../../lib/text/index.js';
-import type { ChangeBatch, Pair, Snapshot, SourcePosition } from '../source.js';
+import type { ByteString, KeyRange } from '../../lib/index.ts';
+import type { NamedAuthor } from '../../lib/text/index.ts';
+import type { ChangeBatch, Pair, Snapshot, SourcePosition } from '../source.ts';
 
 /**
  * A pair as the store has it. The types below repeat those of store/, which the renderer doesn't import; this one has

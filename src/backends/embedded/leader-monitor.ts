@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../lib/io/index.js';
-import type { EmbeddedFeed } from './feed.js';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import type { EmbeddedFeed } from './feed.ts';
 
 /**
  * Whether a member knows its leader: `unknown` during an election or just after the start, `partitioned` when that

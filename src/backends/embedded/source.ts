@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../lib/index.js';
-import { unlessAborted } from '../../lib/io/index.js';
+import { ConfetdError } from '../../lib/index.ts';
+import { unlessAborted } from '../../lib/io/index.ts';
 import type {
   History,
   Pair,
@@ -8,8 +8,8 @@ import type {
   SourceListener,
   SourceSubscription,
   Subtree,
-} from '../source.js';
-import type { FeedMessage, FeedRequest } from './feed.js';
+} from '../source.ts';
+import type { FeedMessage, FeedRequest } from './feed.ts';
 
 interface Subscriber {
   readonly listener: SourceListener;

@@ -1,5 +1,5 @@
-import type { LayerKeys, Pair } from '../source.js';
-import { cleanKey } from '../subtree.js';
+import type { LayerKeys, Pair } from '../source.ts';
+import { cleanKey } from '../subtree.ts';
 
 /** The origin of the env backend's snapshots. */
 export const ENVIRONMENT = 'env';

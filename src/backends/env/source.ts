@@ -6,9 +6,9 @@ import {
   type SourceSubscription,
   Subscriptions,
   type Subtree,
-} from '../source.js';
-import { inSubtrees } from '../subtree.js';
-import { ENVIRONMENT, keyOfVariable } from './names.js';
+} from '../source.ts';
+import { inSubtrees } from '../subtree.ts';
+import { ENVIRONMENT, keyOfVariable } from './names.ts';
 
 /**
  * Environment variables as keys, mapped as in confd: `A_B` is `/a/b`. Read once, because the environment doesn't change

@@ -1,15 +1,15 @@
 import * as v from 'valibot';
-import type { UserCredentials } from '../../client/index.js';
-import { messageOf, SHARED_KEYS_HEADER } from '../../lib/index.js';
-import { withDeadline } from '../../lib/io/index.js';
+import type { UserCredentials } from '../../client/index.ts';
+import { messageOf, SHARED_KEYS_HEADER } from '../../lib/index.ts';
+import { withDeadline } from '../../lib/io/index.ts';
 import {
   basicAuthorization,
   HttpNodes,
   type HttpNodesOptions,
   type NodeResponse,
   parseBody,
-} from '../http-nodes.js';
-import { describeResponse, isV2, lacksV2 } from './v2-store.js';
+} from '../http-nodes.ts';
+import { describeResponse, isV2, lacksV2 } from './v2-store.ts';
 
 /** Which of etcd's APIs may have keys on a server. */
 export type Keyspaces =

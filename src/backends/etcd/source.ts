@@ -1,10 +1,10 @@
-import type { UserCredentials } from '../../client/index.js';
-import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../lib/index.js';
-import { type Log, sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { withoutUserinfo } from '../../lib/text/index.js';
-import { HttpNodes, type HttpNodesOptions } from '../http-nodes.js';
-import { type RetryDeps, retryDelayMs } from '../read-loops.js';
-import { RelistingSource, type RelistOptions } from '../relisting.js';
+import type { UserCredentials } from '../../client/index.ts';
+import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import { type Log, sleep, unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import { withoutUserinfo } from '../../lib/text/index.ts';
+import { HttpNodes, type HttpNodesOptions } from '../http-nodes.ts';
+import { type RetryDeps, retryDelayMs } from '../read-loops.ts';
+import { RelistingSource, type RelistOptions } from '../relisting.ts';
 import {
   type History,
   type RestoreDeps,
@@ -15,12 +15,12 @@ import {
   type SourceTiming,
   Subscriptions,
   type Subtree,
-} from '../source.js';
-import { type FindNodes, nodeFinder, type SrvSpec } from '../srv.js';
-import { inSubtree } from '../subtree.js';
-import type { TlsFiles, TlsProvider } from '../tls.js';
-import { detectKeyspaces, type Keyspaces } from './detect.js';
-import { EtcdV2Store } from './v2-store.js';
+} from '../source.ts';
+import { type FindNodes, nodeFinder, type SrvSpec } from '../srv.ts';
+import { inSubtree } from '../subtree.ts';
+import type { TlsFiles, TlsProvider } from '../tls.ts';
+import { detectKeyspaces, type Keyspaces } from './detect.ts';
+import { EtcdV2Store } from './v2-store.ts';
 
 /** Timeout for checking whether the v3 API has the keys that v2 lacks. */
 const V3_CHECK_TIMEOUT_MS = 3_000;

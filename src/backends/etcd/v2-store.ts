@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import type { UserCredentials } from '../../client/index.js';
-import { type Clock, withDeadline } from '../../lib/io/index.js';
+import type { UserCredentials } from '../../client/index.ts';
+import { type Clock, withDeadline } from '../../lib/io/index.ts';
 import {
   basicAuthorization,
   encodePath,
@@ -8,10 +8,10 @@ import {
   lenient,
   type NodeResponse,
   parseBody,
-} from '../http-nodes.js';
-import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
-import type { DeletionCause, Subtree } from '../source.js';
-import { cleanKey, inSubtree } from '../subtree.js';
+} from '../http-nodes.ts';
+import type { KeyStore, Listing, StoreVersion } from '../relisting.ts';
+import type { DeletionCause, Subtree } from '../source.ts';
+import { cleanKey, inSubtree } from '../subtree.ts';
 
 /** Error codes of the v2 API. */
 const KEY_NOT_FOUND = 100;

@@ -1,5 +1,5 @@
-import type { WatchHandle, WatchListener, WatchOptions } from '../../client/index.js';
-import type { RangeRequest, RangeResponse, StatusResponse } from '../../proto/generated/etcd_rpc.js';
+import type { WatchHandle, WatchListener, WatchOptions } from '../../client/index.ts';
+import type { RangeRequest, RangeResponse, StatusResponse } from '../../proto/generated/etcd_rpc.ts';
 
 export interface RangeOptions {
   readonly signal: AbortSignal;

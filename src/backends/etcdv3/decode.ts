@@ -1,8 +1,8 @@
-import { byteText } from '../../lib/text/index.js';
-import { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { BinaryReader } from '../../proto/index.js';
-import type { Pair } from '../source.js';
+import { byteText } from '../../lib/text/index.ts';
+import { KeyValue } from '../../proto/generated/etcd_kv.ts';
+import { ResponseHeader } from '../../proto/generated/etcd_rpc.ts';
+import { BinaryReader } from '../../proto/index.ts';
+import type { Pair } from '../source.ts';
 
 /** The parts of an etcdserverpb.RangeResponse that loading needs. */
 export interface PairsPage {

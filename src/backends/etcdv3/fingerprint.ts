@@ -1,6 +1,6 @@
-import { crc32c, RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Pair } from '../source.js';
+import { crc32c, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Pair } from '../source.ts';
 
 /** A restore loses the newest changes, so a few of them are enough to show it. */
 const RECENT_CHANGES = 64;

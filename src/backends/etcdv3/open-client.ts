@@ -1,7 +1,7 @@
-import { Client, type ClientOptions } from '../../client/index.js';
-import type { Clock, Log, Random } from '../../lib/io/index.js';
-import type { EtcdSpec } from '../etcd/source.js';
-import { nodeFinder } from '../srv.js';
+import { Client, type ClientOptions } from '../../client/index.ts';
+import type { Clock, Log, Random } from '../../lib/io/index.ts';
+import type { EtcdSpec } from '../etcd/source.ts';
+import { nodeFinder } from '../srv.ts';
 
 /** Longer than it takes to detect a hung member, so that time remains to try the next one. */
 const REQUEST_TIMEOUT_MS = 15_000;
@@ -29,6 +29,6 @@ export async function openClient(
     ...(dialTimeoutMs === undefined ? {} : { dialTimeoutMs }),
     ...(readTimeoutMs === undefined ? {} : { requestTimeoutMs: readTimeoutMs }),
     ...(credentials === undefined ? {} : { credentials }),
-    ...(tls === undefined ? {} : { tls: await (await import('../tls.js')).openTls(tls, { clock, log }) }),
+    ...(tls === undefined ? {} : { tls: await (await import('../tls.ts')).openTls(tls, { clock, log }) }),
   });
 }

@@ -6,19 +6,19 @@ import {
   codeOf,
   mapConcurrently,
   storeOrigin,
-} from '../../lib/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
-import { byteText } from '../../lib/text/index.js';
-import { type Event, Event_EventType } from '../../proto/generated/etcd_kv.js';
-import type { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { KeyUpdate, Pair, SourceListener, Subtree } from '../source.js';
-import { inKeyRanges, revisionOfChange } from '../subtree.js';
-import type { ClusterClient } from './client.js';
-import { withLease } from './decode.js';
-import { addChange, type Fingerprint } from './fingerprint.js';
-import type { ProgressRequests } from './progress-requests.js';
-import type { ClusterSnapshot } from './read.js';
-import { MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
+} from '../../lib/index.ts';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import { byteText } from '../../lib/text/index.ts';
+import { type Event, Event_EventType } from '../../proto/generated/etcd_kv.ts';
+import type { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import type { KeyUpdate, Pair, SourceListener, Subtree } from '../source.ts';
+import { inKeyRanges, revisionOfChange } from '../subtree.ts';
+import type { ClusterClient } from './client.ts';
+import { withLease } from './decode.ts';
+import { addChange, type Fingerprint } from './fingerprint.ts';
+import type { ProgressRequests } from './progress-requests.ts';
+import type { ClusterSnapshot } from './read.ts';
+import { MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.ts';
 
 /** With more changes than this waiting for one watcher, the watchers that are ahead of it are paused. */
 const MAX_PENDING_CHANGES = 10_000;

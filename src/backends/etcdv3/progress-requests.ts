@@ -1,5 +1,5 @@
-import { type Clock, sleep } from '../../lib/io/index.js';
-import type { ClusterClient } from './client.js';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import type { ClusterClient } from './client.ts';
 
 /** etcd ignores a request while the watcher is catching up. */
 const RESPONSE_TIMEOUT_MS = 1_000;

@@ -5,15 +5,15 @@ import {
   mapConcurrently,
   predecessorKey,
   storeOrigin,
-} from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { Pair, Snapshot, SourcePosition, Subtree } from '../source.js';
-import { keyRanges } from '../subtree.js';
-import type { ClusterClient } from './client.js';
-import { decodePage, type PairsPage } from './decode.js';
-import type { Fingerprint } from './fingerprint.js';
-import { findSpans, MAX_CONCURRENT_RANGES, mergeRanges, rangeFields, type Span } from './spans.js';
+} from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import type { Pair, Snapshot, SourcePosition, Subtree } from '../source.ts';
+import { keyRanges } from '../subtree.ts';
+import type { ClusterClient } from './client.ts';
+import { decodePage, type PairsPage } from './decode.ts';
+import type { Fingerprint } from './fingerprint.ts';
+import { findSpans, MAX_CONCURRENT_RANGES, mergeRanges, rangeFields, type Span } from './spans.ts';
 
 /** etcd's notation for the newest revision. */
 const NEWEST = 0;

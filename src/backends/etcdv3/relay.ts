@@ -1,14 +1,14 @@
 // A daemon has one client for its cluster. It is in the main thread, where no render delays the renewal of a lease, and
 // the renderer's thread uses it through a relay. Pages of keys stay encoded, so that the renderer's thread decodes them.
-import type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from '../../client/index.js';
-import { asBuffer, ConfetdError, codeOf, Mutex, messageOf } from '../../lib/index.js';
+import type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from '../../client/index.ts';
+import { asBuffer, ConfetdError, codeOf, Mutex, messageOf } from '../../lib/index.ts';
 import type {
   RangeRequest,
   RangeResponse,
   StatusResponse,
   WatchResponse,
-} from '../../proto/generated/etcd_rpc.js';
-import type { ClusterClient, RangeOptions } from './client.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import type { ClusterClient, RangeOptions } from './client.ts';
 
 /** Limit for the messages of one watch that haven't been acknowledged; later notices are sent together. */
 const MAX_UNACKNOWLEDGED_MESSAGES = 64;

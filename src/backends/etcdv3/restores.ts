@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { codeOf, Mutex, messageOf, type StateFileName } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { parseJson } from '../../lib/text/index.js';
-import type { RestoreDeps, Snapshot, SourcePosition, Subtree } from '../source.js';
-import { canBecome, type Fingerprint, fingerprintOf, isSameKeys } from './fingerprint.js';
+import { codeOf, Mutex, messageOf, type StateFileName } from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import { parseJson } from '../../lib/text/index.ts';
+import type { RestoreDeps, Snapshot, SourcePosition, Subtree } from '../source.ts';
+import { canBecome, type Fingerprint, fingerprintOf, isSameKeys } from './fingerprint.ts';
 
 const FILE_NAME: StateFileName = 'fingerprints.json';
 const SAVE_DELAY_MS = 1_000;

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import type { ClientOptions, UserCredentials } from '../../client/index.js';
-import { type Backoff, backoffMs, ConfetdError, codeOf, etcdMessage, messageOf } from '../../lib/index.js';
-import { sleep, unlessAborted } from '../../lib/io/index.js';
-import { bytesOf } from '../../lib/text/index.js';
+import type { ClientOptions, UserCredentials } from '../../client/index.ts';
+import { type Backoff, backoffMs, ConfetdError, codeOf, etcdMessage, messageOf } from '../../lib/index.ts';
+import { sleep, unlessAborted } from '../../lib/io/index.ts';
+import { bytesOf } from '../../lib/text/index.ts';
 import {
   configuredBackoff,
   type History,
@@ -14,11 +14,11 @@ import {
   type SourceSubscription,
   Subscriptions,
   type Subtree,
-} from '../source.js';
-import { outermostSubtrees } from '../subtree.js';
-import type { ClusterClient } from './client.js';
-import { WatchPosition } from './position.js';
-import { ProgressRequests } from './progress-requests.js';
+} from '../source.ts';
+import { outermostSubtrees } from '../subtree.ts';
+import type { ClusterClient } from './client.ts';
+import { WatchPosition } from './position.ts';
+import { ProgressRequests } from './progress-requests.ts';
 import {
   type ClusterSnapshot,
   type ReadDeps,
@@ -26,9 +26,9 @@ import {
   readAtPosition,
   readNewest,
   readResumed,
-} from './read.js';
-import type { RestoreDetector } from './restores.js';
-import { rangeFields } from './spans.js';
+} from './read.ts';
+import type { RestoreDetector } from './restores.ts';
+import { rangeFields } from './spans.ts';
 
 const WATCH_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 /** Limit for one subscription. Each watcher costs a stream, and a read for each change that another one reports. */
@@ -89,7 +89,7 @@ export class EtcdV3Source implements Source {
   async #createDetector(deps: RestoreDeps): Promise<RestoreDetector> {
     const cluster = this.#cluster;
     // Imported on demand, because a run without a state directory doesn't need it.
-    const { RestoreDetector } = await import('./restores.js');
+    const { RestoreDetector } = await import('./restores.ts');
     return new RestoreDetector({
       ...deps,
       clock: cluster.clock,

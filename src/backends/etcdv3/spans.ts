@@ -5,10 +5,10 @@ import {
   RESERVED,
   toBytes,
   withoutReserved,
-} from '../../lib/index.js';
-import type { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { Subtree } from '../source.js';
-import { keyRanges, slashlessRanges, spanningRange } from '../subtree.js';
+} from '../../lib/index.ts';
+import type { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import type { Subtree } from '../source.ts';
+import { keyRanges, slashlessRanges, spanningRange } from '../subtree.ts';
 
 export const MAX_CONCURRENT_RANGES = 8;
 /** Watched in place of subtrees that have only reserved keys, since a watch also shows that the store is reachable. */

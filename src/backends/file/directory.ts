@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { type Glob, isBackupOfKeys, systemCode, VOLUME_LINK } from '../../lib/index.js';
+import { type Glob, isBackupOfKeys, systemCode, VOLUME_LINK } from '../../lib/index.ts';
 
 const MAX_DEPTH = 32;
 const MAX_FILES = 10_000;

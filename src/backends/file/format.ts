@@ -1,7 +1,7 @@
-import { bytesOf, goQuote, hasLoneBytes, printable, printableJson } from '../../lib/text/index.js';
-import { itemsOfList } from '../numbered-entries.js';
-import { ancestorIn } from './keys-file.js';
-import { plainScalar } from './scalars.js';
+import { bytesOf, goQuote, hasLoneBytes, printable, printableJson } from '../../lib/text/index.ts';
+import { itemsOfList } from '../numbered-entries.ts';
+import { ancestorIn } from './keys-file.ts';
+import { plainScalar } from './scalars.ts';
 
 /** Well below the depth that the parser accepts. */
 const MAX_NESTED_SEGMENTS = 64;

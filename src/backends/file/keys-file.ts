@@ -5,13 +5,13 @@
  * - Flat: a list at the top, of `{key, value}`. With `key_base64` and `value_base64` it can hold any bytes.
  */
 
-import { type Data, DocumentError, readJson, readYaml, Unquoted } from '../../lib/documents/index.js';
-import { messageOf } from '../../lib/index.js';
-import { byteText, goQuote } from '../../lib/text/index.js';
-import { flatten, isEmptyCollection } from '../flatten.js';
-import { cleanKey } from '../subtree.js';
-import type { FileContents } from './lists.js';
-import { plainScalar } from './scalars.js';
+import { type Data, DocumentError, readJson, readYaml, Unquoted } from '../../lib/documents/index.ts';
+import { messageOf } from '../../lib/index.ts';
+import { byteText, goQuote } from '../../lib/text/index.ts';
+import { flatten, isEmptyCollection } from '../flatten.ts';
+import { cleanKey } from '../subtree.ts';
+import type { FileContents } from './lists.ts';
+import { plainScalar } from './scalars.ts';
 
 /** Each key repeats the names of its directories, so a small file with a long name could otherwise fill the memory. */
 const MAX_TOTAL_KEY_LENGTH = 256 << 20;

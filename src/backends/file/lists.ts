@@ -1,6 +1,6 @@
 // How several files of keys combine. A list is one value, although each item has keys of its own.
 
-import { goQuote } from '../../lib/text/index.js';
+import { goQuote } from '../../lib/text/index.ts';
 
 export interface KeysAndLists {
   /** Keys and values that aren't UTF-8 are represented as by `byteText`. */

@@ -1,11 +1,11 @@
 import { constants, open } from 'node:fs/promises';
-import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../lib/documents/index.js';
-import { completeFiles } from '../../lib/fs/index.js';
-import { type Glob, KEYS_EXTENSION, messageOf, systemCode } from '../../lib/index.js';
-import { decodeText, NotUtf8Error } from '../../lib/text/index.js';
-import { listFiles, listKeyFiles } from './directory.js';
-import { type ParsedKeysFile, parseKeysFile } from './keys-file.js';
-import { findConflict, mergeKeysFiles } from './lists.js';
+import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../lib/documents/index.ts';
+import { completeFiles } from '../../lib/fs/index.ts';
+import { type Glob, KEYS_EXTENSION, messageOf, systemCode } from '../../lib/index.ts';
+import { decodeText, NotUtf8Error } from '../../lib/text/index.ts';
+import { listFiles, listKeyFiles } from './directory.ts';
+import { type ParsedKeysFile, parseKeysFile } from './keys-file.ts';
+import { findConflict, mergeKeysFiles } from './lists.ts';
 
 export type ReadKeysResult =
   | {

@@ -1,6 +1,6 @@
-import { Unquoted } from '../../lib/documents/index.js';
-import { MAX_INTEGER_DIGITS } from '../../lib/text/index.js';
-import { formatNumber } from '../flatten.js';
+import { Unquoted } from '../../lib/documents/index.ts';
+import { MAX_INTEGER_DIGITS } from '../../lib/text/index.ts';
+import { formatNumber } from '../flatten.ts';
 
 const TRUE = /^(?:y|Y|yes|Yes|YES|true|True|TRUE|on|On|ON)$/;
 const FALSE = /^(?:n|N|no|No|NO|false|False|FALSE|off|Off|OFF)$/;

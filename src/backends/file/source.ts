@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, compileGlob, type Glob, Mutex, messageOf } from '../../lib/index.js';
-import { type Clock, unlessAborted } from '../../lib/io/index.js';
-import { deletionsOf, LocalRevisions } from '../local-revisions.js';
-import type { KeyUpdate, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
-import { inSubtrees, keyOfChange } from '../subtree.js';
-import { readKeys } from './read.js';
+import { ConfetdError, compileGlob, type Glob, Mutex, messageOf } from '../../lib/index.ts';
+import { type Clock, unlessAborted } from '../../lib/io/index.ts';
+import { deletionsOf, LocalRevisions } from '../local-revisions.ts';
+import type { KeyUpdate, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.ts';
+import { inSubtrees, keyOfChange } from '../subtree.ts';
+import { readKeys } from './read.ts';
 
 export interface FileSpec {
   readonly type: 'file';

@@ -1,6 +1,6 @@
-import { subtreesToRequest } from '../denials.js';
-import { ENVIRONMENT } from '../env/names.js';
-import type { Source, Subtree } from '../source.js';
+import { subtreesToRequest } from '../denials.ts';
+import { ENVIRONMENT } from '../env/names.ts';
+import type { Source, Subtree } from '../source.ts';
 
 /** What to read from a layer. The variable for a key such as `/my_app/port` lies outside the key's subtree. */
 export function subtreesOf(source: Source, subtrees: readonly Subtree[]): readonly Subtree[] {

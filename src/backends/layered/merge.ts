@@ -1,9 +1,9 @@
 // What several layers, lowest first, amount to: each key has the value of the highest layer that has it.
 
-import { ENVIRONMENT, isOnlyDirectory, listedVariable, overrides, variableFor } from '../env/names.js';
-import { isHiddenKey } from '../mirror.js';
-import type { KeyUpdate, LayerKeys, Pair, Subtree } from '../source.js';
-import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.js';
+import { ENVIRONMENT, isOnlyDirectory, listedVariable, overrides, variableFor } from '../env/names.ts';
+import { isHiddenKey } from '../mirror.ts';
+import type { KeyUpdate, LayerKeys, Pair, Subtree } from '../source.ts';
+import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.ts';
 
 /** Returns the pairs of all layers in the subtrees, in order. */
 export function mergeLayers(layers: readonly LayerKeys[], subtrees: readonly Subtree[]): readonly Pair[] {

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
+import { ConfetdError, codeOf, messageOf } from '../../lib/index.ts';
 import type {
   History,
   RestoreDeps,
@@ -7,10 +7,10 @@ import type {
   SourceListener,
   SourceSubscription,
   Subtree,
-} from '../source.js';
-import { subtreesOf, withLayerPrefix } from './layer.js';
-import { LayerStack } from './stack.js';
-import { LayeredSubscription } from './subscription.js';
+} from '../source.ts';
+import { subtreesOf, withLayerPrefix } from './layer.ts';
+import { LayerStack } from './stack.ts';
+import { LayeredSubscription } from './subscription.ts';
 
 /**
  * Several sources as one, in which later ones override the keys of earlier ones. It delivers the keys of all of them,

@@ -1,8 +1,8 @@
-import { assert } from '../../lib/index.js';
-import { Mirror } from '../mirror.js';
-import type { ChangeBatch, KeyUpdate, Snapshot, SourcePosition, Subtree } from '../source.js';
-import { keyOfChange } from '../subtree.js';
-import { mergeChanges, mergeLayers } from './merge.js';
+import { assert } from '../../lib/index.ts';
+import { Mirror } from '../mirror.ts';
+import type { ChangeBatch, KeyUpdate, Snapshot, SourcePosition, Subtree } from '../source.ts';
+import { keyOfChange } from '../subtree.ts';
+import { mergeChanges, mergeLayers } from './merge.ts';
 
 /**
  * The keys of each layer, and their merged position. If a layer is a store, the position is that store's, and the keys

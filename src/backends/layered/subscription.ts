@@ -5,9 +5,9 @@ import type {
   SourceListener,
   SourceSubscription,
   Subtree,
-} from '../source.js';
-import { subtreesOf, withLayerPrefix } from './layer.js';
-import { LayerStack } from './stack.js';
+} from '../source.ts';
+import { subtreesOf, withLayerPrefix } from './layer.ts';
+import { LayerStack } from './stack.ts';
 
 type Connection =
   | { readonly is: 'connecting' }

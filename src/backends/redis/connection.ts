@@ -4,16 +4,16 @@ import {
   RESP_TYPES,
   SocketClosedUnexpectedlyError,
 } from '@redis/client';
-import type { TlsOptions } from '../../client/index.js';
-import { messageOf, systemCode } from '../../lib/index.js';
-import { unlessAborted } from '../../lib/io/index.js';
-import { bytesOf, byteText, withoutUserinfo } from '../../lib/text/index.js';
-import { ChangeSignal } from '../change-signal.js';
-import type { RelistOptions } from '../relisting.js';
-import type { SourceTiming } from '../source.js';
-import type { SrvSpec } from '../srv.js';
-import { nodeTlsOptions, type TlsFiles } from '../tls.js';
-import { ignoreRefusal, queryServerState, type ServerState } from './server-state.js';
+import type { TlsOptions } from '../../client/index.ts';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import { unlessAborted } from '../../lib/io/index.ts';
+import { bytesOf, byteText, withoutUserinfo } from '../../lib/text/index.ts';
+import { ChangeSignal } from '../change-signal.ts';
+import type { RelistOptions } from '../relisting.ts';
+import type { SourceTiming } from '../source.ts';
+import type { SrvSpec } from '../srv.ts';
+import { nodeTlsOptions, type TlsFiles } from '../tls.ts';
+import { ignoreRefusal, queryServerState, type ServerState } from './server-state.ts';
 
 export interface RedisSpec extends RelistOptions {
   readonly type: 'redis';

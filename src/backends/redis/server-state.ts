@@ -1,5 +1,5 @@
 import { ErrorReply } from '@redis/client';
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError } from '../../lib/index.ts';
 
 const CLUSTER_SLOTS = 16_384;
 /**

@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
-import { withoutUserinfo } from '../../lib/text/index.js';
-import { READ_TIMEOUT_MS } from '../read-loops.js';
-import type { KeyStore, Listing } from '../relisting.js';
-import type { DeletionCause, Subtree } from '../source.js';
-import type { FindNodes } from '../srv.js';
-import { cleanKey } from '../subtree.js';
-import type { TlsProvider } from '../tls.js';
-import { isStarting, orAborted, RedisConnection, type RedisSpec } from './connection.js';
-import type { ServerState } from './server-state.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import { withoutUserinfo } from '../../lib/text/index.ts';
+import { READ_TIMEOUT_MS } from '../read-loops.ts';
+import type { KeyStore, Listing } from '../relisting.ts';
+import type { DeletionCause, Subtree } from '../source.ts';
+import type { FindNodes } from '../srv.ts';
+import { cleanKey } from '../subtree.ts';
+import type { TlsProvider } from '../tls.ts';
+import { isStarting, orAborted, RedisConnection, type RedisSpec } from './connection.ts';
+import type { ServerState } from './server-state.ts';
 
 /** Number of keys that one SCAN step examines, and that are read at a time. */
 const SCAN_COUNT = 1_000;

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { readSmallFile } from '../../lib/fs/index.js';
-import { type Backoff, backoffMs, formatDuration } from '../../lib/index.js';
-import { type Log, sleep, withDeadline } from '../../lib/io/index.js';
-import { decodeText } from '../../lib/text/index.js';
-import { ChangeSignal } from '../change-signal.js';
+import { readSmallFile } from '../../lib/fs/index.ts';
+import { type Backoff, backoffMs, formatDuration } from '../../lib/index.ts';
+import { type Log, sleep, withDeadline } from '../../lib/io/index.ts';
+import { decodeText } from '../../lib/text/index.ts';
+import { ChangeSignal } from '../change-signal.ts';
 import {
   encodePath,
   type HttpNodes,
@@ -11,13 +11,13 @@ import {
   type NodeRequest,
   type NodeResponse,
   parseBody,
-} from '../http-nodes.js';
-import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from '../read-loops.js';
-import type { RelistOptions } from '../relisting.js';
-import { whileUnreachable } from '../retry.js';
-import type { SourceTiming } from '../source.js';
-import type { SrvSpec } from '../srv.js';
-import type { TlsFiles } from '../tls.js';
+} from '../http-nodes.ts';
+import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from '../read-loops.ts';
+import type { RelistOptions } from '../relisting.ts';
+import { whileUnreachable } from '../retry.ts';
+import type { SourceTiming } from '../source.ts';
+import type { SrvSpec } from '../srv.ts';
+import type { TlsFiles } from '../tls.ts';
 
 export interface VaultSpec extends RelistOptions {
   readonly type: 'vault';

@@ -4,17 +4,17 @@ import {
   parseWithLongIntegers,
   stringifyWithLongIntegers,
   withoutUserinfo,
-} from '../../lib/text/index.js';
-import { isWithin } from '../denials.js';
-import { flatten } from '../flatten.js';
-import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
-import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
-import { isUnreachable } from '../retry.js';
-import type { Denial, Subtree } from '../source.js';
-import { nodeFinder } from '../srv.js';
-import { cleanKey, inSubtree } from '../subtree.js';
-import type { TlsProvider } from '../tls.js';
-import { describeError, responseError, type VaultDeps, VaultSession, type VaultSpec } from './session.js';
+} from '../../lib/text/index.ts';
+import { isWithin } from '../denials.ts';
+import { flatten } from '../flatten.ts';
+import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.ts';
+import type { KeyStore, Listing, StoreVersion } from '../relisting.ts';
+import { isUnreachable } from '../retry.ts';
+import type { Denial, Subtree } from '../source.ts';
+import { nodeFinder } from '../srv.ts';
+import { cleanKey, inSubtree } from '../subtree.ts';
+import type { TlsProvider } from '../tls.ts';
+import { describeError, responseError, type VaultDeps, VaultSession, type VaultSpec } from './session.ts';
 
 /** Limits for nested directories and for the total number of secrets. */
 const MAX_DEPTH = 64;

@@ -6,15 +6,15 @@ import {
   formatSections,
   parseFlags,
   type Sections,
-} from '../../lib/flags/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import { closestMatch } from '../../lib/text/index.js';
-import { commandUsage, hasCommandOrGroup, summaryLines, summaryRows, withAdvice } from '../command-set.js';
-import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.js';
-import { API_VERSION, versionText } from '../version.js';
-import { API_2 } from './etcdctl-v2/registry.js';
-import { GLOBAL_FLAGS } from './invocation/globals.js';
-import { API_3, COMMANDS, COMMANDS_BY_HEADING } from './registry.js';
+} from '../../lib/flags/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import { closestMatch } from '../../lib/text/index.ts';
+import { commandUsage, hasCommandOrGroup, summaryLines, summaryRows, withAdvice } from '../command-set.ts';
+import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.ts';
+import { API_VERSION, versionText } from '../version.ts';
+import { API_2 } from './etcdctl-v2/registry.ts';
+import { GLOBAL_FLAGS } from './invocation/globals.ts';
+import { API_3, COMMANDS, COMMANDS_BY_HEADING } from './registry.ts';
 
 const INTRODUCTION = `confetctl reads and changes the keys of confetd or etcd, and shows what was rendered from them.
 

@@ -1,14 +1,14 @@
 // Finds the daemon that confetctl talks to if the user has given no endpoints.
 
-import type { FlagSet, GivenFlags } from '../../lib/flags/index.js';
-import { isRemoteEtcdError } from '../../lib/index.js';
-import { sleep } from '../../lib/io/index.js';
-import type { LocalSocket } from '../../lib/local-socket/index.js';
-import { shellQuote } from '../../lib/text/index.js';
-import { failure } from '../exit-error.js';
-import { Invocation } from './invocation/command.js';
-import type { CliDeps } from './invocation/deps.js';
-import { DEFAULT_ADDRESS, type Globals } from './invocation/globals.js';
+import type { FlagSet, GivenFlags } from '../../lib/flags/index.ts';
+import { isRemoteEtcdError } from '../../lib/index.ts';
+import { sleep } from '../../lib/io/index.ts';
+import type { LocalSocket } from '../../lib/local-socket/index.ts';
+import { shellQuote } from '../../lib/text/index.ts';
+import { failure } from '../exit-error.ts';
+import { Invocation } from './invocation/command.ts';
+import type { CliDeps } from './invocation/deps.ts';
+import { DEFAULT_ADDRESS, type Globals } from './invocation/globals.ts';
 
 const POLL_INTERVAL_MS = 100;
 

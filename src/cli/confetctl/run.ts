@@ -1,15 +1,15 @@
-import { type FlagSet, type GivenFlags, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { ETCD_V2_UNAUTHORIZED, etcdMessage, messageOf } from '../../lib/index.js';
-import { printable } from '../../lib/text/index.js';
-import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.js';
-import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.js';
-import { srvConflicts } from '../srv-discovery.js';
-import { API_2 } from './etcdctl-v2/registry.js';
-import { Invocation } from './invocation/command.js';
-import { protectPasswords } from './invocation/credentials.js';
-import type { CliDeps } from './invocation/deps.js';
-import { GLOBAL_FLAGS, resolveEndpoints } from './invocation/globals.js';
-import { API_3, COMMANDS, DAEMON_COMMANDS } from './registry.js';
+import { type FlagSet, type GivenFlags, parseFlags, resolveSettings } from '../../lib/flags/index.ts';
+import { ETCD_V2_UNAUTHORIZED, etcdMessage, messageOf } from '../../lib/index.ts';
+import { printable } from '../../lib/text/index.ts';
+import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.ts';
+import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.ts';
+import { srvConflicts } from '../srv-discovery.ts';
+import { API_2 } from './etcdctl-v2/registry.ts';
+import { Invocation } from './invocation/command.ts';
+import { protectPasswords } from './invocation/credentials.ts';
+import type { CliDeps } from './invocation/deps.ts';
+import { GLOBAL_FLAGS, resolveEndpoints } from './invocation/globals.ts';
+import { API_3, COMMANDS, DAEMON_COMMANDS } from './registry.ts';
 
 /** Environment variables that etcdctl or a command reads and that don't correspond to a global flag. */
 const KNOWN_VARIABLES = [
@@ -26,7 +26,7 @@ export async function runConfetctl(argv: readonly string[], rawDeps: CliDeps): P
   const deps = withPrintableMessages({ ...rawDeps, stderr: withLoginAdvice((text) => rawDeps.stderr(text)) });
   try {
     if (isForApi2(argv, deps.env) || (await hasFlagOfApi2(argv)))
-      return await (await import('./etcdctl-v2/run.js')).runApi2(argv, deps);
+      return await (await import('./etcdctl-v2/run.ts')).runApi2(argv, deps);
     await run(argv, deps);
     return EXIT.ok;
   } catch (error) {
@@ -102,13 +102,13 @@ function accepts(flags: FlagSet, argv: readonly string[]): boolean {
 async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   // The scripts of `completion` run this hidden command.
   if (argv[0] === '__complete') {
-    const { complete } = await import('../completion.js');
+    const { complete } = await import('../completion.ts');
     return deps.stdout(await complete(API_3, argv.slice(1)));
   }
   const { name, words, rest } = findCommand(API_3, argv);
   const command = name === undefined ? undefined : await COMMANDS[name]?.load();
   if (name === undefined || command === undefined) {
-    const { help } = await import('./help.js');
+    const { help } = await import('./help.ts');
     return deps.stdout(await help(words, rest, deps.program));
   }
   const given = await parseCommand(API_3, name, command, rest, deps);
@@ -126,14 +126,14 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   if (globals['write-out'] === 'protobuf') throw onlyInEtcdctl('`-w protobuf`');
   const resolved = { ...globals, endpoints: await resolveEndpoints(globals, deps) };
   const endpointsGiven = settings.origins.endpoints !== 'default' || globals['discovery-srv'] !== '';
-  const local = asksDaemonDirectly(name, given) ? await import('./local-daemon.js') : undefined;
+  const local = asksDaemonDirectly(name, given) ? await import('./local-daemon.ts') : undefined;
   const text = local?.commandText(name, command.flags, given) ?? '';
   const isStrict = given.given.get('strict') === true;
   const findEndpoints = async () => {
     if (endpointsGiven) return resolved.endpoints;
     if (local !== undefined) return await local.localEndpoints(text, resolved, deps, isStrict);
     if (!isStrict) return resolved.endpoints;
-    return await (await import('./local-daemon.js')).defaultEndpoints(resolved, deps, isStrict);
+    return await (await import('./local-daemon.ts')).defaultEndpoints(resolved, deps, isStrict);
   };
   const found = await findEndpoints();
   const invocation = new Invocation(
@@ -149,7 +149,7 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
     if (local !== undefined && error instanceof NoRendererError)
       throw failure(`${error.message}\n${local.localAdvice(await deps.localSockets(), text)}`);
     if (!invocation.hasClients) throw error;
-    throw await (await import('./invocation/majority.js')).explainFailure(invocation, error);
+    throw await (await import('./invocation/majority.ts')).explainFailure(invocation, error);
   } finally {
     invocation.close();
   }

@@ -1,4 +1,4 @@
-import { printableLine } from '../../lib/text/index.js';
+import { printableLine } from '../../lib/text/index.ts';
 
 /** The lines of a change's message, without control characters; none if there is no message. */
 export function messageLines(message = ''): string[] {

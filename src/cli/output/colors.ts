@@ -1,10 +1,10 @@
 // Colors for a terminal. They are added last, to text whose own control characters have been replaced.
 
 import pc from 'picocolors';
-import { type Colors, printable, usesColor } from '../../lib/text/index.js';
-import { stateText } from '../../proto/index.js';
-import type { Indicators, Terminal } from './layout.js';
-import type { Output } from './printer.js';
+import { type Colors, printable, usesColor } from '../../lib/text/index.ts';
+import { stateText } from '../../proto/index.ts';
+import type { Indicators, Terminal } from './layout.ts';
+import type { Output } from './printer.ts';
 
 /** Adds colors to printable text. */
 export type Paint = (text: string, colors: Colors) => string;

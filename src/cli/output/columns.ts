@@ -1,7 +1,7 @@
-import { formatDuration } from '../../lib/index.js';
-import { humanBytes } from '../../lib/text/index.js';
-import type { Member } from '../../proto/generated/etcd_rpc.js';
-import type { EndpointHash, EndpointHealth, EndpointStatus } from './printer.js';
+import { formatDuration } from '../../lib/index.ts';
+import { humanBytes } from '../../lib/text/index.ts';
+import type { Member } from '../../proto/generated/etcd_rpc.ts';
+import type { EndpointHash, EndpointHealth, EndpointStatus } from './printer.ts';
 
 /** The columns of a table: maps each title to a function that formats an item's cell. */
 export type Columns<Item> = Readonly<Record<string, (item: Item) => string>>;

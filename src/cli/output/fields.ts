@@ -1,10 +1,10 @@
-import { formatDuration } from '../../lib/index.js';
-import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
-import type { Member, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { alarmName } from '../../proto/index.js';
-import { hexId } from './columns.js';
-import { type EndpointStatus, formatTxnResponse, type Printer, unsupported } from './printer.js';
-import { asLines, goQuote } from './text.js';
+import { formatDuration } from '../../lib/index.ts';
+import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.ts';
+import type { Member, ResponseHeader } from '../../proto/generated/etcd_rpc.ts';
+import { alarmName } from '../../proto/index.ts';
+import { hexId } from './columns.ts';
+import { type EndpointStatus, formatTxnResponse, type Printer, unsupported } from './printer.ts';
+import { asLines, goQuote } from './text.ts';
 
 type Value = string | number | bigint | boolean;
 

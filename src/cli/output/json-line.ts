@@ -1,4 +1,4 @@
-import { type GoJson, type GoJsonObject, goJson, printableJson, snakeName } from '../../lib/text/index.js';
+import { type GoJson, type GoJsonObject, goJson, printableJson, snakeName } from '../../lib/text/index.ts';
 
 /** etcdctl 3.4 is built with Go before 1.22, which has no short escapes for backspace and form feed. */
 const LONG_ESCAPES: Readonly<Record<string, string>> = { '\\b': '\\u0008', '\\f': '\\u000c' };

@@ -1,6 +1,6 @@
-import { formatDuration } from '../../lib/index.js';
-import type { GoJson, GoJsonObject } from '../../lib/text/index.js';
-import type { Event, KeyValue } from '../../proto/generated/etcd_kv.js';
+import { formatDuration } from '../../lib/index.ts';
+import type { GoJson, GoJsonObject } from '../../lib/text/index.ts';
+import type { Event, KeyValue } from '../../proto/generated/etcd_kv.ts';
 import type {
   DeleteRangeResponse,
   Member,
@@ -12,10 +12,10 @@ import type {
   ResponseOp,
   StatusResponse,
   TxnResponse,
-} from '../../proto/generated/etcd_rpc.js';
-import { hexId } from './columns.js';
-import { jsonLine, omitEmpty, snakeCase } from './json-line.js';
-import type { Printer } from './printer.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import { hexId } from './columns.ts';
+import { jsonLine, omitEmpty, snakeCase } from './json-line.ts';
+import type { Printer } from './printer.ts';
 
 /** Writes an ID as a number or in hex. */
 type IdFormat = (id: bigint) => GoJson;

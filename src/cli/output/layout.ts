@@ -1,7 +1,7 @@
 // The layout of status text for people: a state indicator such as ✓, a name, and details that wrap at 80 columns.
 
-import { printableLine } from '../../lib/text/index.js';
-import type { State } from '../../proto/index.js';
+import { printableLine } from '../../lib/text/index.ts';
+import type { State } from '../../proto/index.ts';
 
 /** The width is fixed, because the text is often pasted into tickets and emails, where longer lines wrap badly. */
 const COLUMNS = 80;

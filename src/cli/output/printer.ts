@@ -1,4 +1,4 @@
-import type { GoJsonObject } from '../../lib/text/index.js';
+import type { GoJsonObject } from '../../lib/text/index.ts';
 import type {
   AlarmResponse,
   DeleteRangeResponse,
@@ -16,8 +16,8 @@ import type {
   StatusResponse,
   TxnResponse,
   WatchResponse,
-} from '../../proto/generated/etcd_rpc.js';
-import { EXIT, ExitError } from '../exit-error.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import { EXIT, ExitError } from '../exit-error.ts';
 
 export interface EndpointStatus {
   readonly endpoint: string;

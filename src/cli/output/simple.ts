@@ -1,8 +1,8 @@
-import { formatDuration } from '../../lib/index.js';
-import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
-import type { MemberAddResponse } from '../../proto/generated/etcd_rpc.js';
-import { alarmName } from '../../proto/index.js';
-import { joinList } from '../peer-urls.js';
+import { formatDuration } from '../../lib/index.ts';
+import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.ts';
+import type { MemberAddResponse } from '../../proto/generated/etcd_rpc.ts';
+import { alarmName } from '../../proto/index.ts';
+import { joinList } from '../peer-urls.ts';
 import {
   type Columns,
   HASH_COLUMNS,
@@ -11,9 +11,9 @@ import {
   MEMBER_COLUMNS,
   STATUS_COLUMNS,
   tableRows,
-} from './columns.js';
-import { formatTxnResponse, type Output, type Printer, type SimpleOptions } from './printer.js';
-import { asLines, goQuote, hexBytes } from './text.js';
+} from './columns.ts';
+import { formatTxnResponse, type Output, type Printer, type SimpleOptions } from './printer.ts';
+import { asLines, goQuote, hexBytes } from './text.ts';
 
 /** The default format: keys and values on lines of their own, for people and shell loops. */
 export function simplePrinter(options: SimpleOptions): Printer {

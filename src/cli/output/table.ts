@@ -1,4 +1,4 @@
-import { displayWidth, maxDisplayWidth } from '../width.js';
+import { displayWidth, maxDisplayWidth } from '../width.ts';
 import {
   type Columns,
   HASH_COLUMNS,
@@ -6,8 +6,8 @@ import {
   MEMBER_COLUMNS,
   STATUS_COLUMNS,
   tableRows,
-} from './columns.js';
-import { type Printer, unsupported } from './printer.js';
+} from './columns.ts';
+import { type Printer, unsupported } from './printer.ts';
 
 const notSupported = unsupported('table');
 

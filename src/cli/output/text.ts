@@ -1,4 +1,4 @@
-import { byteText, goQuote as quote } from '../../lib/text/index.js';
+import { byteText, goQuote as quote } from '../../lib/text/index.ts';
 
 /** Formats text, or any bytes, like Go's `%q`. */
 export function goQuote(bytes: Buffer | string): string {

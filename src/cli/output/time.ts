@@ -1,4 +1,4 @@
-import { formatDuration } from '../../lib/index.js';
+import { formatDuration } from '../../lib/index.ts';
 
 /** Formats the time since `unixMs`, such as `3m2s`. */
 export function formatAge(unixMs: number, nowMs: number): string {

@@ -1,6 +1,6 @@
 // How `history` and `apply` show the change of a key.
 
-import { goQuote } from './text.js';
+import { goQuote } from './text.ts';
 
 /** Longer values are truncated to this many bytes. */
 const MAX_VALUE_BYTES = 60;

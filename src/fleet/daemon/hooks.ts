@@ -1,6 +1,6 @@
-import type { SourcePosition } from '../../backends/index.js';
-import { ConfetdError, lacksPermission, messageOf } from '../../lib/index.js';
-import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import { ConfetdError, lacksPermission, messageOf } from '../../lib/index.ts';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.ts';
 import type {
   AttemptCount,
   HookCoordinator,
@@ -9,10 +9,10 @@ import type {
   HostsVerdict,
   LockRequest,
   SharedPosition,
-} from '../../render/hooks/index.js';
-import { StoreHookCoordinator } from '../hooks/coordinator.js';
-import { PERMISSION_HINT } from '../keys.js';
-import type { FleetStore } from './store.js';
+} from '../../render/hooks/index.ts';
+import { StoreHookCoordinator } from '../hooks/coordinator.ts';
+import { PERMISSION_HINT } from '../keys.ts';
+import type { FleetStore } from './store.ts';
 
 export interface FleetHooksOptions {
   /** Returns the name under which this host reports. */

@@ -1,15 +1,15 @@
-import { codeOf } from '../../lib/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { RenderHostResponse } from '../../proto/generated/render.js';
-import type { StatusForCaller } from '../../proto/index.js';
-import { toEntry, withPrefix } from '../api.js';
-import { withoutHidden } from '../hosts/hidden.js';
-import { listHosts } from '../hosts/list.js';
-import { PROTOCOL } from '../hosts/protocol.js';
-import { buildReport, type HostReport } from '../hosts/report.js';
-import { recordsOf } from '../hosts/writer.js';
-import { HOST_LIST_PREFIXES } from '../keys.js';
-import type { LocalMember } from './store.js';
+import { codeOf } from '../../lib/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import type { RenderHostResponse } from '../../proto/generated/render.ts';
+import type { StatusForCaller } from '../../proto/index.ts';
+import { toEntry, withPrefix } from '../api.ts';
+import { withoutHidden } from '../hosts/hidden.ts';
+import { listHosts } from '../hosts/list.ts';
+import { PROTOCOL } from '../hosts/protocol.ts';
+import { buildReport, type HostReport } from '../hosts/report.ts';
+import { recordsOf } from '../hosts/writer.ts';
+import { HOST_LIST_PREFIXES } from '../keys.ts';
+import type { LocalMember } from './store.ts';
 
 /** More records than this count as other hosts, even if the first are only copies from another store. */
 const MAX_RECORDS = 16;

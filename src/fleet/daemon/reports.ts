@@ -1,11 +1,11 @@
-import { type Log, unlessAborted } from '../../lib/io/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { BriefStatus } from '../../proto/index.js';
-import { withPrefix } from '../api.js';
-import { HostReporter, type HostReporterDeps, type HostReporterOptions } from '../hosts/reporter.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
-import { type FollowDeps, follow } from '../records/follow.js';
-import type { FleetStore, LocalMember } from './store.js';
+import { type Log, unlessAborted } from '../../lib/io/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import type { BriefStatus } from '../../proto/index.ts';
+import { withPrefix } from '../api.ts';
+import { HostReporter, type HostReporterDeps, type HostReporterOptions } from '../hosts/reporter.ts';
+import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.ts';
+import { type FollowDeps, follow } from '../records/follow.ts';
+import type { FleetStore, LocalMember } from './store.ts';
 
 export interface FleetReportsOptions
   extends Omit<HostReporterOptions, 'memberId'>,

@@ -1,12 +1,12 @@
-import type { Log } from '../../lib/io/index.js';
-import type { HookFiles } from '../../render/hooks/index.js';
-import { controlHandler } from '../requests/control.js';
-import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
-import { withServiceGrace } from '../requests/ephemeral.js';
-import { filesHandler } from '../requests/files.js';
-import { Responder, type ResponderDeps } from '../requests/responder.js';
-import { waitHandler } from '../requests/wait.js';
-import type { FleetStore } from './store.js';
+import type { Log } from '../../lib/io/index.ts';
+import type { HookFiles } from '../../render/hooks/index.ts';
+import { controlHandler } from '../requests/control.ts';
+import { type DrainedRenderer, drainHandler } from '../requests/drain.ts';
+import { withServiceGrace } from '../requests/ephemeral.ts';
+import { filesHandler } from '../requests/files.ts';
+import { Responder, type ResponderDeps } from '../requests/responder.ts';
+import { waitHandler } from '../requests/wait.ts';
+import type { FleetStore } from './store.ts';
 
 export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName' | 'flushReport'> {
   readonly store: Pick<FleetStore, 'open'>;

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
-import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
-import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
-import { SlotCoordinator } from '../rollout/slot-coordinator.js';
-import type { FleetStore } from './store.js';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.ts';
+import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.ts';
+import { SlotCoordinator } from '../rollout/slot-coordinator.ts';
+import type { FleetStore } from './store.ts';
 
 export interface FleetSlotsOptions {
   /** Returns the name under which this host reports, or its {@link fleetHostName} if it doesn't report. */

@@ -1,13 +1,13 @@
-import { openClusterClient, type SourceSpec } from '../../backends/index.js';
-import type { Client } from '../../client/index.js';
-import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
-import { type Clock, type Log, sleep } from '../../lib/io/index.js';
-import { NodeRandom } from '../../lib/node/index.js';
-import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
-import { clientApi, type FleetApi } from '../api.js';
-import { currentProcess, ProcessLeases } from '../leases/process-leases.js';
-import type { QueueDeps } from '../queue/queue.js';
-import { Session } from '../queue/session.js';
+import { openClusterClient, type SourceSpec } from '../../backends/index.ts';
+import type { Client } from '../../client/index.ts';
+import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.ts';
+import { type Clock, type Log, sleep } from '../../lib/io/index.ts';
+import { NodeRandom } from '../../lib/node/index.ts';
+import type { MemberListResponse } from '../../proto/generated/etcd_rpc.ts';
+import { clientApi, type FleetApi } from '../api.ts';
+import { currentProcess, ProcessLeases } from '../leases/process-leases.ts';
+import type { QueueDeps } from '../queue/queue.ts';
+import { Session } from '../queue/session.ts';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
 const REQUEST_TIMEOUT_MS = 2_000;

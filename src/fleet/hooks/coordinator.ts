@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import type { SourcePosition } from '../../backends/index.js';
-import { ConfetdError, predecessorKey, storeOrigin } from '../../lib/index.js';
-import { type Log, withTimeout } from '../../lib/io/index.js';
-import { printable } from '../../lib/text/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp } from '../../proto/index.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import { ConfetdError, predecessorKey, storeOrigin } from '../../lib/index.ts';
+import { type Log, withTimeout } from '../../lib/io/index.ts';
+import { printable } from '../../lib/text/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import { modifiedAt, putOp } from '../../proto/index.ts';
 import {
   type AttemptCount,
   AttemptCountSchema,
@@ -14,15 +14,15 @@ import {
   type HostsVerdict,
   type LockRequest,
   type SharedPosition,
-} from '../../render/hooks/index.js';
-import { type Entry, singleKey, toEntry } from '../api.js';
-import { HOOK_ATTEMPTS_PREFIX, HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
-import type { QueueDeps, Slot } from '../queue/queue.js';
-import { follow } from '../records/follow.js';
-import { IgnoredRecord, parseRecord } from '../records/parse.js';
-import { HostsWait, type HostsWaitDeps } from './hosts-wait.js';
-import { awaitLock, keepLock, LOCK_TTL_SECONDS } from './lock.js';
-import { isAfter, type PositionRecord, parsePosition } from './position.js';
+} from '../../render/hooks/index.ts';
+import { type Entry, singleKey, toEntry } from '../api.ts';
+import { HOOK_ATTEMPTS_PREFIX, HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.ts';
+import type { QueueDeps, Slot } from '../queue/queue.ts';
+import { follow } from '../records/follow.ts';
+import { IgnoredRecord, parseRecord } from '../records/parse.ts';
+import { HostsWait, type HostsWaitDeps } from './hosts-wait.ts';
+import { awaitLock, keepLock, LOCK_TTL_SECONDS } from './lock.ts';
+import { isAfter, type PositionRecord, parsePosition } from './position.ts';
 
 export interface HookCoordinatorDeps extends QueueDeps, Pick<HostsWaitDeps, 'members'> {
   readonly log: Log;

@@ -1,13 +1,13 @@
-import { sleep, type Timer } from '../../lib/io/index.js';
-import { printable } from '../../lib/text/index.js';
-import { deleteOp, modifiedAt } from '../../proto/index.js';
-import type { LockRequest } from '../../render/hooks/index.js';
-import { type Entry, singleKey } from '../api.js';
-import { renewUntilLost } from '../leases/lease.js';
-import { slotKey } from '../queue/keys.js';
-import { acquireSlot, type QueueDeps, type Slot } from '../queue/queue.js';
-import { follow } from '../records/follow.js';
-import type { IgnoredRecord } from '../records/parse.js';
+import { sleep, type Timer } from '../../lib/io/index.ts';
+import { printable } from '../../lib/text/index.ts';
+import { deleteOp, modifiedAt } from '../../proto/index.ts';
+import type { LockRequest } from '../../render/hooks/index.ts';
+import { type Entry, singleKey } from '../api.ts';
+import { renewUntilLost } from '../leases/lease.ts';
+import { slotKey } from '../queue/keys.ts';
+import { acquireSlot, type QueueDeps, type Slot } from '../queue/queue.ts';
+import { follow } from '../records/follow.ts';
+import type { IgnoredRecord } from '../records/parse.ts';
 
 /** Another host takes over this long after the holder's death. Longer than an election, which must not end a run. */
 export const LOCK_TTL_SECONDS = 6;

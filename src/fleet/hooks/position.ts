@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import type { SourcePosition } from '../../backends/index.js';
-import type { Entry } from '../api.js';
-import { IgnoredRecord, parseRecord, RevisionSchema } from '../records/parse.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import type { Entry } from '../api.ts';
+import { IgnoredRecord, parseRecord, RevisionSchema } from '../records/parse.ts';
 
 const PositionSchema = v.object({
   origin: v.string(),

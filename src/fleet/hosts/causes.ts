@@ -1,11 +1,11 @@
 // Groups the problems of many files, hooks and hosts, so that confetctl and the web page tell each cause once.
 
-import { groupBy, groupsOf } from '../../lib/index.js';
-import { truncatedList, withoutVolatile } from '../../lib/text/index.js';
-import { isForOwnHost, type Step, warningLabel } from '../../proto/index.js';
-import type { HostProblem } from './details.js';
-import { patternFor } from './host-pattern.js';
-import { isHaltedRollout, isStaleList, PROBLEM_STATES } from './problem.js';
+import { groupBy, groupsOf } from '../../lib/index.ts';
+import { truncatedList, withoutVolatile } from '../../lib/text/index.ts';
+import { isForOwnHost, type Step, warningLabel } from '../../proto/index.ts';
+import type { HostProblem } from './details.ts';
+import { patternFor } from './host-pattern.ts';
+import { isHaltedRollout, isStaleList, PROBLEM_STATES } from './problem.ts';
 
 /** Problems that have the same explanation. The first one speaks for all. */
 export interface Cause<One extends HostProblem = HostProblem> {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { withoutVolatile } from '../../lib/text/index.js';
+import { withoutVolatile } from '../../lib/text/index.ts';
 import type {
   Author,
   ChangedKey,
@@ -7,7 +7,7 @@ import type {
   RenderStatusResponse,
   ResourceStatus,
   Status,
-} from '../../proto/generated/render.js';
+} from '../../proto/generated/render.ts';
 import {
   type EveryField,
   isProblem,
@@ -16,13 +16,13 @@ import {
   STATES,
   type State,
   stateName,
-} from '../../proto/index.js';
-import { caveatOf, fails } from '../../success/index.js';
-import { RevisionSchema, TimeSchema } from '../records/parse.js';
-import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
-import { daemonProblem, encodeProblem, isTolerated, type Problem, ProblemSchema } from './problem.js';
-import { abridgeReason, type CommonReason, ReasonSchema } from './reason.js';
-import { CountSchema } from './summary.js';
+} from '../../proto/index.ts';
+import { caveatOf, fails } from '../../success/index.ts';
+import { RevisionSchema, TimeSchema } from '../records/parse.ts';
+import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.ts';
+import { daemonProblem, encodeProblem, isTolerated, type Problem, ProblemSchema } from './problem.ts';
+import { abridgeReason, type CommonReason, ReasonSchema } from './reason.ts';
+import { CountSchema } from './summary.ts';
 
 const ChangeSummarySchema = v.object({
   key: v.string(),

@@ -2,14 +2,14 @@
 // until other writes have used those revisions again. So a host that starts doesn't write before its renderer has compared,
 // and if the store may have just been restored, it gives the renderers of other hosts time to do so too.
 
-import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { BriefStatus } from '../../proto/index.js';
-import { type FleetApi, isUnreachable, singleKey, toEntry, withPrefix } from '../api.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
-import { isAheadOfStore } from './details.js';
-import { listHosts } from './list.js';
-import type { NameClaim } from './name-claim.js';
+import { type Clock, sleep, withTimeout } from '../../lib/io/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import type { BriefStatus } from '../../proto/index.ts';
+import { type FleetApi, isUnreachable, singleKey, toEntry, withPrefix } from '../api.ts';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.ts';
+import { isAheadOfStore } from './details.ts';
+import { listHosts } from './list.ts';
+import type { NameClaim } from './name-claim.ts';
 
 export interface FirstWriteDeps {
   readonly api: Pick<FleetApi, 'range'>;

@@ -1,9 +1,9 @@
 // Limits a host's report to what that host's status shows to a user.
 
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import { fails } from '../../success/index.js';
-import { buildDetails, type HostDetails, problemsOfDetails } from './details.js';
-import { isHaltedRollout, type Problem } from './problem.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.ts';
+import { fails } from '../../success/index.ts';
+import { buildDetails, type HostDetails, problemsOfDetails } from './details.ts';
+import { isHaltedRollout, type Problem } from './problem.ts';
 
 const HIDDEN_ERROR = 'a file, a hook or conf.d has an error, which this user may not see';
 

@@ -1,4 +1,4 @@
-import { compileGlob } from '../../lib/index.js';
+import { compileGlob } from '../../lib/index.ts';
 
 const MAX_PATTERN_LENGTH = 10_000;
 /** A glob with special characters becomes a regular expression, whose cost grows faster than its number of stars. */

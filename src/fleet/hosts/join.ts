@@ -1,14 +1,14 @@
 // Joins all that a client has learned into one list of problems, for `confetctl status` and the page alike.
 
-import type { ClusterViewResponse } from '../../proto/generated/cluster_view.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import { isProblem } from '../../proto/index.js';
-import { type HostDetails, type HostProblem, problemsOfDetails } from './details.js';
-import { withoutHidden } from './hidden.js';
-import { daemonProblem, type Problem, problemOf } from './problem.js';
-import { NO_REASON } from './reason.js';
-import { buildReport } from './report.js';
-import type { HostWithResources } from './resources.js';
+import type { ClusterViewResponse } from '../../proto/generated/cluster_view.ts';
+import type { RenderStatusResponse } from '../../proto/generated/render.ts';
+import { isProblem } from '../../proto/index.ts';
+import { type HostDetails, type HostProblem, problemsOfDetails } from './details.ts';
+import { withoutHidden } from './hidden.ts';
+import { daemonProblem, type Problem, problemOf } from './problem.ts';
+import { NO_REASON } from './reason.ts';
+import { buildReport } from './report.ts';
+import type { HostWithResources } from './resources.ts';
 
 export interface HostRecords extends HostWithResources {
   /** Undefined if they weren't read. */

@@ -1,10 +1,10 @@
-import type { RenderHostResponse } from '../../proto/generated/render.js';
-import type { Entry } from '../api.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.js';
-import { areOfOneProcess } from '../leases/lease-id.js';
-import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
-import { type Release, ReleaseSchema } from './protocol.js';
-import { type HostSummary, HostSummarySchema } from './summary.js';
+import type { RenderHostResponse } from '../../proto/generated/render.ts';
+import type { Entry } from '../api.ts';
+import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.ts';
+import { areOfOneProcess } from '../leases/lease-id.ts';
+import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.ts';
+import { type Release, ReleaseSchema } from './protocol.ts';
+import { type HostSummary, HostSummarySchema } from './summary.ts';
 
 /**
  * - `running`: its confetd reaches the store.

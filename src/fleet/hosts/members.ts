@@ -1,10 +1,10 @@
 // Which hosts are members, and what confetctl and the page learn from a member's connections, which show a crash sooner
 // than the hosts' leases do.
 
-import type { MemberState } from '../../proto/generated/cluster_view.js';
-import type { Member } from '../../proto/generated/etcd_rpc.js';
-import { type ClusterView, describeDown, downMembers } from '../../proto/index.js';
-import type { Host } from './list.js';
+import type { MemberState } from '../../proto/generated/cluster_view.ts';
+import type { Member } from '../../proto/generated/etcd_rpc.ts';
+import { type ClusterView, describeDown, downMembers } from '../../proto/index.ts';
+import type { Host } from './list.ts';
 
 /**
  * The IDs of the removed members that still have records. `members` must have been read after `hosts`, or a new member

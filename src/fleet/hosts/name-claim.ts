@@ -1,13 +1,13 @@
-import { type Backoff, backoffMs } from '../../lib/index.js';
-import { type Clock, type Log, type Random, sleep } from '../../lib/io/index.js';
-import { bytesOf } from '../../lib/text/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
-import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.js';
-import { ALIVE_PREFIX, hostKeys } from '../keys.js';
-import { OnDemandLease } from '../leases/lease.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { compareAndSwap, readKey } from '../records/single-key.js';
+import { type Backoff, backoffMs } from '../../lib/index.ts';
+import { type Clock, type Log, type Random, sleep } from '../../lib/io/index.ts';
+import { bytesOf } from '../../lib/text/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
+import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.ts';
+import { ALIVE_PREFIX, hostKeys } from '../keys.ts';
+import { OnDemandLease } from '../leases/lease.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { compareAndSwap, readKey } from '../records/single-key.ts';
 
 export interface NameClaimDeps {
   readonly api: FleetApi;

@@ -1,11 +1,11 @@
 // The one shape of what is wrong, for the hosts' records and answers, for confetctl and for the page.
 
 import * as v from 'valibot';
-import { type Status, Status_State } from '../../proto/generated/render.js';
-import { isHalt, type State, stateName } from '../../proto/index.js';
-import { fails, findingOf, type Graded } from '../../success/index.js';
-import { abridgeReason, type CommonReason, NO_REASON, ReasonSchema } from './reason.js';
-import { CountSchema } from './summary.js';
+import { type Status, Status_State } from '../../proto/generated/render.ts';
+import { isHalt, type State, stateName } from '../../proto/index.ts';
+import { fails, findingOf, type Graded } from '../../success/index.ts';
+import { abridgeReason, type CommonReason, NO_REASON, ReasonSchema } from './reason.ts';
+import { CountSchema } from './summary.ts';
 
 /** The most severe first. What has only a warning is up to date. */
 export const PROBLEM_STATES = ['failed', 'blocked', 'paused', 'warning', 'pending'] as const;

@@ -5,8 +5,8 @@
 // "unknown". Readers ignore the fields that they don't know.
 
 import * as v from 'valibot';
-import { groupBy } from '../../lib/index.js';
-import { printableLine, truncated, truncatedList } from '../../lib/text/index.js';
+import { groupBy } from '../../lib/index.ts';
+import { printableLine, truncated, truncatedList } from '../../lib/text/index.ts';
 
 /** The version of the protocol of requests and answers. Only a release that breaks the rule above raises it. */
 export const PROTOCOL = 2;

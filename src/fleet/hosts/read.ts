@@ -1,14 +1,14 @@
 // How commands read the records of hosts. The page does the same through the JSON gateway.
 
-import { codeOf } from '../../lib/index.js';
-import { bytesOf } from '../../lib/text/index.js';
-import { rangeOp } from '../../proto/index.js';
-import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.js';
-import { HOST_LIST_PREFIXES } from '../keys.js';
-import type { HostDetails } from './details.js';
-import { type HostList, listHosts } from './list.js';
-import { ALL_RESOURCES, type HostResources } from './resources.js';
-import { type ReadKeys, type ReadLimit, SharedRecords } from './shared-records.js';
+import { codeOf } from '../../lib/index.ts';
+import { bytesOf } from '../../lib/text/index.ts';
+import { rangeOp } from '../../proto/index.ts';
+import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.ts';
+import { HOST_LIST_PREFIXES } from '../keys.ts';
+import type { HostDetails } from './details.ts';
+import { type HostList, listHosts } from './list.ts';
+import { ALL_RESOURCES, type HostResources } from './resources.ts';
+import { type ReadKeys, type ReadLimit, SharedRecords } from './shared-records.ts';
 
 type Api = Pick<FleetApi, 'txn'>;
 

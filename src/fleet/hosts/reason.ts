@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import type { NextStep, Reason } from '../../proto/generated/render.js';
-import { type EveryField, STEP_COMMANDS, type Step } from '../../proto/index.js';
-import { RevisionSchema } from '../records/parse.js';
-import { limitJsonLength, listOf, StringsSchema, truncateMiddle } from './bounds.js';
+import type { NextStep, Reason } from '../../proto/generated/render.ts';
+import { type EveryField, STEP_COMMANDS, type Step } from '../../proto/index.ts';
+import { RevisionSchema } from '../records/parse.ts';
+import { limitJsonLength, listOf, StringsSchema, truncateMiddle } from './bounds.ts';
 
 /** See `NextStep` in render.proto. Whoever reads a record has reached the store already, and needs no flags for it. */
 const StepSchema = v.object({

@@ -1,9 +1,9 @@
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import { type BriefStatus, STATES } from '../../proto/index.js';
-import { buildDetails, type HostDetails, problemsOfDetails, reportedWarnings } from './details.js';
-import { countedState, isOfHost, isTolerated } from './problem.js';
-import { buildResources, type HostResources } from './resources.js';
-import type { HostSummary } from './summary.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.ts';
+import { type BriefStatus, STATES } from '../../proto/index.ts';
+import { buildDetails, type HostDetails, problemsOfDetails, reportedWarnings } from './details.ts';
+import { countedState, isOfHost, isTolerated } from './problem.ts';
+import { buildResources, type HostResources } from './resources.ts';
+import type { HostSummary } from './summary.ts';
 
 /** What a host's three records say about its files and hooks. */
 export interface HostReport {

@@ -7,17 +7,17 @@ import {
   lacksPermission,
   Mutex,
   messageOf,
-} from '../../lib/index.js';
-import { sleep, unlessAborted, withTimeout } from '../../lib/io/index.js';
-import { type Problem, RenderStatusResponse } from '../../proto/generated/render.js';
-import { abridgeProblems, type BriefStatus } from '../../proto/index.js';
-import { isUnreachable } from '../api.js';
-import { PERMISSION_HINT } from '../keys.js';
-import { awaitFirstWrite, RESTORE_DELAY_MS } from './first-write.js';
-import { NameClaim, type NameClaimDeps } from './name-claim.js';
-import { buildReportFromBrief } from './report.js';
-import { ReportSchedule } from './schedule.js';
-import { RecordWriter } from './writer.js';
+} from '../../lib/index.ts';
+import { sleep, unlessAborted, withTimeout } from '../../lib/io/index.ts';
+import { type Problem, RenderStatusResponse } from '../../proto/generated/render.ts';
+import { abridgeProblems, type BriefStatus } from '../../proto/index.ts';
+import { isUnreachable } from '../api.ts';
+import { PERMISSION_HINT } from '../keys.ts';
+import { awaitFirstWrite, RESTORE_DELAY_MS } from './first-write.ts';
+import { NameClaim, type NameClaimDeps } from './name-claim.ts';
+import { buildReportFromBrief } from './report.ts';
+import { ReportSchedule } from './schedule.ts';
+import { RecordWriter } from './writer.ts';
 
 export interface HostReporterOptions {
   readonly name: string;

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { inSubtrees } from '../../backends/index.js';
-import { groupsOf } from '../../lib/index.js';
-import type { DeclaredResource, RenderStatusResponse } from '../../proto/generated/render.js';
-import type { EveryField } from '../../proto/index.js';
-import { limitJsonLength, listOf, StringsSchema, widenSubtrees } from './bounds.js';
-import type { Host } from './list.js';
+import { inSubtrees } from '../../backends/index.ts';
+import { groupsOf } from '../../lib/index.ts';
+import type { DeclaredResource, RenderStatusResponse } from '../../proto/generated/render.ts';
+import type { EveryField } from '../../proto/index.ts';
+import { limitJsonLength, listOf, StringsSchema, widenSubtrees } from './bounds.ts';
+import type { Host } from './list.ts';
 
 export const HostResourcesSchema = v.object({
   /** Sorted by path. That of a `for_each` has its placeholders, so that new items don't change the record. */

@@ -1,6 +1,6 @@
-import { withoutVolatile } from '../../lib/text/index.js';
-import type { BriefStatus } from '../../proto/index.js';
-import { reportedState } from './details.js';
+import { withoutVolatile } from '../../lib/text/index.ts';
+import type { BriefStatus } from '../../proto/index.ts';
+import { reportedState } from './details.ts';
 
 /** A change that is applied within this time is never written as pending. */
 const PENDING_MS = 300;

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import type { Entry } from '../api.js';
-import { DETAILS_PREFIX, RESOURCES_PREFIX } from '../keys.js';
-import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
-import { type HostDetails, HostDetailsSchema, NO_DETAILS } from './details.js';
-import type { Host } from './list.js';
-import { type HostResources, HostResourcesSchema } from './resources.js';
+import type { Entry } from '../api.ts';
+import { DETAILS_PREFIX, RESOURCES_PREFIX } from '../keys.ts';
+import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.ts';
+import { type HostDetails, HostDetailsSchema, NO_DETAILS } from './details.ts';
+import type { Host } from './list.ts';
+import { type HostResources, HostResourcesSchema } from './resources.ts';
 
 /** Reads at most 64 keys in one request, and returns those that exist. */
 export type ReadKeys = (keys: readonly string[]) => Promise<readonly Omit<Entry, 'createRevision'>[]>;

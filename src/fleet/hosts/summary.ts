@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { STATES } from '../../proto/index.js';
-import { RevisionSchema } from '../records/parse.js';
-import { StringsSchema } from './bounds.js';
-import { ReleaseSchema } from './protocol.js';
+import { STATES } from '../../proto/index.ts';
+import { RevisionSchema } from '../records/parse.ts';
+import { StringsSchema } from './bounds.ts';
+import { ReleaseSchema } from './protocol.ts';
 
 export const CountSchema = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
 

@@ -1,9 +1,9 @@
 // What `status` and the page say about all hosts, from their summaries alone.
 
-import { groupBy } from '../../lib/index.js';
-import { plural } from '../../lib/text/index.js';
-import { stateText } from '../../proto/index.js';
-import type { Host } from './list.js';
+import { groupBy } from '../../lib/index.ts';
+import { plural } from '../../lib/text/index.ts';
+import { stateText } from '../../proto/index.ts';
+import type { Host } from './list.ts';
 
 /** The most severe first. */
 export const HOST_STATES = [

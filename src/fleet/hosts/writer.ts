@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { codeOf } from '../../lib/index.js';
-import { bytesOf } from '../../lib/text/index.js';
-import { Compare, Compare_CompareTarget, type RequestOp } from '../../proto/generated/etcd_rpc.js';
-import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
-import { type FleetApi, singleKey } from '../api.js';
+import { codeOf } from '../../lib/index.ts';
+import { bytesOf } from '../../lib/text/index.ts';
+import { Compare, Compare_CompareTarget, type RequestOp } from '../../proto/generated/etcd_rpc.ts';
+import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
+import { type FleetApi, singleKey } from '../api.ts';
 import {
   ALIVE_PREFIX,
   DETAILS_PREFIX,
@@ -12,19 +12,19 @@ import {
   MEMBERS_PREFIX,
   RESOURCES_PREFIX,
   STOPPED_PREFIX,
-} from '../keys.js';
-import { grantAnonymous, OnDemandLease } from '../leases/lease.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { hasLease, notPutAfter } from '../records/compares.js';
-import { readKey } from '../records/single-key.js';
-import { widenSubtrees } from './bounds.js';
-import { detailsFingerprint, NO_DETAILS } from './details.js';
-import type { Host } from './list.js';
-import type { NameClaim } from './name-claim.js';
-import { PROTOCOL } from './protocol.js';
-import { readFleet } from './read.js';
-import type { HostReport } from './report.js';
-import type { HostSummary } from './summary.js';
+} from '../keys.ts';
+import { grantAnonymous, OnDemandLease } from '../leases/lease.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { hasLease, notPutAfter } from '../records/compares.ts';
+import { readKey } from '../records/single-key.ts';
+import { widenSubtrees } from './bounds.ts';
+import { detailsFingerprint, NO_DETAILS } from './details.ts';
+import type { Host } from './list.ts';
+import type { NameClaim } from './name-claim.ts';
+import { PROTOCOL } from './protocol.ts';
+import { readFleet } from './read.ts';
+import type { HostReport } from './report.ts';
+import type { HostSummary } from './summary.ts';
 
 export interface RecordWriterDeps {
   readonly api: FleetApi;

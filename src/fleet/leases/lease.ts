@@ -1,7 +1,7 @@
-import { codeOf } from '../../lib/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
-import type { FleetApi } from '../api.js';
-import type { ProcessLeases } from './process-leases.js';
+import { codeOf } from '../../lib/index.ts';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import type { FleetApi } from '../api.ts';
+import type { ProcessLeases } from './process-leases.ts';
 
 /**
  * Renews a lease once. Returns its TTL in seconds, or `lost` if the lease has expired or was revoked, and its keys with

@@ -1,9 +1,9 @@
 import { createHash, createHmac } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { systemCode } from '../../lib/index.js';
-import type { Random } from '../../lib/io/index.js';
-import { COUNTER_BITS } from './lease-id.js';
+import { systemCode } from '../../lib/index.ts';
+import type { Random } from '../../lib/io/index.ts';
+import { COUNTER_BITS } from './lease-id.ts';
 
 /** PID_MAX_LIMIT of Linux is 2^22. */
 const PID_BITS = 22n;

@@ -1,13 +1,13 @@
-import { codeOf } from '../../lib/index.js';
-import { bytesOf, byteText, truncated } from '../../lib/text/index.js';
-import { type Compare, RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { putOp } from '../../proto/index.js';
-import { type FleetApi, singleKey, withPrefix } from '../api.js';
-import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.js';
-import { OnDemandLease } from '../leases/lease.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { hasLease, notPutAfter } from '../records/compares.js';
-import { readKey } from '../records/single-key.js';
+import { codeOf } from '../../lib/index.ts';
+import { bytesOf, byteText, truncated } from '../../lib/text/index.ts';
+import { type Compare, RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import { putOp } from '../../proto/index.ts';
+import { type FleetApi, singleKey, withPrefix } from '../api.ts';
+import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.ts';
+import { OnDemandLease } from '../leases/lease.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { hasLease, notPutAfter } from '../records/compares.ts';
+import { readKey } from '../records/single-key.ts';
 
 /** A list sync on another host takes over this long after the holder has died. */
 export const CLAIM_TTL_MS = 10_000;

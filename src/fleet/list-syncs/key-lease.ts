@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { codeOf, messageOf } from '../../lib/index.js';
-import type { FleetApi } from '../api.js';
-import { listSyncKey } from '../keys.js';
-import { renewLease } from '../leases/lease.js';
+import { codeOf, messageOf } from '../../lib/index.ts';
+import type { FleetApi } from '../api.ts';
+import { listSyncKey } from '../keys.ts';
+import { renewLease } from '../leases/lease.ts';
 
 /** Enough for the seconds of a day. */
 const TTL_BITS = 17n;

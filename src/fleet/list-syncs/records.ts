@@ -6,12 +6,12 @@
 // - `process-ID` exists while a list sync runs, and says why it doesn't keep the list current.
 
 import * as v from 'valibot';
-import { bytesOf, printableLine, truncated } from '../../lib/text/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { deleteOp } from '../../proto/index.js';
-import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.js';
-import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.js';
-import { AuthorSchema, IgnoredRecord, parseRecord } from '../records/parse.js';
+import { bytesOf, printableLine, truncated } from '../../lib/text/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import { deleteOp } from '../../proto/index.ts';
+import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.ts';
+import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.ts';
+import { AuthorSchema, IgnoredRecord, parseRecord } from '../records/parse.ts';
 
 export const STALE_AFTER_MS = 30_000;
 export const MAX_PROBLEM_LENGTH = 300;

@@ -1,11 +1,11 @@
-import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
-import { bytesOf, truncated, withoutVolatile } from '../../lib/text/index.js';
-import { putOp } from '../../proto/index.js';
-import type { Entry, FleetApi } from '../api.js';
-import { listSyncKey } from '../keys.js';
-import { grantAnonymous, OnDemandLease } from '../leases/lease.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { CLAIM_TTL_MS } from './claim.js';
+import { type Clock, sleep, withTimeout } from '../../lib/io/index.ts';
+import { bytesOf, truncated, withoutVolatile } from '../../lib/text/index.ts';
+import { putOp } from '../../proto/index.ts';
+import type { Entry, FleetApi } from '../api.ts';
+import { listSyncKey } from '../keys.ts';
+import { grantAnonymous, OnDemandLease } from '../leases/lease.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { CLAIM_TTL_MS } from './claim.ts';
 import {
   CURRENT,
   FOLLOWED,
@@ -17,7 +17,7 @@ import {
   readFollowed,
   readListSyncKeys,
   STALE_AFTER_MS,
-} from './records.js';
+} from './records.ts';
 
 const RENEWAL_MS = CLAIM_TTL_MS / 4;
 const CLOSE_TIMEOUT_MS = 2_000;

@@ -1,12 +1,12 @@
-import { codeOf } from '../../lib/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
-import { plural, printableLine, truncated } from '../../lib/text/index.js';
-import type { Reason, StaleList } from '../../proto/generated/render.js';
-import { encodeReason } from '../../render/index.js';
-import { type Entry, withPrefix } from '../api.js';
-import { LIST_SYNCS_PREFIX } from '../keys.js';
-import { type FollowDeps, follow } from '../records/follow.js';
-import { type FollowedPrefix, listFollowed, STALE_AFTER_MS } from './records.js';
+import { codeOf } from '../../lib/index.ts';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import { plural, printableLine, truncated } from '../../lib/text/index.ts';
+import type { Reason, StaleList } from '../../proto/generated/render.ts';
+import { encodeReason } from '../../render/index.ts';
+import { type Entry, withPrefix } from '../api.ts';
+import { LIST_SYNCS_PREFIX } from '../keys.ts';
+import { type FollowDeps, follow } from '../records/follow.ts';
+import { type FollowedPrefix, listFollowed, STALE_AFTER_MS } from './records.ts';
 
 const MAX_LISTS = 100;
 const MAX_NAMED_LIST_SYNCS = 2;

@@ -1,4 +1,4 @@
-import { type ByteRange, withPrefix } from '../api.js';
+import { type ByteRange, withPrefix } from '../api.ts';
 
 /** The entries that have been admitted: `PREFIXslots/0` and so on. */
 export function slotsOf(prefix: string): ByteRange {

@@ -1,14 +1,14 @@
-import { type Backoff, backoffMs, ConfetdError, codeOf } from '../../lib/index.js';
-import { sleep } from '../../lib/io/index.js';
-import type { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { deleteOp, putOp, rangeOp } from '../../proto/index.js';
-import { type ByteRange, singleKey, toEntry } from '../api.js';
-import { grantNamed } from '../leases/lease.js';
-import { hasLease, notPutAfter } from '../records/compares.js';
-import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.js';
-import { aheadOf, slotKey, slotsOf, waitingKey } from './keys.js';
-import type { Session, SessionDeps, SessionLease } from './session.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf } from '../../lib/index.ts';
+import { sleep } from '../../lib/io/index.ts';
+import type { KeyValue } from '../../proto/generated/etcd_kv.ts';
+import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.ts';
+import { deleteOp, putOp, rangeOp } from '../../proto/index.ts';
+import { type ByteRange, singleKey, toEntry } from '../api.ts';
+import { grantNamed } from '../leases/lease.ts';
+import { hasLease, notPutAfter } from '../records/compares.ts';
+import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.ts';
+import { aheadOf, slotKey, slotsOf, waitingKey } from './keys.ts';
+import type { Session, SessionDeps, SessionLease } from './session.ts';
 
 export interface QueueDeps extends SessionDeps {
   readonly session: Session;

@@ -1,9 +1,9 @@
-import { ConfetdError, RESERVED_DIRECTORY } from '../../lib/index.js';
-import { type Clock, type Random, withTimeout } from '../../lib/io/index.js';
-import { type FleetApi, singleKey } from '../api.js';
-import { renewUntilLost } from '../leases/lease.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { follow } from '../records/follow.js';
+import { ConfetdError, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import { type Clock, type Random, withTimeout } from '../../lib/io/index.ts';
+import { type FleetApi, singleKey } from '../api.ts';
+import { renewUntilLost } from '../leases/lease.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { follow } from '../records/follow.ts';
 
 export interface SessionDeps {
   readonly api: FleetApi;

@@ -2,8 +2,8 @@ import {
   type Compare,
   Compare_CompareResult,
   Compare_CompareTarget,
-} from '../../proto/generated/etcd_rpc.js';
-import type { ByteRange } from '../api.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import type { ByteRange } from '../api.ts';
 
 /** Holds if no key of the range has been put after `revision`. With 0, it holds if the range is empty. */
 export function notPutAfter({ key, rangeEnd }: ByteRange, revision: number): Compare {

@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, ConfetdError, isBug } from '../../lib/index.js';
+import { type Backoff, backoffMs, ConfetdError, isBug } from '../../lib/index.ts';
 import {
   type Clock,
   type Log,
@@ -6,9 +6,9 @@ import {
   type Random,
   sleep,
   unlessAborted,
-} from '../../lib/io/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { type ByteRange, type Entry, type FleetApi, type KeyChange, toEntry } from '../api.js';
+} from '../../lib/io/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import { type ByteRange, type Entry, type FleetApi, type KeyChange, toEntry } from '../api.ts';
 
 export interface FollowDeps {
   readonly api: Pick<FleetApi, 'range' | 'watch'>;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { MAX_NAME_LENGTH } from '../../lib/index.js';
-import { parseJson, printableLine, truncated } from '../../lib/text/index.js';
-import type { Entry } from '../api.js';
+import { MAX_NAME_LENGTH } from '../../lib/index.ts';
+import { parseJson, printableLine, truncated } from '../../lib/text/index.ts';
+import type { Entry } from '../api.ts';
 
 /** A key below `/_confetd/` that makes no sense, and why, such as `it has no lease`. */
 export class IgnoredRecord {

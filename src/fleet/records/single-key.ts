@@ -1,8 +1,8 @@
-import { bytesOf } from '../../lib/text/index.js';
-import type { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp } from '../../proto/index.js';
-import type { Entry, FleetApi } from '../api.js';
+import { bytesOf } from '../../lib/text/index.ts';
+import type { KeyValue } from '../../proto/generated/etcd_kv.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import { modifiedAt, putOp } from '../../proto/index.ts';
+import type { Entry, FleetApi } from '../api.ts';
 
 export async function readKey(api: Pick<FleetApi, 'range'>, key: string): Promise<KeyValue | undefined> {
   return (await api.range(RangeRequest.fromPartial({ key: bytesOf(key) }))).kvs[0];

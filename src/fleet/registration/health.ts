@@ -1,4 +1,4 @@
-import { type Clock, sleep } from '../../lib/io/index.js';
+import { type Clock, sleep } from '../../lib/io/index.ts';
 
 /** Checks the service once. Resolves with undefined if it is healthy, and otherwise with an error message. */
 export type HealthCheck = () => Promise<string | undefined>;

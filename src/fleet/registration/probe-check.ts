@@ -1,6 +1,6 @@
-import type { Clock } from '../../lib/io/index.js';
-import { linuxOs, type Probe, probe } from '../../services/index.js';
-import type { HealthCheck } from './health.js';
+import type { Clock } from '../../lib/io/index.ts';
+import { linuxOs, type Probe, probe } from '../../services/index.ts';
+import type { HealthCheck } from './health.ts';
 
 /**
  * Returns a function that turns a probe (as in Kubernetes) into a health check. Each check is a single attempt; the

@@ -1,13 +1,13 @@
-import { type Backoff, backoffMs, codeOf, lacksPermission, messageOf } from '../../lib/index.js';
-import { type Clock, type Random, withTimeout } from '../../lib/io/index.js';
-import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
-import type { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { type FleetApi, isUnreachable } from '../api.js';
-import { OnDemandLease } from '../leases/lease.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { compareAndSwap, readKey } from '../records/single-key.js';
-import { type HealthCheck, watchHealth } from './health.js';
-import { type RegistrationState, roleAdvice } from './state.js';
+import { type Backoff, backoffMs, codeOf, lacksPermission, messageOf } from '../../lib/index.ts';
+import { type Clock, type Random, withTimeout } from '../../lib/io/index.ts';
+import { bytesOf, byteText, wellFormed } from '../../lib/text/index.ts';
+import type { KeyValue } from '../../proto/generated/etcd_kv.ts';
+import { type FleetApi, isUnreachable } from '../api.ts';
+import { OnDemandLease } from '../leases/lease.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { compareAndSwap, readKey } from '../records/single-key.ts';
+import { type HealthCheck, watchHealth } from './health.ts';
+import { type RegistrationState, roleAdvice } from './state.ts';
 
 /** A key that exists as long as its service is healthy. */
 export interface RegistrationOptions {

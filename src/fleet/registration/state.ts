@@ -1,4 +1,4 @@
-import { printableLine, shellQuote } from '../../lib/text/index.js';
+import { printableLine, shellQuote } from '../../lib/text/index.ts';
 
 type RegistrationStatus =
   /** The service hasn't passed its check yet. */

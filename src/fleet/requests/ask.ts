@@ -1,17 +1,17 @@
-import { ConfetdError, lacksPermission } from '../../lib/index.js';
-import { type Clock, type Random, sleep } from '../../lib/io/index.js';
-import { bytesOf, printableLine } from '../../lib/text/index.js';
-import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
-import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.js';
-import { hostMatcher, nameMatcher } from '../hosts/host-pattern.js';
-import { type Host, listHosts, type StartingHost, startingHost } from '../hosts/list.js';
-import { describeMismatch } from '../hosts/protocol.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, STOPPED_PREFIX } from '../keys.js';
-import { follow } from '../records/follow.js';
-import { IgnoredRecord, parseRecord } from '../records/parse.js';
-import { readKey } from '../records/single-key.js';
-import { awaitsAllMembers, type Counting, type Uncounted, whyUncounted } from './counted.js';
-import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, SHARED_SCOPE, scopePrefix } from './keys.js';
+import { ConfetdError, lacksPermission } from '../../lib/index.ts';
+import { type Clock, type Random, sleep } from '../../lib/io/index.ts';
+import { bytesOf, printableLine } from '../../lib/text/index.ts';
+import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
+import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.ts';
+import { hostMatcher, nameMatcher } from '../hosts/host-pattern.ts';
+import { type Host, listHosts, type StartingHost, startingHost } from '../hosts/list.ts';
+import { describeMismatch } from '../hosts/protocol.ts';
+import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, STOPPED_PREFIX } from '../keys.ts';
+import { follow } from '../records/follow.ts';
+import { IgnoredRecord, parseRecord } from '../records/parse.ts';
+import { readKey } from '../records/single-key.ts';
+import { awaitsAllMembers, type Counting, type Uncounted, whyUncounted } from './counted.ts';
+import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, SHARED_SCOPE, scopePrefix } from './keys.ts';
 import {
   type FleetAnswer,
   type FleetRequest,
@@ -20,8 +20,8 @@ import {
   RefusalSchema,
   type RequestKind,
   SCHEMAS,
-} from './records.js';
-import { scopeForKey } from './scopes.js';
+} from './records.ts';
+import { scopeForKey } from './scopes.ts';
 
 export interface AskDeps {
   readonly api: FleetApi;

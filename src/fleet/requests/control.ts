@@ -1,14 +1,14 @@
-import { ConfetdError, codeOf, formatDuration, messageOf } from '../../lib/index.js';
-import { filesNamed, truncatedList } from '../../lib/text/index.js';
+import { ConfetdError, codeOf, formatDuration, messageOf } from '../../lib/index.ts';
+import { filesNamed, truncatedList } from '../../lib/text/index.ts';
 import type {
   RenderAcceptResponse,
   RenderPauseResponse,
   RenderStatusResponse,
-} from '../../proto/generated/render.js';
-import { truncateMiddle } from '../hosts/bounds.js';
-import type { FleetAnswer, FleetRequest } from './records.js';
-import type { Handler } from './responder.js';
-import type { RequestedRenderer } from './wait.js';
+} from '../../proto/generated/render.ts';
+import { truncateMiddle } from '../hosts/bounds.ts';
+import type { FleetAnswer, FleetRequest } from './records.ts';
+import type { Handler } from './responder.ts';
+import type { RequestedRenderer } from './wait.ts';
 
 /** What an operator wants of a host: `pause`, `resume`, `retry` or `accept`. */
 export type Control = Omit<FleetRequest<'control'>, 'hosts'>;

@@ -1,7 +1,7 @@
 // Which hosts a request to all hosts waits for.
 
-import { type Host, missedSubtrees } from '../hosts/list.js';
-import type { RequestKind } from './records.js';
+import { type Host, missedSubtrees } from '../hosts/list.ts';
+import type { RequestKind } from './records.ts';
 
 /**
  * Why a host doesn't count.

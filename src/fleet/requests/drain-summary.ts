@@ -1,9 +1,9 @@
 // What a server that may only have itself drained learns from the hosts. Any text of an answer may quote a service, a
 // command or a template. So the fields are listed one by one, and one that is added later is left out too.
 
-import { plural } from '../../lib/text/index.js';
-import type { Problem } from '../hosts/problem.js';
-import type { FleetAnswer } from './records.js';
+import { plural } from '../../lib/text/index.ts';
+import type { Problem } from '../hosts/problem.ts';
+import type { FleetAnswer } from './records.ts';
 
 const REASONS: Readonly<Partial<Record<FleetAnswer<'drain'>['state'], string>>> = {
   pending: "it isn't done yet",

@@ -1,17 +1,17 @@
-import { parseServerAddress } from '../../lib/index.js';
-import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
-import { plural, truncatedList } from '../../lib/text/index.js';
-import type { DrainQuery, HostDrainState } from '../../render/index.js';
-import { truncateMiddle } from '../hosts/bounds.js';
-import type { FleetAnswer } from './records.js';
-import type { ProgressHandler } from './responder.js';
+import { parseServerAddress } from '../../lib/index.ts';
+import { type Clock, sleep, withTimeout } from '../../lib/io/index.ts';
+import { plural, truncatedList } from '../../lib/text/index.ts';
+import type { DrainQuery, HostDrainState } from '../../render/index.ts';
+import { truncateMiddle } from '../hosts/bounds.ts';
+import type { FleetAnswer } from './records.ts';
+import type { ProgressHandler } from './responder.ts';
 import {
   awaitingChecks,
   awaitRequest,
   isApplied,
   type RequestedRenderer,
   whyServersPending,
-} from './wait.js';
+} from './wait.ts';
 
 export interface DrainedRenderer extends RequestedRenderer {
   drainState(query: DrainQuery): Promise<HostDrainState>;

@@ -1,6 +1,6 @@
-import { type Clock, sleep } from '../../lib/io/index.js';
-import type { FleetAnswer } from './records.js';
-import type { ProgressHandler } from './responder.js';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import type { FleetAnswer } from './records.ts';
+import type { ProgressHandler } from './responder.ts';
 
 /** How long a host may need to start its service after confetd, or to stop confetd after the service. */
 const GRACE_MS = 10_000;

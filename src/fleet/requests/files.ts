@@ -1,7 +1,7 @@
-import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
-import type { HookFiles } from '../../render/hooks/index.js';
-import { encodeReads } from './records.js';
-import type { ProgressHandler } from './responder.js';
+import { type Clock, sleep, withTimeout } from '../../lib/io/index.ts';
+import type { HookFiles } from '../../render/hooks/index.ts';
+import { encodeReads } from './records.ts';
+import type { ProgressHandler } from './responder.ts';
 
 /** How often a host asks its files again. A verdict that takes longer means that they are being applied. */
 const POLL_MS = 500;

@@ -1,5 +1,5 @@
-import { RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { RequestKind } from './records.js';
+import { RESERVED_DIRECTORY } from '../../lib/index.ts';
+import type { RequestKind } from './records.ts';
 
 /** `requests/KIND/SCOPE/ID` asks every host for something. It has a lease, which its answers share. */
 export const REQUESTS_PREFIX = `${RESERVED_DIRECTORY}requests/`;

@@ -1,15 +1,15 @@
 import * as v from 'valibot';
-import { cleanKey } from '../../backends/index.js';
-import { parseServerAddress } from '../../lib/index.js';
-import type { PossibleReads } from '../../proto/generated/render.js';
-import { fitsInWait } from '../../proto/index.js';
-import type { KeyReads } from '../../render/hooks/index.js';
-import { FINDINGS } from '../../success/index.js';
-import type { Entry } from '../api.js';
-import { isHostPattern } from '../hosts/host-pattern.js';
-import { ProblemSchema } from '../hosts/problem.js';
-import { AuthorSchema, RevisionSchema } from '../records/parse.js';
-import { ControlAnswerSchema } from './control-answer.js';
+import { cleanKey } from '../../backends/index.ts';
+import { parseServerAddress } from '../../lib/index.ts';
+import type { PossibleReads } from '../../proto/generated/render.ts';
+import { fitsInWait } from '../../proto/index.ts';
+import type { KeyReads } from '../../render/hooks/index.ts';
+import { FINDINGS } from '../../success/index.ts';
+import type { Entry } from '../api.ts';
+import { isHostPattern } from '../hosts/host-pattern.ts';
+import { ProblemSchema } from '../hosts/problem.ts';
+import { AuthorSchema, RevisionSchema } from '../records/parse.ts';
+import { ControlAnswerSchema } from './control-answer.ts';
 
 /**
  * Whether an answer is that of the process which has the host's name now. One from before the `alive` key was written

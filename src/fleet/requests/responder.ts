@@ -1,16 +1,16 @@
-import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
-import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../lib/io/index.js';
-import { bytesOf, printableLine, truncated, truncatedList } from '../../lib/text/index.js';
-import { modifiedAt, putOp } from '../../proto/index.js';
-import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.js';
-import { hostMatcher } from '../hosts/host-pattern.js';
-import { ALIVE_PREFIX } from '../keys.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { type FollowListener, follow } from '../records/follow.js';
-import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
-import { readKey } from '../records/single-key.js';
-import { summarizeDrain } from './drain-summary.js';
-import { answerPrefix, drainSummaryPrefix, REQUESTS_PREFIX, requestPrefix, scopePrefixOf } from './keys.js';
+import { type Backoff, backoffMs, messageOf } from '../../lib/index.ts';
+import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../lib/io/index.ts';
+import { bytesOf, printableLine, truncated, truncatedList } from '../../lib/text/index.ts';
+import { modifiedAt, putOp } from '../../proto/index.ts';
+import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.ts';
+import { hostMatcher } from '../hosts/host-pattern.ts';
+import { ALIVE_PREFIX } from '../keys.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { type FollowListener, follow } from '../records/follow.ts';
+import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.ts';
+import { readKey } from '../records/single-key.ts';
+import { summarizeDrain } from './drain-summary.ts';
+import { answerPrefix, drainSummaryPrefix, REQUESTS_PREFIX, requestPrefix, scopePrefixOf } from './keys.ts';
 import {
   type FleetAnswer,
   type FleetRequest,
@@ -19,8 +19,8 @@ import {
   type Refusal,
   type RequestKind,
   SCHEMAS,
-} from './records.js';
-import { Turns } from './turns.js';
+} from './records.ts';
+import { Turns } from './turns.ts';
 
 /**
  * Carries out a request that was written at `revision`. Resolves with undefined, or rejects, if there is no answer yet,

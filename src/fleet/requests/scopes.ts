@@ -1,9 +1,9 @@
 // How a user finds the scope for a request.
 
-import { prefixEnd, toByteString } from '../../lib/index.js';
-import { type Permission, Permission_Type } from '../../proto/generated/etcd_auth.js';
-import { requestPrefix, scopeOfPath, scopePrefixOf } from './keys.js';
-import type { RequestKind } from './records.js';
+import { prefixEnd, toByteString } from '../../lib/index.ts';
+import { type Permission, Permission_Type } from '../../proto/generated/etcd_auth.ts';
+import { requestPrefix, scopeOfPath, scopePrefixOf } from './keys.ts';
+import type { RequestKind } from './records.ts';
 
 /** The scopes that these permissions name, and allow requests of this kind in. */
 export function grantedScopes(kind: RequestKind, permissions: readonly Permission[]): readonly string[] {

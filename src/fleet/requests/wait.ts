@@ -1,11 +1,11 @@
 import { isAbsolute } from 'node:path';
-import { truncated } from '../../lib/text/index.js';
-import type { Problem as DaemonProblem, RenderWaitResponse } from '../../proto/generated/render.js';
-import { stateName } from '../../proto/index.js';
-import type { SessionWaitOptions } from '../../render/index.js';
-import { isWarning, verdictOf } from '../../success/index.js';
-import { encodeProblem, type Problem, problemOf } from '../hosts/problem.js';
-import { bitmapOfNames, encodeReads, type FleetAnswer, type FleetRequest } from './records.js';
+import { truncated } from '../../lib/text/index.ts';
+import type { Problem as DaemonProblem, RenderWaitResponse } from '../../proto/generated/render.ts';
+import { stateName } from '../../proto/index.ts';
+import type { SessionWaitOptions } from '../../render/index.ts';
+import { isWarning, verdictOf } from '../../success/index.ts';
+import { encodeProblem, type Problem, problemOf } from '../hosts/problem.ts';
+import { bitmapOfNames, encodeReads, type FleetAnswer, type FleetRequest } from './records.ts';
 
 /** The call of a host's own API that a request stands for. */
 export interface RequestedRenderer {

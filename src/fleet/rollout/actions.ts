@@ -1,6 +1,6 @@
-import type { PauseOrigin } from '../../lib/text/index.js';
-import { type Rollout, rolloutState } from './list.js';
-import { inCluster, type RolloutRecord } from './record.js';
+import type { PauseOrigin } from '../../lib/text/index.ts';
+import { type Rollout, rolloutState } from './list.ts';
+import { inCluster, type RolloutRecord } from './record.ts';
 
 export type RolloutAction = 'pause' | 'resume' | 'abort' | 'now';
 

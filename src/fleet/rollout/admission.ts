@@ -1,15 +1,15 @@
-import { codeOf, lacksPermission, messageOf, RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { Timer } from '../../lib/io/index.js';
-import type { SlotDecision, SlotRequest } from '../../render/index.js';
-import { singleKey } from '../api.js';
-import { PERMISSION_HINT } from '../keys.js';
-import { acquireSlot, type Slot } from '../queue/queue.js';
-import { type FollowListener, follow } from '../records/follow.js';
-import { changeRevision } from './change-revision.js';
-import { decide, type Place, type RolloutDecision, type Situation } from './decide.js';
-import { haltOf } from './list.js';
-import { type Attempt, type Candidate, isSameTester, type Tester } from './record.js';
-import type { RolloutStore, RolloutView, SlotDeps } from './store.js';
+import { codeOf, lacksPermission, messageOf, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import type { Timer } from '../../lib/io/index.ts';
+import type { SlotDecision, SlotRequest } from '../../render/index.ts';
+import { singleKey } from '../api.ts';
+import { PERMISSION_HINT } from '../keys.ts';
+import { acquireSlot, type Slot } from '../queue/queue.ts';
+import { type FollowListener, follow } from '../records/follow.ts';
+import { changeRevision } from './change-revision.ts';
+import { decide, type Place, type RolloutDecision, type Situation } from './decide.ts';
+import { haltOf } from './list.ts';
+import { type Attempt, type Candidate, isSameTester, type Tester } from './record.ts';
+import type { RolloutStore, RolloutView, SlotDeps } from './store.ts';
 
 /** A change that has begun in a slot. */
 export interface AdmittedChange {

@@ -1,8 +1,8 @@
-import { codeOf, toBytes } from '../../lib/index.js';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import type { SlotRequest } from '../../render/index.js';
-import type { FleetApi } from '../api.js';
-import { readSubtreeRanges } from '../subtree-ranges.js';
+import { codeOf, toBytes } from '../../lib/index.ts';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import type { SlotRequest } from '../../render/index.ts';
+import type { FleetApi } from '../api.ts';
+import { readSubtreeRanges } from '../subtree-ranges.ts';
 
 type ObservedKeys = Pick<
   SlotRequest,

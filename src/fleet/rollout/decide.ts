@@ -1,6 +1,6 @@
 /** Decides what a host does with a change. `docs/decisions/0032-the-records-of-the-fleet.md` has the reasons. */
-import type { RolloutStop, SlotRequest } from '../../render/index.js';
-import { haltReason } from './list.js';
+import type { RolloutStop, SlotRequest } from '../../render/index.ts';
+import { haltReason } from './list.ts';
 import {
   type Candidate,
   isCovered,
@@ -8,7 +8,7 @@ import {
   isSubset,
   type RolloutRecord,
   type Tester,
-} from './record.js';
+} from './record.ts';
 
 /** Hosts that a change reaches within this time are admitted in the order of their names. */
 const GATHER_MS = 1_000;

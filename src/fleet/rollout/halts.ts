@@ -1,13 +1,13 @@
-import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
-import type { Reason } from '../../proto/generated/render.js';
-import { encodeReason } from '../../render/index.js';
-import { type Entry, singleKey } from '../api.js';
-import { HOSTS_PREFIX } from '../keys.js';
-import { type FollowListener, follow } from '../records/follow.js';
-import { IgnoredRecord } from '../records/parse.js';
-import { type Halt, haltOf, haltReason } from './list.js';
-import { parseRollout, ROLLOUTS_PREFIX } from './record.js';
-import { type FailedHostState, RolloutStore, type SlotDeps } from './store.js';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.ts';
+import type { Reason } from '../../proto/generated/render.ts';
+import { encodeReason } from '../../render/index.ts';
+import { type Entry, singleKey } from '../api.ts';
+import { HOSTS_PREFIX } from '../keys.ts';
+import { type FollowListener, follow } from '../records/follow.ts';
+import { IgnoredRecord } from '../records/parse.ts';
+import { type Halt, haltOf, haltReason } from './list.ts';
+import { parseRollout, ROLLOUTS_PREFIX } from './record.ts';
+import { type FailedHostState, RolloutStore, type SlotDeps } from './store.ts';
 
 /** A status must be answered even if the store has no majority. */
 const READ_TIMEOUT_MS = 1_000;

@@ -1,6 +1,6 @@
-import type { RolloutStop } from '../../render/index.js';
-import type { Entry } from '../api.js';
-import { IgnoredRecord } from '../records/parse.js';
+import type { RolloutStop } from '../../render/index.ts';
+import type { Entry } from '../api.ts';
+import { IgnoredRecord } from '../records/parse.ts';
 import {
   blankRecord,
   type Failure,
@@ -8,7 +8,7 @@ import {
   parseRollout,
   ROLLOUTS_PREFIX,
   type RolloutRecord,
-} from './record.js';
+} from './record.ts';
 
 export interface Rollout {
   readonly name: string;

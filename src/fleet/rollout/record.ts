@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { Entry } from '../api.js';
+import { RESERVED_DIRECTORY } from '../../lib/index.ts';
+import type { Entry } from '../api.ts';
 import {
   AuthorSchema,
   IgnoredRecord,
@@ -8,7 +8,7 @@ import {
   parseRecord,
   RevisionSchema,
   TimeSchema,
-} from '../records/parse.js';
+} from '../records/parse.ts';
 
 /** `rollouts/NAME` is the record of a rollout, and `rollouts/NAME/` its queue. */
 export const ROLLOUTS_PREFIX = `${RESERVED_DIRECTORY}rollouts/`;

@@ -1,12 +1,12 @@
-import { type Backoff, backoffMs, isBug } from '../../lib/index.js';
-import { logUnexpected, sleep } from '../../lib/io/index.js';
-import type { RolloutReport, SlotOutcome } from '../../render/index.js';
-import { withoutSuffix } from '../hosts/host-pattern.js';
-import { renewLease } from '../leases/lease.js';
-import type { AdmittedChange } from './admission.js';
-import { type Attempt, isSameTester, type Tester } from './record.js';
-import { afterOutcome, afterRecovery } from './results.js';
-import type { RolloutStore, RolloutView, SlotDeps } from './store.js';
+import { type Backoff, backoffMs, isBug } from '../../lib/index.ts';
+import { logUnexpected, sleep } from '../../lib/io/index.ts';
+import type { RolloutReport, SlotOutcome } from '../../render/index.ts';
+import { withoutSuffix } from '../hosts/host-pattern.ts';
+import { renewLease } from '../leases/lease.ts';
+import type { AdmittedChange } from './admission.ts';
+import { type Attempt, isSameTester, type Tester } from './record.ts';
+import { afterOutcome, afterRecovery } from './results.ts';
+import type { RolloutStore, RolloutView, SlotDeps } from './store.ts';
 
 const BACKOFF: Backoff = { initialMs: 1_000, maxMs: 10_000 };
 /** Conflicts are retried at once this many times, since the other hosts wait for the slot. */

@@ -1,5 +1,5 @@
 /** How what has happened on a host changes the record: a failure halts the rollout, and only that host's recovery ends the halt. */
-import type { RolloutReport, SlotOutcome } from '../../render/index.js';
+import type { RolloutReport, SlotOutcome } from '../../render/index.ts';
 import {
   type Attempt,
   type Digests,
@@ -8,7 +8,7 @@ import {
   isSameTester,
   type RolloutRecord,
   type Tester,
-} from './record.js';
+} from './record.ts';
 
 const MAX_REASON_LENGTH = 1_000;
 const MAX_DESTS = 32;

@@ -1,14 +1,14 @@
-import { withTimeout } from '../../lib/io/index.js';
+import { withTimeout } from '../../lib/io/index.ts';
 import type {
   RolloutMember,
   RolloutReport,
   RolloutSlots,
   SlotDecision,
   SlotRequest,
-} from '../../render/index.js';
-import { Admission } from './admission.js';
-import { ReportWriter } from './report-writer.js';
-import { RolloutStore, type SlotDeps } from './store.js';
+} from '../../render/index.ts';
+import { Admission } from './admission.ts';
+import { ReportWriter } from './report-writer.ts';
+import { RolloutStore, type SlotDeps } from './store.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 

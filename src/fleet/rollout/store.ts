@@ -1,15 +1,15 @@
-import { ConfetdError } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import type { Compare, RequestOp } from '../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp, rangeOp } from '../../proto/index.js';
-import { singleKey, toEntry } from '../api.js';
-import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
-import type { ProcessLeases } from '../leases/process-leases.js';
-import { slotsOf, waitingOf } from '../queue/keys.js';
-import type { QueueDeps, Slot } from '../queue/queue.js';
-import { hasLease, notPutAfter } from '../records/compares.js';
-import { IgnoredRecord } from '../records/parse.js';
-import type { Halt } from './list.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import type { Compare, RequestOp } from '../../proto/generated/etcd_rpc.ts';
+import { modifiedAt, putOp, rangeOp } from '../../proto/index.ts';
+import { singleKey, toEntry } from '../api.ts';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.ts';
+import type { ProcessLeases } from '../leases/process-leases.ts';
+import { slotsOf, waitingOf } from '../queue/keys.ts';
+import type { QueueDeps, Slot } from '../queue/queue.ts';
+import { hasLease, notPutAfter } from '../records/compares.ts';
+import { IgnoredRecord } from '../records/parse.ts';
+import type { Halt } from './list.ts';
 import {
   blankRecord,
   type Candidate,
@@ -19,7 +19,7 @@ import {
   queuePrefix,
   ROLLOUTS_PREFIX,
   type RolloutRecord,
-} from './record.js';
+} from './record.ts';
 
 export interface SlotDeps extends QueueDeps {
   readonly leases: ProcessLeases;

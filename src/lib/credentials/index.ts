@@ -3,4 +3,4 @@
  * and its messages don't show them. Threads that start after `protectCredentials` has been called know them too.
  */
 
-export { type Credential, maskCredentials, protectCredentials, uninheritedNames } from './protection.js';
+export { type Credential, maskCredentials, protectCredentials, uninheritedNames } from './protection.ts';

@@ -1,6 +1,6 @@
-import { withoutByteOrderMark } from '../text/decode.js';
-import { goQuote } from '../text/go-strconv.js';
-import { positionAt, type TextPosition } from '../text/position.js';
+import { withoutByteOrderMark } from '../text/decode.ts';
+import { goQuote } from '../text/go-strconv.ts';
+import { positionAt, type TextPosition } from '../text/position.ts';
 
 export const MAX_DOCUMENT_BYTES = 16 << 20;
 export const TOO_LARGE = `larger than ${MAX_DOCUMENT_BYTES >> 20} MiB: split it into several files`;

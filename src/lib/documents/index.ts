@@ -9,6 +9,6 @@ export {
   MAX_DOCUMENT_BYTES,
   TOO_LARGE,
   Unquoted,
-} from './document.js';
-export { JsonError, readJson } from './json.js';
-export { readYaml } from './yaml.js';
+} from './document.ts';
+export { JsonError, readJson } from './json.ts';
+export { readYaml } from './yaml.ts';

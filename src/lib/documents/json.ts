@@ -1,6 +1,6 @@
-import { parseJson } from '../text/json.js';
-import { locateJsonSyntaxError } from '../text/json-syntax-error.js';
-import { type Data, type Document, DocumentError, Reading, Unquoted } from './document.js';
+import { parseJson } from '../text/json.ts';
+import { locateJsonSyntaxError } from '../text/json-syntax-error.ts';
+import { type Data, type Document, DocumentError, Reading, Unquoted } from './document.ts';
 
 /** A mistake in the syntax, as opposed to an exceeded limit. */
 export class JsonError extends DocumentError {}

@@ -1,7 +1,7 @@
 import type { Document as LibraryDocument, ParsedNode, Scalar, YAMLMap } from 'yaml';
-import { loadPackage } from '../package.js';
-import { byteText } from '../text/byte-text.js';
-import { type Data, type Document, DocumentError, Reading, Unquoted } from './document.js';
+import { loadPackage } from '../package.ts';
+import { byteText } from '../text/byte-text.ts';
+import { type Data, type Document, DocumentError, Reading, Unquoted } from './document.ts';
 
 /**
  * The library needs about 350 bytes for each token, so the length of a text doesn't bound its memory: a megabyte has

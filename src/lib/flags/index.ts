@@ -16,14 +16,14 @@ export {
   parseFlagValue,
   parseInteger,
   visibleNames,
-} from './parse.js';
+} from './parse.ts';
 export {
   credentialsInVariables,
   type FindSecrets,
   passwordOfLogin,
   passwordsOfUrls,
   wholeValue,
-} from './secrets.js';
+} from './secrets.ts';
 export {
   describeOrigin,
   type FlagOrigin,
@@ -31,8 +31,8 @@ export {
   resolveSettings,
   type Settings,
   type SettingsOptions,
-} from './settings.js';
-export { type FlagSet, flag } from './spec.js';
+} from './settings.ts';
+export { type FlagSet, flag } from './spec.ts';
 export {
   flagLines,
   flagRows,
@@ -41,4 +41,4 @@ export {
   type Sections,
   type UsageRow,
   wrapLines,
-} from './usage.js';
+} from './usage.ts';

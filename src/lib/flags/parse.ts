@@ -1,8 +1,8 @@
-import { parseDuration } from '../duration.js';
-import { ConfetdError } from '../errors.js';
-import { closestMatch } from '../text/did-you-mean.js';
-import { parseBool } from '../text/go-strconv.js';
-import type { FlagSet, FlagSpec } from './spec.js';
+import { parseDuration } from '../duration.ts';
+import { ConfetdError } from '../errors.ts';
+import { closestMatch } from '../text/did-you-mean.ts';
+import { parseBool } from '../text/go-strconv.ts';
+import type { FlagSet, FlagSpec } from './spec.ts';
 
 /** A duration is in milliseconds. */
 export type FlagValue = FlagSpec['default'];

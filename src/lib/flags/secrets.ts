@@ -1,6 +1,6 @@
 // Finds the passwords in the values of flags and variables.
 
-import type { Credential } from '../credentials/protection.js';
+import type { Credential } from '../credentials/protection.ts';
 
 /** Returns the secret parts of a value. If there are none, the value is no credential. */
 export type FindSecrets = (value: string) => readonly string[];

@@ -1,7 +1,7 @@
-import { ConfetdError } from '../errors.js';
-import { didYouMeanClause } from '../text/did-you-mean.js';
-import { type FlagValue, type FlagValues, type GivenFlags, isSameValue, parseFlagValue } from './parse.js';
-import type { FlagSet, FlagSpec } from './spec.js';
+import { ConfetdError } from '../errors.ts';
+import { didYouMeanClause } from '../text/did-you-mean.ts';
+import { type FlagValue, type FlagValues, type GivenFlags, isSameValue, parseFlagValue } from './parse.ts';
+import type { FlagSet, FlagSpec } from './spec.ts';
 
 /** Where a flag's value came from, for messages and `--help`. */
 export type FlagOrigin = 'flag' | 'default' | { readonly variable: string } | { readonly file: string };

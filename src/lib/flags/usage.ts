@@ -1,5 +1,5 @@
-import { formatDuration } from '../duration.js';
-import type { FlagSet, FlagSpec } from './spec.js';
+import { formatDuration } from '../duration.ts';
+import type { FlagSet, FlagSpec } from './spec.ts';
 
 /** The width of a help text, in columns. */
 const WIDTH = 100;

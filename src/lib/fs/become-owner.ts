@@ -1,9 +1,9 @@
 import type { Stats } from 'node:fs';
 import { dirname } from 'node:path';
-import { systemCode } from '../errors.js';
-import { findAccount } from '../linux/name-service.js';
-import { switchAccount } from '../linux/switch-account.js';
-import { withEntry } from './safe-path.js';
+import { systemCode } from '../errors.ts';
+import { findAccount } from '../linux/name-service.ts';
+import { switchAccount } from '../linux/switch-account.ts';
+import { withEntry } from './safe-path.ts';
 
 /**
  * If this process is root's, and another account owns the directory, becomes that account for good, and returns its ID.

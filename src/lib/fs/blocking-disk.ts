@@ -1,6 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
-import type { ReadOnlyDisk } from '../io/disk.js';
-import { completeFiles } from './complete-files.js';
+import type { ReadOnlyDisk } from '../io/disk.ts';
+import { completeFiles } from './complete-files.ts';
 
 /**
  * Reads the real file system from a thread that may block. For a small file, four trips through the thread pool would

@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, type Stats, statSync } from 'node:fs';
-import { systemCode } from '../errors.js';
-import { isOpenForWriting, WriteEvents } from '../linux/open-for-writing.js';
-import { isOnRemoteMount } from './mounts/isolate.js';
+import { systemCode } from '../errors.ts';
+import { isOpenForWriting, WriteEvents } from '../linux/open-for-writing.ts';
+import { isOnRemoteMount } from './mounts/isolate.ts';
 
 /** How long a read waits for a file's writer. */
 const WAIT_MS = 5_000;

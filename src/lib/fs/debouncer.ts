@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../io/clock.js';
+import type { Clock, Timer } from '../io/clock.ts';
 
 /** A burst of changes has ended once there has been none for this long. */
 export const QUIET_PERIOD_MS = 200;

@@ -1,6 +1,6 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
-import { ConfetdError, isAddonError, messageOf, systemError } from '../errors.js';
-import { errnoName, libc } from '../linux/libc.js';
+import { ConfetdError, isAddonError, messageOf, systemError } from '../errors.ts';
+import { errnoName, libc } from '../linux/libc.ts';
 
 // flock(2)
 const LOCK_EX = 2;

@@ -1,9 +1,9 @@
 import { constants, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { assert } from '../assert.js';
-import { systemCode } from '../errors.js';
-import type { Disk, DiskFile, OpenMode } from '../io/disk.js';
+import { assert } from '../assert.ts';
+import { systemCode } from '../errors.ts';
+import type { Disk, DiskFile, OpenMode } from '../io/disk.ts';
 
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle;

@@ -6,23 +6,23 @@
  * is being written.
  */
 
-export { becomeOwnerOf } from './become-owner.js';
-export { blockingDisk } from './blocking-disk.js';
-export { BurstCache } from './burst-cache.js';
-export { type CompleteFiles, completeFiles, isUnfinishedFileError } from './complete-files.js';
-export { Debouncer, QUIET_PERIOD_MS } from './debouncer.js';
-export { isWriteLocked, lockDirectory } from './directory-lock.js';
-export { NodeDisk } from './disk.js';
-export { readdir, realpath, stat } from './fs-promises.js';
-export { isOnRemoteMount, isolate } from './mounts/isolate.js';
-export { type Mount, parseMountInfo } from './mounts/mountinfo.js';
-export type { PathOperation } from './mounts/protocol.js';
-export { serveOperations } from './mounts/serve.js';
-export { PathVersions } from './path-versions.js';
-export { readSmallFile } from './read-small-file.js';
-export { readToEnd } from './read-to-end.js';
-export { REAL_PATH, realPath, realPaths } from './real-path.js';
-export { type RootFileSystem, rootFileSystem } from './root-file-system.js';
+export { becomeOwnerOf } from './become-owner.ts';
+export { blockingDisk } from './blocking-disk.ts';
+export { BurstCache } from './burst-cache.ts';
+export { type CompleteFiles, completeFiles, isUnfinishedFileError } from './complete-files.ts';
+export { Debouncer, QUIET_PERIOD_MS } from './debouncer.ts';
+export { isWriteLocked, lockDirectory } from './directory-lock.ts';
+export { NodeDisk } from './disk.ts';
+export { readdir, realpath, stat } from './fs-promises.ts';
+export { isOnRemoteMount, isolate } from './mounts/isolate.ts';
+export { type Mount, parseMountInfo } from './mounts/mountinfo.ts';
+export type { PathOperation } from './mounts/protocol.ts';
+export { serveOperations } from './mounts/serve.ts';
+export { PathVersions } from './path-versions.ts';
+export { readSmallFile } from './read-small-file.ts';
+export { readToEnd } from './read-to-end.ts';
+export { REAL_PATH, realPath, realPaths } from './real-path.ts';
+export { type RootFileSystem, rootFileSystem } from './root-file-system.ts';
 export {
   type DirectoryEntry,
   type OpenFile,
@@ -30,11 +30,11 @@ export {
   renameFile,
   withEntry,
   withSocket,
-} from './safe-path.js';
-export { openSourceFile, type SourceFile } from './source-file.js';
-export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
-export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.js';
-export { watchEntry } from './watch-entry.js';
+} from './safe-path.ts';
+export { openSourceFile, type SourceFile } from './source-file.ts';
+export { makeTemporaryDirectory, openMemoryFile } from './temporary.ts';
+export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.ts';
+export { watchEntry } from './watch-entry.ts';
 export {
   type Directory,
   describeUser,
@@ -42,4 +42,4 @@ export {
   isTrusted,
   mayBePlanted,
   writersOf,
-} from './writers.js';
+} from './writers.ts';

@@ -1,7 +1,7 @@
 import { type Stats, statSync } from 'node:fs';
-import type { Clock } from '../io/clock.js';
-import { stat } from './fs-promises.js';
-import { isOnRemoteMount } from './mounts/isolate.js';
+import type { Clock } from '../io/clock.ts';
+import { stat } from './fs-promises.ts';
+import { isOnRemoteMount } from './mounts/isolate.ts';
 
 /** Number of paths that are examined in one turn of the event loop. */
 const SLICE = 64;

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { readToEnd } from './read-to-end.js';
+import { readToEnd } from './read-to-end.ts';
 
 const MAX_BYTES = 16 << 20;
 

@@ -1,8 +1,8 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import { realpath } from './fs-promises.js';
-import { linkTarget } from './link-target.js';
-import { isOnRemoteMount, isolate } from './mounts/isolate.js';
-import type { PathOperation } from './mounts/protocol.js';
+import { realpath } from './fs-promises.ts';
+import { linkTarget } from './link-target.ts';
+import { isOnRemoteMount, isolate } from './mounts/isolate.ts';
+import type { PathOperation } from './mounts/protocol.ts';
 
 /** Linux follows at most this many symbolic links in one path (path_resolution(7)). */
 const MAX_LINKS = 40;

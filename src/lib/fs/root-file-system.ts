@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
-import { parseMountInfo } from './mounts/mountinfo.js';
+import { parseMountInfo } from './mounts/mountinfo.ts';
 
 /** The file system at `/`. It outlasts a reboot and the restart of a container, but each new container has another. */
 export interface RootFileSystem {

@@ -11,9 +11,9 @@ import {
   type Stats,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, systemCode, systemError } from '../errors.js';
-import { printableLine } from '../text/printable.js';
-import { BurstCache } from './burst-cache.js';
+import { ConfetdError, systemCode, systemError } from '../errors.ts';
+import { printableLine } from '../text/printable.ts';
+import { BurstCache } from './burst-cache.ts';
 import {
   type Directory,
   describeWriter,
@@ -22,7 +22,7 @@ import {
   mayBePlanted,
   type Writer,
   writersOf,
-} from './writers.js';
+} from './writers.ts';
 
 // Resolves paths that lead through directories of other accounts, without letting these accounts choose the file.
 // docs/decisions/0014-paths-that-other-accounts-can-change.md has the rule and the reasons.

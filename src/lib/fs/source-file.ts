@@ -1,7 +1,7 @@
 import { closeSync, constants, read } from 'node:fs';
 import { promisify } from 'node:util';
-import type { ReadOnlyFile } from '../io/disk.js';
-import { openFile } from './safe-path.js';
+import type { ReadOnlyFile } from '../io/disk.ts';
+import { openFile } from './safe-path.ts';
 
 const readAt = promisify(read);
 

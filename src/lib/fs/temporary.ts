@@ -1,8 +1,8 @@
 import { type FileHandle, mkdtemp, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../errors.js';
-import { checked, libc } from '../linux/libc.js';
+import { ConfetdError, messageOf, systemCode } from '../errors.ts';
+import { checked, libc } from '../linux/libc.ts';
 
 /** memfd_create(2) */
 const MFD_CLOEXEC = 1;

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
-import { codeOf, messageOf, systemCode } from '../errors.js';
-import { withEntry } from './safe-path.js';
-import { describeWriter, type Writer, writerOfFile, writersOf } from './writers.js';
+import { codeOf, messageOf, systemCode } from '../errors.ts';
+import { withEntry } from './safe-path.ts';
+import { describeWriter, type Writer, writerOfFile, writersOf } from './writers.ts';
 
 /**
  * For a process that runs as root: returns a warning if another account can change `directory` or, if that doesn't exist

@@ -1,6 +1,6 @@
 import { type FSWatcher, lstatSync, watch } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock, Timer } from '../io/clock.js';
+import type { Clock, Timer } from '../io/clock.ts';
 
 /** After this many events of other entries, the directory isn't watched for a moment. */
 const MAX_OTHER_EVENTS = 100;

@@ -1,6 +1,6 @@
 import type { Stats } from 'node:fs';
-import { groupName, userName } from '../linux/name-service.js';
-import { hasAcl } from '../linux/xattr.js';
+import { groupName, userName } from '../linux/name-service.ts';
+import { hasAcl } from '../linux/xattr.ts';
 
 // Finds the untrusted accounts that can replace a directory entry. Only root and this process's user are trusted.
 

@@ -4,7 +4,7 @@
  * that one seed determines a whole run. Start with clock.ts and disk.ts.
  */
 
-export { BlockingWritePolicy } from './blocking-writes.js';
+export { BlockingWritePolicy } from './blocking-writes.ts';
 export {
   type Clock,
   DeadlineError,
@@ -15,7 +15,7 @@ export {
   unlessAborted,
   withDeadline,
   withTimeout,
-} from './clock.js';
+} from './clock.ts';
 export {
   type Disk,
   type DiskFile,
@@ -23,12 +23,12 @@ export {
   type ReadOnlyFile,
   readFile,
   writeFile,
-} from './disk.js';
-export type { Dns } from './dns.js';
-export type { HttpRequest, HttpResponse, SendHttp } from './http.js';
-export { KeepAlive, type KeepAliveLimits } from './keep-alive.js';
-export { isLogged, type Log, type LogLevel, logTo, logUnexpected, silentLog } from './log.js';
-export type { Memory } from './memory.js';
-export type { Random } from './random.js';
-export { rateLimitedLog } from './rate-limited-log.js';
-export { etcdSrvRecords, etcdSrvUrls, srvAddresses } from './srv.js';
+} from './disk.ts';
+export type { Dns } from './dns.ts';
+export type { HttpRequest, HttpResponse, SendHttp } from './http.ts';
+export { KeepAlive, type KeepAliveLimits } from './keep-alive.ts';
+export { isLogged, type Log, type LogLevel, logTo, logUnexpected, silentLog } from './log.ts';
+export type { Memory } from './memory.ts';
+export type { Random } from './random.ts';
+export { rateLimitedLog } from './rate-limited-log.ts';
+export { etcdSrvRecords, etcdSrvUrls, srvAddresses } from './srv.ts';

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from './clock.js';
+import type { Clock, Timer } from './clock.ts';
 
 export interface KeepAliveLimits {
   /** How long a peer may be idle before it is pinged; 0 disables pings. */

@@ -1,5 +1,5 @@
-import type { Clock } from './clock.js';
-import { type Log, logTo } from './log.js';
+import type { Clock } from './clock.ts';
+import { type Log, logTo } from './log.ts';
 
 const WINDOW_MS = 60_000;
 /** Number of identical lines per minute; the last one says that further ones are suppressed. */

@@ -1,6 +1,6 @@
-import { formatServerAddress } from '../address.js';
-import { ConfetdError, messageOf } from '../errors.js';
-import type { Dns } from './dns.js';
+import { formatServerAddress } from '../address.ts';
+import { ConfetdError, messageOf } from '../errors.ts';
+import type { Dns } from './dns.ts';
 
 /** One of the SRV records in which etcd looks for a cluster, and the scheme of its targets. */
 export interface EtcdSrvRecord {

@@ -1,5 +1,5 @@
-import { systemError } from '../errors.js';
-import { errnoName, flock, libc } from './libc.js';
+import { systemError } from '../errors.ts';
+import { errnoName, flock, libc } from './libc.ts';
 
 // Record locks, which Node.js lacks: see fcntl(2). One descriptor can hold any number of them. They belong to the
 // process: children don't inherit them, and they end when it closes any descriptor of the file, or exits.

@@ -1,7 +1,7 @@
 import { constants as files } from 'node:fs';
 import { constants } from 'node:os';
-import { systemError } from '../errors.js';
-import { errnoName, libc } from './libc.js';
+import { systemError } from '../errors.ts';
+import { errnoName, libc } from './libc.ts';
 
 // fcntl(2) and signal(2)
 const F_SETFD = 2;

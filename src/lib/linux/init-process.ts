@@ -1,10 +1,10 @@
 // The duties of process 1, the init process of a container.
 import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
-import { messageOf } from '../errors.js';
-import { logToStderr } from '../log/stdio.js';
-import { libc, loadLibc, siginfo } from './libc.js';
-import { raiseUnlessHandled } from './raise.js';
+import { messageOf } from '../errors.ts';
+import { logToStderr } from '../log/stdio.ts';
+import { libc, loadLibc, siginfo } from './libc.ts';
+import { raiseUnlessHandled } from './raise.ts';
 
 /** The signals that stop a program from outside. SIGUSR1 always has a listener. */
 const TERMINATING_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGALRM'] as const;

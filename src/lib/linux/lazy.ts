@@ -1,5 +1,5 @@
 /** Loaders for the files that most runs don't need. */
 
-export const importSocketOwner = () => import('./socket-owner.js');
-export const importTcpSockets = () => import('./tcp-sockets.js');
-export const importInitProcess = () => import('./init-process.js');
+export const importSocketOwner = () => import('./socket-owner.ts');
+export const importTcpSockets = () => import('./tcp-sockets.ts');
+export const importInitProcess = () => import('./init-process.ts');

@@ -8,8 +8,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
 import type { LibraryHandle, TypeObject } from 'koffi';
-import { systemError } from '../errors.js';
-import { isExecutable, PACKAGE_ROOT } from '../package.js';
+import { systemError } from '../errors.ts';
+import { isExecutable, PACKAGE_ROOT } from '../package.ts';
 
 type Koffi = typeof import('koffi');
 /** Memory that a function reads or writes. It must be as large as the function expects. */

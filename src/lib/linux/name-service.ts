@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
-import { Mutex } from '../concurrency.js';
-import { systemError } from '../errors.js';
-import { type CFunction, group, type Lookup, libc, passwd, type Struct } from './libc.js';
+import { Mutex } from '../concurrency.ts';
+import { systemError } from '../errors.ts';
+import { type CFunction, group, type Lookup, libc, passwd, type Struct } from './libc.ts';
 
 /** An account as the host's name service (NSS) knows it, which may ask LDAP or the like. */
 export interface Account {

@@ -1,8 +1,8 @@
 /** Requests to Linux through netlink(7). The kernel prepares each response within the call that asks for it, so none blocks. */
 import { setImmediate } from 'node:timers/promises';
 import { getSystemErrorName } from 'node:util';
-import { systemError } from '../errors.js';
-import { checked, libc, Struct } from './libc.js';
+import { systemError } from '../errors.ts';
+import { checked, libc, Struct } from './libc.ts';
 
 export const [AF_INET, AF_INET6, IPPROTO_TCP] = [2, 10, 6];
 // sock_diag(7), linux/inet_diag.h

@@ -2,8 +2,8 @@
 
 import { constants as files, readSync, statfsSync } from 'node:fs';
 import { constants, endianness } from 'node:os';
-import { systemCode } from '../errors.js';
-import { checked, errnoName, libc } from './libc.js';
+import { systemCode } from '../errors.ts';
+import { checked, errnoName, libc } from './libc.ts';
 
 const F_SETSIG = 10;
 const F_SETLEASE = 1024;

@@ -1,4 +1,4 @@
-import { libc } from './libc.js';
+import { libc } from './libc.ts';
 
 /**
  * Sends this process a signal whose default action is to terminate it. The kernel never takes that action for process 1,

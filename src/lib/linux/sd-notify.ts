@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
-import { Mutex } from '../concurrency.js';
-import { messageOf, systemCode } from '../errors.js';
-import { type Clock, sleep, type Timer } from '../io/clock.js';
-import type { Log } from '../io/log.js';
+import { Mutex } from '../concurrency.ts';
+import { messageOf, systemCode } from '../errors.ts';
+import { type Clock, sleep, type Timer } from '../io/clock.ts';
+import type { Log } from '../io/log.ts';
 
 export interface SdNotifyOptions {
   /**

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { systemCode } from '../errors.js';
-import { isAddressOfThisHost } from '../own-address.js';
-import { checked, libc, sockaddrIn, sockaddrIn6, ucred } from './libc.js';
+import { systemCode } from '../errors.ts';
+import { isAddressOfThisHost } from '../own-address.ts';
+import { checked, libc, sockaddrIn, sockaddrIn6, ucred } from './libc.ts';
 import {
   AF_INET,
   AF_INET6,
@@ -14,7 +14,7 @@ import {
   rtattr,
   rtmsg,
   SOCK_DIAG_BY_FAMILY,
-} from './netlink.js';
+} from './netlink.ts';
 
 /** Where a connection comes from. `unknown` may be this host, so it must not be treated like `remote`. */
 export type ConnectionOwner =

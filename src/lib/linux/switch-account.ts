@@ -1,4 +1,4 @@
-import { checked, libc, loadLibc, prctl } from './libc.js';
+import { checked, libc, loadLibc, prctl } from './libc.ts';
 
 // prctl(2) and capset(2)
 const PR_SET_KEEPCAPS = 8;

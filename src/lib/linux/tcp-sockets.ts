@@ -9,7 +9,7 @@ import {
   NETLINK_SOCK_DIAG,
   netlinkDump,
   SOCK_DIAG_BY_FAMILY,
-} from './netlink.js';
+} from './netlink.ts';
 
 export interface TcpSocket {
   /** The peer's address in network byte order: 4 or 16 bytes. */

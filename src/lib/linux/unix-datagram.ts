@@ -1,4 +1,4 @@
-import { checked, libc } from './libc.js';
+import { checked, libc } from './libc.ts';
 
 // socket(2) and unix(7) of Linux
 const AF_UNIX = 1;

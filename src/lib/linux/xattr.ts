@@ -1,5 +1,5 @@
-import { systemError } from '../errors.js';
-import { checked, errnoName, libc } from './libc.js';
+import { systemError } from '../errors.ts';
+import { checked, errnoName, libc } from './libc.ts';
 
 // Extended attributes, which Node.js lacks: see xattr(7). On other systems than Linux, files appear to have none.
 

@@ -1,8 +1,8 @@
 import { chmodSync, lstatSync, mkdirSync, mkdtempSync, type Stats } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { systemCode } from '../errors.js';
-import { withEntry } from '../fs/safe-path.js';
-import { describeWriter, writersOf } from '../fs/writers.js';
+import { systemCode } from '../errors.ts';
+import { withEntry } from '../fs/safe-path.ts';
+import { describeWriter, writersOf } from '../fs/writers.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

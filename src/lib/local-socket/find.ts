@@ -1,14 +1,14 @@
 import { lstat, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describeUser, isTrusted } from '../fs/writers.js';
+import { describeUser, isTrusted } from '../fs/writers.ts';
 import {
   DIRECTORY_NAME,
   type Environment,
   isExclusive,
   runtimeRoots,
   untrustedWriter,
-} from './directories.js';
-import { connectionError } from './probe.js';
+} from './directories.ts';
+import { connectionError } from './probe.ts';
 
 const SOCKET_NAME = /^[\w-]+\.sock$/;
 /** What daemons create. Other names in /tmp, such as confetd-demo, are people's working directories. */

@@ -6,8 +6,8 @@
  * private-port.ts has the sockets that replace the client ports on systems that can't name a connection's owner.
  */
 
-export { findLocalSockets, type LocalSocket } from './find.js';
-export { listenLocally } from './listen.js';
-export { foreignPortOwner } from './port-owner.js';
-export { findPrivateSocket, preparePrivateSocket } from './private-port.js';
-export { connectionError, MAX_SOCKET_PATH_BYTES } from './probe.js';
+export { findLocalSockets, type LocalSocket } from './find.ts';
+export { listenLocally } from './listen.ts';
+export { foreignPortOwner } from './port-owner.ts';
+export { findPrivateSocket, preparePrivateSocket } from './private-port.ts';
+export { connectionError, MAX_SOCKET_PATH_BYTES } from './probe.ts';

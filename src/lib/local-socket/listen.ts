@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { lstatSync, rmSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { join } from 'node:path';
-import { messageOf, systemCode } from '../errors.js';
-import { type Environment, ownDirectory, runtimeRoots } from './directories.js';
-import { connectionError, MAX_SOCKET_PATH_BYTES } from './probe.js';
+import { messageOf, systemCode } from '../errors.ts';
+import { type Environment, ownDirectory, runtimeRoots } from './directories.ts';
+import { connectionError, MAX_SOCKET_PATH_BYTES } from './probe.ts';
 
 const MAX_DAEMONS_PER_NAME = 99;
 const LONGEST_SUFFIX = `-${MAX_DAEMONS_PER_NAME}.sock`;

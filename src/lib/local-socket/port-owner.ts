@@ -1,8 +1,8 @@
-import { describeUser, isTrusted } from '../fs/writers.js';
-import { importTcpSockets } from '../linux/lazy.js';
-import { accountName } from '../linux/name-service.js';
-import type { Environment } from './directories.js';
-import { socketDirectories } from './find.js';
+import { describeUser, isTrusted } from '../fs/writers.ts';
+import { importTcpSockets } from '../linux/lazy.ts';
+import { accountName } from '../linux/name-service.ts';
+import type { Environment } from './directories.ts';
+import { socketDirectories } from './find.ts';
 
 /** The accounts under which packages run a store. A store that renders no files has no socket. */
 const STORE_ACCOUNTS = ['confetd', 'etcd'];

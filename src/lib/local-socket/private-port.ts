@@ -4,11 +4,11 @@
 import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import type { ServerAddress } from '../address.js';
-import { messageOf, systemCode } from '../errors.js';
-import { isAddressOfThisHost } from '../own-address.js';
-import { type Environment, isExclusive, ownDirectory, runtimeRoots, untrustedWriter } from './directories.js';
-import { connectionError } from './probe.js';
+import type { ServerAddress } from '../address.ts';
+import { messageOf, systemCode } from '../errors.ts';
+import { isAddressOfThisHost } from '../own-address.ts';
+import { type Environment, isExclusive, ownDirectory, runtimeRoots, untrustedWriter } from './directories.ts';
+import { connectionError } from './probe.ts';
 
 const WILDCARDS = ['0.0.0.0', '::'];
 

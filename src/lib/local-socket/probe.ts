@@ -1,5 +1,5 @@
 import { connect, type NetConnectOpts } from 'node:net';
-import { systemCode } from '../errors.js';
+import { systemCode } from '../errors.ts';
 
 /** The size of `sun_path` without its terminator. Node.js would silently shorten a longer path. */
 export const MAX_SOCKET_PATH_BYTES = process.platform === 'linux' ? 107 : 103;

@@ -3,8 +3,8 @@
  * control character of a key reach a terminal. Start with log.ts.
  */
 
-export { logConsoleErrors, pinoLog } from './log.js';
-export { logDestination } from './log-destination.js';
-export { ignoreClosedPipes, logToStderr, writeStderr, writeStdout } from './stdio.js';
-export { queueTerminalOutput } from './terminal.js';
-export { terminalLog, textLog } from './text-log.js';
+export { logConsoleErrors, pinoLog } from './log.ts';
+export { logDestination } from './log-destination.ts';
+export { ignoreClosedPipes, logToStderr, writeStderr, writeStdout } from './stdio.ts';
+export { queueTerminalOutput } from './terminal.ts';
+export { terminalLog, textLog } from './text-log.ts';

@@ -1,5 +1,5 @@
 import { fstatSync } from 'node:fs';
-import type { Log } from '../io/log.js';
+import type { Log } from '../io/log.ts';
 
 /** The priorities of syslog(3). */
 const PRIORITIES: Readonly<Record<keyof Log, number>> = { debug: 7, info: 6, warn: 4, error: 3 };

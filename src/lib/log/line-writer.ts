@@ -1,6 +1,6 @@
 import { write, writeSync } from 'node:fs';
-import { type Backoff, backoffMs } from '../backoff.js';
-import { systemCode } from '../errors.js';
+import { type Backoff, backoffMs } from '../backoff.ts';
+import { systemCode } from '../errors.ts';
 
 /** Maximum size of the lines that wait for a slow reader or a full disk, in characters. */
 const MAX_PENDING = 4 << 20;

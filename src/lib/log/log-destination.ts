@@ -1,11 +1,11 @@
 import { openSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { ConfetdError, messageOf } from '../errors.js';
-import type { Log } from '../io/log.js';
-import { isJournal, journalFormat } from './journal.js';
-import { LineWriter } from './line-writer.js';
-import { writeStderr } from './stdio.js';
-import { terminalWriter } from './terminal.js';
+import { ConfetdError, messageOf } from '../errors.ts';
+import type { Log } from '../io/log.ts';
+import { isJournal, journalFormat } from './journal.ts';
+import { LineWriter } from './line-writer.ts';
+import { writeStderr } from './stdio.ts';
+import { terminalWriter } from './terminal.ts';
 
 export interface LogDestination {
   /** Whether all outputs lead to systemd's journal. */

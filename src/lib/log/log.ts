@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
-import { maskCredentials } from '../credentials/protection.js';
-import type { Log, LogLevel } from '../io/log.js';
-import { printableJson } from '../text/printable.js';
+import { maskCredentials } from '../credentials/protection.ts';
+import type { Log, LogLevel } from '../io/log.ts';
+import { printableJson } from '../text/printable.ts';
 
 const PINO_LEVELS: Readonly<Record<number, keyof Log>> = { 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 

@@ -1,7 +1,7 @@
-import { maskCredentials } from '../credentials/protection.js';
-import type { Log } from '../io/log.js';
-import { printable } from '../text/printable.js';
-import { journalFormat } from './journal.js';
+import { maskCredentials } from '../credentials/protection.ts';
+import type { Log } from '../io/log.ts';
+import { printable } from '../text/printable.ts';
+import { journalFormat } from './journal.ts';
 
 /**
  * Writes to standard output. A string is a message, whose control characters are replaced. A buffer is written as it

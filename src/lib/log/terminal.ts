@@ -1,7 +1,7 @@
 // Node.js writes to a terminal synchronously, so one whose output is suspended, as by Ctrl-S, would stop the process.
 
 import { constants, fstatSync, openSync } from 'node:fs';
-import { LineWriter } from './line-writer.js';
+import { LineWriter } from './line-writer.ts';
 
 /** By device, so that standard output and standard error keep their order on one terminal. */
 const writers = new Map<number, LineWriter>();

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
-import { maskCredentials } from '../credentials/protection.js';
-import { type Log, type LogLevel, logTo } from '../io/log.js';
-import { printable } from '../text/printable.js';
+import { maskCredentials } from '../credentials/protection.ts';
+import { type Log, type LogLevel, logTo } from '../io/log.ts';
+import { printable } from '../text/printable.ts';
 
 const LEVEL_NAMES = { debug: 'DEBUG', info: 'INFO', warn: 'WARNING', error: 'ERROR' } as const;
 

@@ -1,6 +1,6 @@
-import { type Clock, sleep } from '../io/clock.js';
-import type { Log } from '../io/log.js';
-import type { Validity } from './certificate-validity.js';
+import { type Clock, sleep } from '../io/clock.ts';
+import type { Log } from '../io/log.ts';
+import type { Validity } from './certificate-validity.ts';
 
 export const DAY_MS = 24 * 60 * 60 * 1000;
 export const EXPIRES_SOON_MS = 30 * DAY_MS;

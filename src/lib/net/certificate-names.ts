@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import { alternativeNames } from './pem.js';
+import { alternativeNames } from './pem.ts';
 
 /** A certificate's host names in lower case, and its IP addresses. Without any, its common name. */
 export function hostNamesOf(certificate: X509Certificate): readonly string[] {

@@ -1,6 +1,6 @@
 /** When a file with several certificates is valid: the chain of a server or a client, or a bundle of CAs to trust. */
 import { X509Certificate } from 'node:crypto';
-import type { Clock } from '../io/clock.js';
+import type { Clock } from '../io/clock.ts';
 
 const PEM_BLOCK = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]*-----END \1-----/g;
 

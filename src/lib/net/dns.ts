@@ -1,6 +1,6 @@
 import { promises as dns } from 'node:dns';
-import { systemCode } from '../errors.js';
-import type { Dns } from '../io/dns.js';
+import { systemCode } from '../errors.ts';
+import type { Dns } from '../io/dns.ts';
 
 export const nodeDns: Dns = {
   async srv(record) {

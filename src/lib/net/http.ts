@@ -3,10 +3,10 @@ import http, { type ClientRequest, type IncomingMessage } from 'node:http';
 import https, { type RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
-import { withoutBrackets } from '../address.js';
-import type { HttpRequest, HttpResponse, SendHttp } from '../io/http.js';
-import { hostCaOption } from './host-cas.js';
-import { serverName } from './server-name.js';
+import { withoutBrackets } from '../address.ts';
+import type { HttpRequest, HttpResponse, SendHttp } from '../io/http.ts';
+import { hostCaOption } from './host-cas.ts';
+import { serverName } from './server-name.ts';
 
 /*
  * The HTTP/1.1 client, in two layers as in Go's net/http: a transport makes one round trip, and `httpClient` adds

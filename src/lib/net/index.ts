@@ -6,21 +6,21 @@ export {
   EXPIRES_SOON_MS,
   repeatDaily,
   warnAboutValidity,
-} from './certificate-expiry.js';
-export { alternativeHostsOf, coversHost, hostNamesOf } from './certificate-names.js';
+} from './certificate-expiry.ts';
+export { alternativeHostsOf, coversHost, hostNamesOf } from './certificate-names.ts';
 export {
   bundleValidity,
   chainValidity,
   readCertificates,
   type Validity,
   validityWithIssuers,
-} from './certificate-validity.js';
-export { nodeDns } from './dns.js';
-export { hostCaOption } from './host-cas.js';
-export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
-export { importHttp, importReloadableTls } from './lazy.js';
-export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
-export { loadReloadableTls } from './reloadable-tls.js';
-export { type RevocationList, readRevocationList } from './revocation-list.js';
-export { serverName } from './server-name.js';
-export { type CertificateOptions, createCertificate, generatePrivateKey, privateKeyPem } from './x509.js';
+} from './certificate-validity.ts';
+export { nodeDns } from './dns.ts';
+export { hostCaOption } from './host-cas.ts';
+export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.ts';
+export { importHttp, importReloadableTls } from './lazy.ts';
+export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.ts';
+export { loadReloadableTls } from './reloadable-tls.ts';
+export { type RevocationList, readRevocationList } from './revocation-list.ts';
+export { serverName } from './server-name.ts';
+export { type CertificateOptions, createCertificate, generatePrivateKey, privateKeyPem } from './x509.ts';

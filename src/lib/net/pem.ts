@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { ConfetdError } from '../errors.js';
+import { ConfetdError } from '../errors.ts';
 
 /** The contents of a PEM file. `name`, such as `--cert-file /etc/a.crt`, begins the messages about it. */
 export interface PemFile {

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
-import { messageOf, systemCode } from '../errors.js';
-import { type Clock, withTimeout } from '../io/clock.js';
-import type { Log } from '../io/log.js';
+import { messageOf, systemCode } from '../errors.ts';
+import { type Clock, withTimeout } from '../io/clock.ts';
+import type { Log } from '../io/log.ts';
 
 /** How long a handshake waits for the files to be checked: a stalled file system must not block connections. */
 const CHECK_TIMEOUT_MS = 1_000;

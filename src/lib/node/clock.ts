@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../io/clock.js';
+import type { Clock, Timer } from '../io/clock.ts';
 
 /** The longest delay of a Node timer in ms (24.8 days); a longer one would fire after 1 ms. Leases can last longer. */
 const MAX_DELAY_MS = 2 ** 31 - 1;

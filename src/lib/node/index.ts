@@ -1,5 +1,5 @@
 /** The real clock, memory and randomness: implementations of the interfaces in ../io/. */
 
-export { NodeClock } from './clock.js';
-export { NodeMemory } from './memory.js';
-export { NodeRandom } from './random.js';
+export { NodeClock } from './clock.ts';
+export { NodeMemory } from './memory.ts';
+export { NodeRandom } from './random.ts';

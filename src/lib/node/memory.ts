@@ -1,7 +1,7 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { isMainThread } from 'node:worker_threads';
-import type { Memory } from '../io/memory.js';
+import type { Memory } from '../io/memory.ts';
 
 export class NodeMemory implements Memory {
   readonly limitBytes = Math.min(getHeapStatistics().heap_size_limit, containerLimit());

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { Random } from '../io/random.js';
+import type { Random } from '../io/random.ts';
 
 /** Random numbers from the kernel. */
 export class NodeRandom implements Random {

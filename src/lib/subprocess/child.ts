@@ -1,16 +1,16 @@
 /** Programs that have this process's standard streams, so that their output is that of the container or the terminal. */
 import { constants } from 'node:os';
 import type { Options } from 'execa';
-import { messageOf, systemCode } from '../errors.js';
-import { type Clock, withTimeout } from '../io/clock.js';
-import { inheritedEnvironment } from './environment.js';
-import { killAfter, type ProcessSet, processGroup } from './process-group.js';
-import { processTree } from './process-tree.js';
-import { crlfScript } from './script.js';
-import { argvOf } from './shell.js';
-import { loadSpawn, type Spawn } from './spawn.js';
-import type { CommandSpec } from './types.js';
-import { signalAtExit } from './watchdog.js';
+import { messageOf, systemCode } from '../errors.ts';
+import { type Clock, withTimeout } from '../io/clock.ts';
+import { inheritedEnvironment } from './environment.ts';
+import { killAfter, type ProcessSet, processGroup } from './process-group.ts';
+import { processTree } from './process-tree.ts';
+import { crlfScript } from './script.ts';
+import { argvOf } from './shell.ts';
+import { loadSpawn, type Spawn } from './spawn.ts';
+import type { CommandSpec } from './types.ts';
+import { signalAtExit } from './watchdog.ts';
 
 const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT'];
 

@@ -1,8 +1,8 @@
-import { shellQuote } from '../text/shell-quote.js';
-import { commandEnvironment, inheritedEnvironment, searchPath } from './environment.js';
-import { dropPrivileges } from './setpriv.js';
-import { argvOf } from './shell.js';
-import type { CommandContext, CommandSpec } from './types.js';
+import { shellQuote } from '../text/shell-quote.ts';
+import { commandEnvironment, inheritedEnvironment, searchPath } from './environment.ts';
+import { dropPrivileges } from './setpriv.ts';
+import { argvOf } from './shell.ts';
+import type { CommandContext, CommandSpec } from './types.ts';
 
 /** Carries the script that sets the variables and the directory. Unlike arguments, it is hidden from other accounts. */
 const SETUP = 'CONFETD_SETUP';

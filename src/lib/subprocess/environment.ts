@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os';
-import { uninheritedNames, withoutCredentials } from '../credentials/protection.js';
-import { givenEnvironment } from '../masked-variables.js';
+import { uninheritedNames, withoutCredentials } from '../credentials/protection.ts';
+import { givenEnvironment } from '../masked-variables.ts';
 
 /** Where daemons are installed. On Debian, the PATH of an ordinary user and that of cron lack these directories. */
 const DAEMON_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];

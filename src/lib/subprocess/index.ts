@@ -15,15 +15,15 @@ export {
   runInForeground,
   type StartChild,
   shellExitCode,
-} from './child.js';
-export { isVariableName, spawnSpecOf } from './context.js';
-export { fitsEnvironmentVariable, searchPath, uninheritedVariables } from './environment.js';
-export { describeExit, type Exit } from './exit.js';
-export { killProcessGroup } from './process-group.js';
-export { commandRunner } from './run.js';
-export { crlfScript } from './script.js';
-export { dropPrivileges } from './setpriv.js';
-export { loadSpawn } from './spawn.js';
+} from './child.ts';
+export { isVariableName, spawnSpecOf } from './context.ts';
+export { fitsEnvironmentVariable, searchPath, uninheritedVariables } from './environment.ts';
+export { describeExit, type Exit } from './exit.ts';
+export { killProcessGroup } from './process-group.ts';
+export { commandRunner } from './run.ts';
+export { crlfScript } from './script.ts';
+export { dropPrivileges } from './setpriv.ts';
+export { loadSpawn } from './spawn.ts';
 export {
   commandText,
   commandTitle,
@@ -36,7 +36,7 @@ export {
   substitutePrevious,
   unsupportedAction,
   withQuotedPaths,
-} from './substitute.js';
+} from './substitute.ts';
 export type {
   CommandContext,
   CommandOptions,
@@ -44,4 +44,4 @@ export type {
   CommandSpec,
   Credentials,
   RunCommand,
-} from './types.js';
+} from './types.ts';

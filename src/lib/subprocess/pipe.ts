@@ -5,8 +5,8 @@ import { spawn } from 'node:child_process';
 import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { errnoName, libc } from '../linux/libc.js';
-import { searchPath } from './environment.js';
+import { errnoName, libc } from '../linux/libc.ts';
+import { searchPath } from './environment.ts';
 
 // pipe2(2) and fcntl(2)
 const O_CLOEXEC = 0o2000000;

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { type Backoff, backoffMs } from '../backoff.js';
-import { systemCode } from '../errors.js';
-import { type Clock, sleep } from '../io/clock.js';
+import { type Backoff, backoffMs } from '../backoff.ts';
+import { systemCode } from '../errors.ts';
+import { type Clock, sleep } from '../io/clock.ts';
 
 /** Delays between the checks of whether a process group has exited. */
 const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 160 };

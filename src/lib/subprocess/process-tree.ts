@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import type { ProcessSet } from './process-group.js';
+import type { ProcessSet } from './process-group.ts';
 
 /**
  * A process and its descendants, for a child that has no process group of its own. One that has lost its parent counts

@@ -1,13 +1,13 @@
-import { messageOf, systemCode } from '../errors.js';
-import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
-import { spawnSpecOf } from './context.js';
-import type { Exit } from './exit.js';
-import { InputPipe, OutputPipe } from './pipe.js';
-import { killProcessGroup } from './process-group.js';
-import { crlfScript } from './script.js';
-import { loadSpawn } from './spawn.js';
-import type { CommandOptions, CommandSpec, RunCommand } from './types.js';
-import { signalAtExit } from './watchdog.js';
+import { messageOf, systemCode } from '../errors.ts';
+import { type Clock, unlessAborted, withTimeout } from '../io/clock.ts';
+import { spawnSpecOf } from './context.ts';
+import type { Exit } from './exit.ts';
+import { InputPipe, OutputPipe } from './pipe.ts';
+import { killProcessGroup } from './process-group.ts';
+import { crlfScript } from './script.ts';
+import { loadSpawn } from './spawn.ts';
+import type { CommandOptions, CommandSpec, RunCommand } from './types.ts';
+import { signalAtExit } from './watchdog.ts';
 
 const MAX_OUTPUT_BYTES = 64 * 1024;
 const DEFAULT_KILL_GRACE_MS = 2_000;

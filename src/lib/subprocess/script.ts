@@ -1,7 +1,7 @@
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { searchPath } from './environment.js';
-import type { CommandSpec } from './types.js';
+import { searchPath } from './environment.ts';
+import type { CommandSpec } from './types.ts';
 
 /** Linux reads no more of a script's first line. */
 const MAX_LINE_BYTES = 256;

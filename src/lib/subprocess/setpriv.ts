@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { helperCommand } from '../package.js';
-import { searchPath } from './environment.js';
-import type { Credentials } from './types.js';
+import { helperCommand } from '../package.ts';
+import { searchPath } from './environment.ts';
+import type { Credentials } from './types.ts';
 
 let program: readonly string[] | undefined;
 

@@ -1,4 +1,4 @@
-import type { CommandSpec } from './types.js';
+import type { CommandSpec } from './types.ts';
 
 /** The reserved words and builtins of dash, bash and BusyBox. `exec` would look for a program of that name instead. */
 const SHELL_WORDS = new Set(

@@ -1,5 +1,5 @@
-import { shellQuote } from '../text/shell-quote.js';
-import type { CommandSpec } from './types.js';
+import { shellQuote } from '../text/shell-quote.ts';
+import type { CommandSpec } from './types.ts';
 
 /** Matches `{{.src}}` and `{{.dest}}`, with or without Go's dot, and the form that {@link withQuotedPaths} gives them. */
 const PLACEHOLDER = /\{\{\s*\.?(src|dest)(\|quoted)?\s*\}\}/g;

@@ -1,4 +1,4 @@
-import type { Exit } from './exit.js';
+import type { Exit } from './exit.ts';
 
 /** A string for /bin/sh, or an array that runs without a shell. */
 export type CommandSpec = string | readonly string[];

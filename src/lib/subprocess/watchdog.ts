@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import type { Spawn } from './spawn.js';
+import type { Spawn } from './spawn.ts';
 
 /** Nothing is written to its input, which the kernel closes when this process ends. */
 const SCRIPT = 'read line; kill "-$1" "$2"';

@@ -1,5 +1,5 @@
 import type pc from 'picocolors';
-import { printable } from './printable.js';
+import { printable } from './printable.ts';
 
 export type Colors = ReturnType<typeof pc.createColors>;
 

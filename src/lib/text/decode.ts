@@ -1,4 +1,4 @@
-import { invalidUtf8Position, type TextPosition } from './position.js';
+import { invalidUtf8Position, type TextPosition } from './position.ts';
 
 /** A text that isn't UTF-8. The message has the text's name, the position of the first invalid byte, and the reason. */
 export class NotUtf8Error extends Error {

@@ -1,6 +1,6 @@
 // The one rule for long lists of files in text for people. JSON always lists every file.
 
-import { groupsOf } from '../group-by.js';
+import { groupsOf } from '../group-by.ts';
 
 /** A list of up to this many files fits on a screen as it is. */
 const MAX_UNGROUPED = 10;

@@ -1,4 +1,4 @@
-import { byteText, wellFormed } from './byte-text.js';
+import { byteText, wellFormed } from './byte-text.ts';
 /**
  * Go's strconv.Quote: a double-quoted Go literal with non-printable characters escaped. `ascii` also escapes all
  * non-ASCII characters.

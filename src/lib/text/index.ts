@@ -4,7 +4,7 @@
  * shell-quote.ts before it becomes a word of a command.
  */
 
-export { authorName, authorText, type NamedAuthor, type PauseOrigin, pauseText } from './author-text.js';
+export { authorName, authorText, type NamedAuthor, type PauseOrigin, pauseText } from './author-text.ts';
 export {
   byteLength,
   bytesOf,
@@ -14,16 +14,16 @@ export {
   hasSurrogates,
   sortAsBytes,
   wellFormed,
-} from './byte-text.js';
-export { COLOR_CHOICES, type Colors, colored, usesColor } from './colors.js';
-export { decodeText, NotUtf8Error, withoutByteOrderMark } from './decode.js';
-export { closestMatch, didYouMean, didYouMeanClause } from './did-you-mean.js';
-export { changedLines, groupEqualFiles, withoutDiffHeader } from './equal-files.js';
-export { filesNamed, type NamedFile } from './file-names.js';
-export { type FloatVerb, formatFloat } from './go-float.js';
-export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
-export { goQuote, goQuoteRune, isPrintable, parseBool, unquote, unquoteChar } from './go-strconv.js';
-export { humanBytes } from './human-bytes.js';
+} from './byte-text.ts';
+export { COLOR_CHOICES, type Colors, colored, usesColor } from './colors.ts';
+export { decodeText, NotUtf8Error, withoutByteOrderMark } from './decode.ts';
+export { closestMatch, didYouMean, didYouMeanClause } from './did-you-mean.ts';
+export { changedLines, groupEqualFiles, withoutDiffHeader } from './equal-files.ts';
+export { filesNamed, type NamedFile } from './file-names.ts';
+export { type FloatVerb, formatFloat } from './go-float.ts';
+export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.ts';
+export { goQuote, goQuoteRune, isPrintable, parseBool, unquote, unquoteChar } from './go-strconv.ts';
+export { humanBytes } from './human-bytes.ts';
 export {
   fieldsOf,
   isRecord,
@@ -32,17 +32,17 @@ export {
   parseLongInteger,
   parseWithLongIntegers,
   stringifyWithLongIntegers,
-} from './json.js';
-export { findJsonSyntaxError, jsonKind, locateJsonSyntaxError } from './json-syntax-error.js';
-export { lastLinesOf } from './last-lines.js';
-export { oneLine, plural } from './phrases.js';
-export { invalidUtf8Position, positionAt, type TextPosition } from './position.js';
-export { printable, printableData, printableJson, printableLine, printableLines } from './printable.js';
-export { hasPrivateKey, isSecretName, isSecretPair } from './secrets.js';
-export { shellOperand, shellQuote } from './shell-quote.js';
-export { snakeName } from './snake-name.js';
-export { TRIGGER_TEXT } from './trigger-text.js';
-export { truncated, truncatedList } from './truncate.js';
-export { withoutUserinfo } from './userinfo.js';
-export { addressesInValue, parseAddressOrUrl } from './value-addresses.js';
-export { DISCARDED_TEXT, notRevealable, REDACTION_REFERENCE, withoutVolatile } from './volatile.js';
+} from './json.ts';
+export { findJsonSyntaxError, jsonKind, locateJsonSyntaxError } from './json-syntax-error.ts';
+export { lastLinesOf } from './last-lines.ts';
+export { oneLine, plural } from './phrases.ts';
+export { invalidUtf8Position, positionAt, type TextPosition } from './position.ts';
+export { printable, printableData, printableJson, printableLine, printableLines } from './printable.ts';
+export { hasPrivateKey, isSecretName, isSecretPair } from './secrets.ts';
+export { shellOperand, shellQuote } from './shell-quote.ts';
+export { snakeName } from './snake-name.ts';
+export { TRIGGER_TEXT } from './trigger-text.ts';
+export { truncated, truncatedList } from './truncate.ts';
+export { withoutUserinfo } from './userinfo.ts';
+export { addressesInValue, parseAddressOrUrl } from './value-addresses.ts';
+export { DISCARDED_TEXT, notRevealable, REDACTION_REFERENCE, withoutVolatile } from './volatile.ts';

@@ -1,7 +1,7 @@
-import { utf8ToByteString } from '../bytes.js';
-import { bytesOf, byteText } from './byte-text.js';
-import { goQuote } from './go-strconv.js';
-import { positionAt, type TextPosition } from './position.js';
+import { utf8ToByteString } from '../bytes.ts';
+import { bytesOf, byteText } from './byte-text.ts';
+import { goQuote } from './go-strconv.ts';
+import { positionAt, type TextPosition } from './position.ts';
 
 /** The first syntax error in a JSON text. */
 export interface JsonSyntaxError {

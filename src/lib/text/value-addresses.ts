@@ -1,7 +1,7 @@
 /** Finds the addresses of servers in the values of keys. */
 
-import { formatServerAddress, parseServerAddress, type ServerAddress } from '../address.js';
-import { isRecord, parseJson } from './json.js';
+import { formatServerAddress, parseServerAddress, type ServerAddress } from '../address.ts';
+import { isRecord, parseJson } from './json.ts';
 
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { http: 80, ws: 80, https: 443, wss: 443 };
 /** The fields of JSON that may have the address or its host, in lower case. The first one that does counts. */

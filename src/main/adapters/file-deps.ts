@@ -1,21 +1,21 @@
-import { blockingDisk, completeFiles, makeTemporaryDirectory, rootFileSystem } from '../../lib/fs/index.js';
-import { givenEnvironment } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { NodeMemory, NodeRandom } from '../../lib/node/index.js';
-import { commandRunner } from '../../lib/subprocess/index.js';
+import { blockingDisk, completeFiles, makeTemporaryDirectory, rootFileSystem } from '../../lib/fs/index.ts';
+import { givenEnvironment } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { NodeMemory, NodeRandom } from '../../lib/node/index.ts';
+import { commandRunner } from '../../lib/subprocess/index.ts';
 import {
   hostAccounts,
   isolatedFiles,
   isWorldReadable,
   NodeLocks,
   type RenderDeps,
-} from '../../render/index.js';
+} from '../../render/index.ts';
 import {
   importGoTemplateEngine,
   importHandlebarsEngine,
   importHelpers,
   nodeResolver,
-} from '../../templates/index.js';
+} from '../../templates/index.ts';
 
 /** The renderer's dependencies other than services, whose code a short run loads only if it needs it. */
 export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {

@@ -1,6 +1,6 @@
-import type { CliDeps } from '../../cli/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import { isHandled, raise } from '../../lib/linux/index.js';
+import type { CliDeps } from '../../cli/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import { isHandled, raise } from '../../lib/linux/index.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** How long interrupted tasks may delay the end of the process. */

@@ -1,2 +1,2 @@
 // For confetctl, which loads this only for `apply`. An import of the whole index would load all backends.
-export { listKeyFiles } from '../../backends/index.js';
+export { listKeyFiles } from '../../backends/index.ts';

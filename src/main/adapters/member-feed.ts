@@ -1,7 +1,7 @@
-import type { EmbeddedFeed } from '../../backends/index.js';
-import { FROM_KEY_END, storeOrigin } from '../../lib/index.js';
-import type { Member } from '../../store/index.js';
-import { rangeQuery } from '../../store/mvcc/index.js';
+import type { EmbeddedFeed } from '../../backends/index.ts';
+import { FROM_KEY_END, storeOrigin } from '../../lib/index.ts';
+import type { Member } from '../../store/index.ts';
+import { rangeQuery } from '../../store/mvcc/index.ts';
 
 /** The part of a member that {@link memberFeed} needs. */
 export type FeedMember = Pick<

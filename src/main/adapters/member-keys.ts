@@ -1,10 +1,10 @@
-import type { KeyChange, LocalMember } from '../../fleet/index.js';
-import { byteStringToUtf8, ConfetdError, etcdMessage, toByteString } from '../../lib/index.js';
-import { byteText } from '../../lib/text/index.js';
-import { MemberListRequest } from '../../proto/generated/etcd_rpc.js';
-import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
-import type { StoreEvent } from '../../store/mvcc/index.js';
+import type { KeyChange, LocalMember } from '../../fleet/index.ts';
+import { byteStringToUtf8, ConfetdError, etcdMessage, toByteString } from '../../lib/index.ts';
+import { byteText } from '../../lib/text/index.ts';
+import { MemberListRequest } from '../../proto/generated/etcd_rpc.ts';
+import { INTERNAL_PRINCIPAL } from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
+import type { StoreEvent } from '../../store/mvcc/index.ts';
 
 /**
  * Lets host reports, hooks and rollouts use this process's member as their store. The requests are internal, so

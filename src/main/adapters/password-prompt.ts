@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { raise } from '../../lib/linux/index.js';
-import { writeStderr } from '../../lib/log/index.js';
+import { raise } from '../../lib/linux/index.ts';
+import { writeStderr } from '../../lib/log/index.ts';
 
 /** Lines that were typed or pasted before their prompt appeared. */
 const typedAhead: string[] = [];

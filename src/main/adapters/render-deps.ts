@@ -1,7 +1,7 @@
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { RenderDeps } from '../../render/index.js';
-import { createServices, linuxOs, type OperatingSystem, type Services } from '../../services/index.js';
-import { fileDeps } from './file-deps.js';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import type { RenderDeps } from '../../render/index.ts';
+import { createServices, linuxOs, type OperatingSystem, type Services } from '../../services/index.ts';
+import { fileDeps } from './file-deps.ts';
 
 /** The real implementations of the renderer's injected dependencies. */
 export function renderDeps(clock: Clock, log: Log): RenderDeps {

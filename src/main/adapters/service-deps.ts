@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RegisterDeps } from '../../cli/index.js';
-import { currentProcess, probeCheckFactory } from '../../fleet/index.js';
-import { NodeClock } from '../../lib/node/index.js';
-import { commandRunner, loadChildStarter } from '../../lib/subprocess/index.js';
-import { FORWARDED_SIGNALS, linuxProcesses, type ProcessInfo } from '../../services/index.js';
+import type { RegisterDeps } from '../../cli/index.ts';
+import { currentProcess, probeCheckFactory } from '../../fleet/index.ts';
+import { NodeClock } from '../../lib/node/index.ts';
+import { commandRunner, loadChildStarter } from '../../lib/subprocess/index.ts';
+import { FORWARDED_SIGNALS, linuxProcesses, type ProcessInfo } from '../../services/index.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
 

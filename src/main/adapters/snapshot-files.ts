@@ -1,18 +1,18 @@
 import { lstat, realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { SnapshotFiles } from '../../cli/index.js';
-import { readMemberIdentity } from '../../config/index.js';
-import { becomeOwnerOf, describeUser, lockDirectory, NodeDisk, openSourceFile } from '../../lib/fs/index.js';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import { silentLog } from '../../lib/io/index.js';
-import { NodeClock, NodeRandom } from '../../lib/node/index.js';
-import { parseInitialCluster } from '../../store/cluster/index.js';
+import type { SnapshotFiles } from '../../cli/index.ts';
+import { readMemberIdentity } from '../../config/index.ts';
+import { becomeOwnerOf, describeUser, lockDirectory, NodeDisk, openSourceFile } from '../../lib/fs/index.ts';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
+import { silentLog } from '../../lib/io/index.ts';
+import { NodeClock, NodeRandom } from '../../lib/node/index.ts';
+import { parseInitialCluster } from '../../store/cluster/index.ts';
 import {
   archiveUnusedMember,
   findUnusedMember,
   prepareDirectory,
   stagingDirectory,
-} from '../../store/index.js';
+} from '../../store/index.ts';
 import {
   fileError,
   openSnapshot,
@@ -22,9 +22,9 @@ import {
   snapshotMembers,
   snapshotStatus,
   verifiedChunks,
-} from '../../store/snapshot/index.js';
-import { sqliteStateDeps } from './sqlite-state.js';
-import { convertDatabase, findDatabase, openDatabase, type StoppedDatabase } from './stopped-database.js';
+} from '../../store/snapshot/index.ts';
+import { sqliteStateDeps } from './sqlite-state.ts';
+import { convertDatabase, findDatabase, openDatabase, type StoppedDatabase } from './stopped-database.ts';
 
 const disk = new NodeDisk();
 const sources = { open: async (path: string) => openSourceFile(path) };

@@ -1,7 +1,7 @@
-import type { Clock, Disk } from '../../lib/io/index.js';
-import type { StateDirectoryDeps } from '../../store/index.js';
-import { CachedBackend, SqliteBackend } from '../../store/mvcc/index.js';
-import { startStateThread } from './start-thread.js';
+import type { Clock, Disk } from '../../lib/io/index.ts';
+import type { StateDirectoryDeps } from '../../store/index.ts';
+import { CachedBackend, SqliteBackend } from '../../store/mvcc/index.ts';
+import { startStateThread } from './start-thread.ts';
 
 type StateDeps = Omit<StateDirectoryDeps, 'log'>;
 

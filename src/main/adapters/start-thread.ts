@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
-import { isExecutable, PACKAGE_ROOT, readPackageFile } from '../../lib/index.js';
-import { heapLimit } from './thread-limits.js';
+import { isExecutable, PACKAGE_ROOT, readPackageFile } from '../../lib/index.ts';
+import { heapLimit } from './thread-limits.ts';
 
 /** Starts a worker thread. The names are entries in build.mjs. */
 export function startThread(

@@ -1,5 +1,5 @@
-import type { StatusStream } from '../../cli/index.js';
-import { raiseUnlessHandled } from '../../lib/linux/index.js';
+import type { StatusStream } from '../../cli/index.ts';
+import { raiseUnlessHandled } from '../../lib/linux/index.ts';
 
 /** Clears the current line of the terminal. */
 const CLEAR = '\r\u001b[2K';

@@ -2,13 +2,13 @@
 // create files beside it, or apply its `-wal`.
 import { open, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { isWriteLocked, openSourceFile, type SourceFile } from '../../lib/fs/index.js';
-import { ConfetdError, codeOf } from '../../lib/index.js';
-import { type Disk, writeFile } from '../../lib/io/index.js';
-import { CLUSTER_VERSION, checkFormat, readCurrent } from '../../store/index.js';
-import { type Backend, DATABASE_FILE, readApplied } from '../../store/mvcc/index.js';
-import { exportState, fileError } from '../../store/snapshot/index.js';
-import { sqliteStateDeps } from './sqlite-state.js';
+import { isWriteLocked, openSourceFile, type SourceFile } from '../../lib/fs/index.ts';
+import { ConfetdError, codeOf } from '../../lib/index.ts';
+import { type Disk, writeFile } from '../../lib/io/index.ts';
+import { CLUSTER_VERSION, checkFormat, readCurrent } from '../../store/index.ts';
+import { type Backend, DATABASE_FILE, readApplied } from '../../store/mvcc/index.ts';
+import { exportState, fileError } from '../../store/snapshot/index.ts';
+import { sqliteStateDeps } from './sqlite-state.ts';
 
 /** The first bytes of a database (https://sqlite.org/fileformat.html). */
 const SQLITE_MAGIC = Buffer.from('SQLite format 3\0');

@@ -1,8 +1,8 @@
-import type { SourcePosition } from '../../backends/index.js';
-import type { Client } from '../../client/index.js';
-import { codeOf, storeOrigin } from '../../lib/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { Member } from '../../store/index.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import type { Client } from '../../client/index.ts';
+import { codeOf, storeOrigin } from '../../lib/index.ts';
+import { type Clock, withTimeout } from '../../lib/io/index.ts';
+import type { Member } from '../../store/index.ts';
 
 /** A cluster that doesn't answer delays the start of the daemon, and of a new hook, by at most this long. */
 const TIMEOUT_MS = 2_000;

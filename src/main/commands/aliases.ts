@@ -1,9 +1,9 @@
-import { type Config, type PreviewCommandLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../../config/index.js';
-import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { ignoreClosedPipes } from '../../lib/log/index.js';
-import { commandLog } from './log.js';
-import { runRender } from './render.js';
-import { runValidate } from './validate.js';
+import { type Config, type PreviewCommandLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../../config/index.ts';
+import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.ts';
+import { ignoreClosedPipes } from '../../lib/log/index.ts';
+import { commandLog } from './log.ts';
+import { runRender } from './render.ts';
+import { runValidate } from './validate.ts';
 
 /**
  * Runs `confetd validate` or `confetd render --diff` for the flags with which confd (`-noop`) and its fork

@@ -1,5 +1,5 @@
-import { completionInstructions, completionScript, SHELLS } from '../../cli/index.js';
-import { simpleCommand } from './simple-command.js';
+import { completionInstructions, completionScript, SHELLS } from '../../cli/index.ts';
+import { simpleCommand } from './simple-command.ts';
 
 export const completionSubcommand = simpleCommand({
   name: 'completion',

@@ -1,7 +1,7 @@
 import { accessSync, constants } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { type DaemonFlags, dataDirectory, namedStateDirectory, usesBackend } from '../../config/index.js';
-import { findDefaultDirectory } from '../state-directory/index.js';
+import { type DaemonFlags, dataDirectory, namedStateDirectory, usesBackend } from '../../config/index.ts';
+import { findDefaultDirectory } from '../state-directory/index.ts';
 
 /** The directories that the systemd units in packaging/ use. */
 const SYSTEM_CONFDIRS = ['/etc/confetd', '/etc/confd'];

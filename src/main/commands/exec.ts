@@ -1,9 +1,9 @@
 import { flushCompileCache } from 'node:module';
-import { uninheritedNames } from '../../lib/credentials/index.js';
-import { messageOf, restoreVariables, systemCode } from '../../lib/index.js';
-import { exec } from '../../lib/linux/index.js';
-import { writeStderr } from '../../lib/log/index.js';
-import { crlfScript } from '../../lib/subprocess/index.js';
+import { uninheritedNames } from '../../lib/credentials/index.ts';
+import { messageOf, restoreVariables, systemCode } from '../../lib/index.ts';
+import { exec } from '../../lib/linux/index.ts';
+import { writeStderr } from '../../lib/log/index.ts';
+import { crlfScript } from '../../lib/subprocess/index.ts';
 
 /**
  * Makes this process become the command instead of exiting: by then, all output is written and all files are closed.

@@ -1,7 +1,7 @@
-import type { Config } from '../../config/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { logToStderr, pinoLog, textLog } from '../../lib/log/index.js';
-import { DISCARDED_TEXT } from '../../lib/text/index.js';
+import type { Config } from '../../config/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { logToStderr, pinoLog, textLog } from '../../lib/log/index.ts';
+import { DISCARDED_TEXT } from '../../lib/text/index.ts';
 
 /** The log of a command that runs once, on standard error. */
 export async function commandLog({ flags, logLevel }: Pick<Config, 'flags' | 'logLevel'>): Promise<Log> {

@@ -1,14 +1,14 @@
 // The modules that onetime.ts loads, with one dynamic import, after it has requested its keys.
 
-import { ConfetdError } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import type { Resource } from '../../render/confdir/index.js';
-import type { RenderDeps } from '../../render/index.js';
-import { fileDeps } from '../adapters/file-deps.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import type { CommandSpec } from '../../lib/subprocess/index.ts';
+import type { Resource } from '../../render/confdir/index.ts';
+import type { RenderDeps } from '../../render/index.ts';
+import { fileDeps } from '../adapters/file-deps.ts';
 
-export { renderOnce, terminal } from '../../render/index.js';
-export { chooseStateDirectory } from '../state-directory/index.js';
+export { renderOnce, terminal } from '../../render/index.ts';
+export { chooseStateDirectory } from '../state-directory/index.ts';
 
 /** Loads the code that reloads services, a fifth of the renderer, only if a resource has a service. */
 export async function depsFor(
@@ -18,7 +18,7 @@ export async function depsFor(
   log: Log,
 ): Promise<RenderDeps> {
   if (resources.some(({ service }) => service !== undefined)) {
-    const { hostServices } = await import('../adapters/render-deps.js');
+    const { hostServices } = await import('../adapters/render-deps.ts');
     return { ...fileDeps(clock, log), services: hostServices(clock, { command }) };
   }
   const services = (): never => {

@@ -1,9 +1,9 @@
 // What onetime.ts loads only if a resource has a rollout, and the keys come from a store with etcd's API.
 
-import type { SourceSpec } from '../../backends/index.js';
-import { FleetSlots, FleetStore } from '../../fleet/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { RolloutSlots } from '../../render/index.js';
+import type { SourceSpec } from '../../backends/index.ts';
+import { FleetSlots, FleetStore } from '../../fleet/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import type { RolloutSlots } from '../../render/index.ts';
 
 /**
  * Connects to the store that has the records of the rollouts.

@@ -1,29 +1,29 @@
 import { resolve } from 'node:path';
-import { isWithin, type Snapshot, type Source, storeOf, subtreesToRequest } from '../../backends/index.js';
-import { OnetimeProgress } from '../../cli/index.js';
+import { isWithin, type Snapshot, type Source, storeOf, subtreesToRequest } from '../../backends/index.ts';
+import { OnetimeProgress } from '../../cli/index.ts';
 import {
   type Config,
   confdirOptions,
   logSource,
   onetimeSourceSpec,
   renderOptions,
-} from '../../config/index.js';
-import { givenEnvironment } from '../../lib/index.js';
-import type { Timer } from '../../lib/io/index.js';
-import { NodeClock } from '../../lib/node/index.js';
-import { usesColor } from '../../lib/text/index.js';
+} from '../../config/index.ts';
+import { givenEnvironment } from '../../lib/index.ts';
+import type { Timer } from '../../lib/io/index.ts';
+import { NodeClock } from '../../lib/node/index.ts';
+import { usesColor } from '../../lib/text/index.ts';
 import {
   type Configuration,
   describeMisnamedFiles,
   load,
   logProblems,
   type Resource,
-} from '../../render/confdir/index.js';
-import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
-import { execAtExit } from './exec.js';
-import { commandLog, withRevealBeforeCommand } from './log.js';
-import type { openRollouts } from './onetime-rollouts.js';
-import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.js';
+} from '../../render/confdir/index.ts';
+import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.ts';
+import { execAtExit } from './exec.ts';
+import { commandLog, withRevealBeforeCommand } from './log.ts';
+import type { openRollouts } from './onetime-rollouts.ts';
+import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.ts';
 
 /**
  * Renders everything once. Returns the exit code: 1 if any resource or any file of conf.d failed; the others are still
@@ -69,10 +69,10 @@ async function renderAll(config: Config): Promise<number> {
   try {
     progress.loading(spec);
     const prefetched = prefetch(source, configuration, abort.signal, () => timeout.start());
-    const { renderOnce, chooseStateDirectory, depsFor, terminal } = await import('./onetime-renderer.js');
+    const { renderOnce, chooseStateDirectory, depsFor, terminal } = await import('./onetime-renderer.ts');
     const store = storeOf(spec);
     if (store.type === 'etcdv3' && configuration.resources.some(({ rollout }) => rollout !== undefined))
-      rollouts = await (await import('./onetime-rollouts.js')).openRollouts(store, clock, log);
+      rollouts = await (await import('./onetime-rollouts.ts')).openRollouts(store, clock, log);
     const deps = {
       ...(await depsFor(configuration.resources, config.command, clock, log)),
       slots: rollouts?.slots,

@@ -1,11 +1,11 @@
 // The code that `confetd render` and `confetd validate` share.
 
-import { type PreviewCommandLine, parsePreviewCommandLine } from '../../config/index.js';
-import { protectCredentials } from '../../lib/credentials/index.js';
-import type { FlagSet } from '../../lib/flags/index.js';
-import { messageOf } from '../../lib/index.js';
-import { ignoreClosedPipes, writeStderr, writeStdout } from '../../lib/log/index.js';
-import { printDocument, withoutPosition } from '../../render/preview/index.js';
+import { type PreviewCommandLine, parsePreviewCommandLine } from '../../config/index.ts';
+import { protectCredentials } from '../../lib/credentials/index.ts';
+import type { FlagSet } from '../../lib/flags/index.ts';
+import { messageOf } from '../../lib/index.ts';
+import { ignoreClosedPipes, writeStderr, writeStdout } from '../../lib/log/index.ts';
+import { printDocument, withoutPosition } from '../../render/preview/index.ts';
 
 /** A command that shows or checks files without writing them. */
 interface PreviewCommand<Flags extends FlagSet> {
@@ -33,7 +33,7 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     return 1;
   }
   if (commandLine === undefined) {
-    writeStdout((await import('../help.js')).subcommandHelp(name, { usage, flags }, argv));
+    writeStdout((await import('../help.ts')).subcommandHelp(name, { usage, flags }, argv));
     return 0;
   }
   protectCredentials(commandLine.credentials, commandLine.flags['pass-env']);
@@ -45,7 +45,7 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     if (commandLine.commandFlags.output === 'json')
       printDocument({ ok: false, files: [], errors: [withoutPosition(message)] });
     else {
-      const advice = (await import('../help.js')).referToConfetctl(commandLine.args[0] ?? '');
+      const advice = (await import('../help.ts')).referToConfetctl(commandLine.args[0] ?? '');
       writeStderr(`confetd: ${message}\n${advice ?? ''}`);
     }
     return 1;

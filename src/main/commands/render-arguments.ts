@@ -1,19 +1,19 @@
 // The templates of `confetd render --template`.
 
 import { resolve } from 'node:path';
-import { confdirOptions, type PreviewCommandLine, type RENDER_FLAGS } from '../../config/index.js';
-import { blockingDisk } from '../../lib/fs/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import { SYNTAXES } from '../../lib/syntax/index.js';
-import { byteText } from '../../lib/text/index.js';
+import { confdirOptions, type PreviewCommandLine, type RENDER_FLAGS } from '../../config/index.ts';
+import { blockingDisk } from '../../lib/fs/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import { SYNTAXES } from '../../lib/syntax/index.ts';
+import { byteText } from '../../lib/text/index.ts';
 import {
   envsubstPlaceholder,
   type Resource,
   readsStandardInput,
   resourcesFromArguments,
-} from '../../render/confdir/index.js';
-import { type RenderDeps, Templates, TextDisk } from '../../render/index.js';
-import type { TemplateDisk } from '../../templates/index.js';
+} from '../../render/confdir/index.ts';
+import { type RenderDeps, Templates, TextDisk } from '../../render/index.ts';
+import type { TemplateDisk } from '../../templates/index.ts';
 
 /** That of a template file. */
 const MAX_INPUT_BYTES = 4 * 1024 * 1024;

@@ -1,16 +1,16 @@
-import type { Snapshot } from '../../backends/index.js';
-import { silentLog } from '../../lib/io/index.js';
-import { writeStderr } from '../../lib/log/index.js';
-import { isPrinted } from '../../render/confdir/index.js';
+import type { Snapshot } from '../../backends/index.ts';
+import { silentLog } from '../../lib/io/index.ts';
+import { writeStderr } from '../../lib/log/index.ts';
+import { isPrinted } from '../../render/confdir/index.ts';
 import {
   describeReason,
   type RenderDeps,
   type RenderEvent,
   renderOnce,
   terminal,
-} from '../../render/index.js';
-import { problemOf, type RenderCommandOutput } from '../../render/preview/index.js';
-import { fails } from '../../success/index.js';
+} from '../../render/index.ts';
+import { problemOf, type RenderCommandOutput } from '../../render/preview/index.ts';
+import { fails } from '../../success/index.ts';
 
 /**
  * Writes the OUT of each `--template IN:OUT` as a one-shot run would, but only if all templates have rendered. Returns

@@ -1,6 +1,6 @@
 import { fstatSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { OnetimeProgress } from '../../cli/index.js';
+import { OnetimeProgress } from '../../cli/index.ts';
 import {
   backendNames,
   confdirOptions,
@@ -9,11 +9,11 @@ import {
   type PreviewCommandLine,
   parseRevisionRange,
   RENDER_FLAGS,
-} from '../../config/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import { writeStderr } from '../../lib/log/index.js';
-import { NodeClock } from '../../lib/node/index.js';
-import { usesColor } from '../../lib/text/index.js';
+} from '../../config/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import { writeStderr } from '../../lib/log/index.ts';
+import { NodeClock } from '../../lib/node/index.ts';
+import { usesColor } from '../../lib/text/index.ts';
 import {
   formatProblem,
   isPrinted,
@@ -21,8 +21,8 @@ import {
   type Resource,
   readsStandardInput,
   requireDefinitions,
-} from '../../render/confdir/index.js';
-import type { RenderDeps } from '../../render/index.js';
+} from '../../render/confdir/index.ts';
+import type { RenderDeps } from '../../render/index.ts';
 import {
   changedDests,
   Keyless,
@@ -34,16 +34,16 @@ import {
   renderBetweenRevisions,
   selectResources,
   withLosses,
-} from '../../render/preview/index.js';
-import { renderDeps } from '../adapters/render-deps.js';
-import { findDaemonState } from './daemon-state.js';
-import { execAtExit } from './exec.js';
-import { messageLog } from './log.js';
-import { runPreviewCommand } from './preview-command.js';
-import { loadTemplateArguments } from './render-arguments.js';
-import { writeOutputs } from './render-outputs.js';
-import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.js';
-import type { Subcommand } from './subcommand.js';
+} from '../../render/preview/index.ts';
+import { renderDeps } from '../adapters/render-deps.ts';
+import { findDaemonState } from './daemon-state.ts';
+import { execAtExit } from './exec.ts';
+import { messageLog } from './log.ts';
+import { runPreviewCommand } from './preview-command.ts';
+import { loadTemplateArguments } from './render-arguments.ts';
+import { writeOutputs } from './render-outputs.ts';
+import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.ts';
+import type { Subcommand } from './subcommand.ts';
 
 const USAGE = `confetd render previews the files that conf.d describes. With --template, it needs no conf.d, and can write the result and start a program.
 
@@ -245,7 +245,7 @@ export async function runRender(
   const renderFromImpliedStore = async () => {
     const templates = commandFlags.template.map((template) => `--template ${template}`).join(' ');
     const advice = `To use environment variables instead of this host's store, run: confetd render env ${templates}`;
-    const { connectionError } = await import('../../lib/local-socket/index.js');
+    const { connectionError } = await import('../../lib/local-socket/index.ts');
     if ((await connectionError({ ...LOCAL_STORE, timeout: flags.timeout })) !== undefined)
       throw new ConfetdError(
         'source',

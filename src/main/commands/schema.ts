@@ -1,7 +1,7 @@
-import { flag } from '../../lib/flags/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import { confdSchema, formatProblem, Recipes, readCustomRecipes } from '../../render/confdir/index.js';
-import { simpleCommand } from './simple-command.js';
+import { flag } from '../../lib/flags/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import { confdSchema, formatProblem, Recipes, readCustomRecipes } from '../../render/confdir/index.ts';
+import { simpleCommand } from './simple-command.ts';
 
 /** The name of the schema's file, in the package and next to a conf.d. */
 export const SCHEMA_FILE = 'conf.d.schema.json';

@@ -1,8 +1,8 @@
-import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { codeOf, messageOf } from '../../lib/index.js';
-import { ignoreClosedPipes, writeStderr, writeStdout } from '../../lib/log/index.js';
-import { subcommandHelp } from '../help.js';
-import type { Subcommand } from './subcommand.js';
+import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.ts';
+import { codeOf, messageOf } from '../../lib/index.ts';
+import { ignoreClosedPipes, writeStderr, writeStdout } from '../../lib/log/index.ts';
+import { subcommandHelp } from '../help.ts';
+import type { Subcommand } from './subcommand.ts';
 
 interface SimpleCommand<Flags extends FlagSet> extends Pick<Subcommand, 'usage' | 'suggestions'> {
   readonly name: string;

@@ -1,11 +1,11 @@
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { openSource, type Source, type SourceDeps, type SourceSpec } from '../../backends/index.js';
-import { type DaemonFlags, withSrvNodes } from '../../config/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import { type Clock, type Log, retryFor, silentLog, type Timer } from '../../lib/io/index.js';
-import { NodeClock, NodeRandom } from '../../lib/node/index.js';
-import { watchPaths } from '../../render/confdir/index.js';
+import { openSource, type Source, type SourceDeps, type SourceSpec } from '../../backends/index.ts';
+import { type DaemonFlags, withSrvNodes } from '../../config/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import { type Clock, type Log, retryFor, silentLog, type Timer } from '../../lib/io/index.ts';
+import { NodeClock, NodeRandom } from '../../lib/node/index.ts';
+import { watchPaths } from '../../render/confdir/index.ts';
 
 /** Like {@link withSrvNodes}, but waits --timeout for records that don't exist yet. */
 export function waitForSrvNodes(flags: DaemonFlags, log: Log): Promise<DaemonFlags> {

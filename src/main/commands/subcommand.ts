@@ -1,4 +1,4 @@
-import type { FlagSet } from '../../lib/flags/index.js';
+import type { FlagSet } from '../../lib/flags/index.ts';
 
 /** A command of confetd other than the daemon. */
 export interface Subcommand {

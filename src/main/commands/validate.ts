@@ -7,19 +7,19 @@ import {
   type Source,
   type SourceSpec,
   skippedBackup,
-} from '../../backends/index.js';
+} from '../../backends/index.ts';
 import {
   confdirOptions,
   mockSourceSpec,
   onetimeSourceSpec,
   type PreviewCommandLine,
   VALIDATE_FLAGS,
-} from '../../config/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import { writeStderr } from '../../lib/log/index.js';
-import { NodeClock } from '../../lib/node/index.js';
-import { printableLine } from '../../lib/text/index.js';
-import { describeSkippedFiles, type Resource } from '../../render/confdir/index.js';
+} from '../../config/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import { writeStderr } from '../../lib/log/index.ts';
+import { NodeClock } from '../../lib/node/index.ts';
+import { printableLine } from '../../lib/text/index.ts';
+import { describeSkippedFiles, type Resource } from '../../render/confdir/index.ts';
 import {
   checkBackendKeys,
   checkOutput,
@@ -27,13 +27,13 @@ import {
   Previewer,
   printValidationResult,
   validateConfdir,
-} from '../../render/preview/index.js';
-import { renderDeps } from '../adapters/render-deps.js';
-import { findDaemonState } from './daemon-state.js';
-import { messageLog } from './log.js';
-import { runPreviewCommand } from './preview-command.js';
-import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.js';
-import type { Subcommand } from './subcommand.js';
+} from '../../render/preview/index.ts';
+import { renderDeps } from '../adapters/render-deps.ts';
+import { findDaemonState } from './daemon-state.ts';
+import { messageLog } from './log.ts';
+import { runPreviewCommand } from './preview-command.ts';
+import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.ts';
+import type { Subcommand } from './subcommand.ts';
 
 const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
 

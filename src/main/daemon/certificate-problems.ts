@@ -1,15 +1,15 @@
-import { messageOf } from '../../lib/index.js';
-import { type Clock, silentLog } from '../../lib/io/index.js';
-import { loadReloadableTls } from '../../lib/net/index.js';
+import { messageOf } from '../../lib/index.ts';
+import { type Clock, silentLog } from '../../lib/io/index.ts';
+import { loadReloadableTls } from '../../lib/net/index.ts';
 import {
   type CertificateLook,
   certificateProblems,
   lookAtListeners,
   type OwnProblems,
   type RenewableTls,
-} from '../../server/index.js';
-import { CLIENT_CERTIFICATE_FLAGS, readValidity } from './client-certificates.js';
-import type { DaemonContext } from './context.js';
+} from '../../server/index.ts';
+import { CLIENT_CERTIFICATE_FLAGS, readValidity } from './client-certificates.ts';
+import type { DaemonContext } from './context.ts';
 
 /** Returns the look at the certificates of the daemon's listeners, and at those with which it connects to others. */
 export async function watchCertificateProblems(

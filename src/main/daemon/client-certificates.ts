@@ -1,15 +1,15 @@
 import { stat } from 'node:fs/promises';
-import { readSmallFile } from '../../lib/fs/index.js';
-import { messageOf } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import { readSmallFile } from '../../lib/fs/index.ts';
+import { messageOf } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
 import {
   chainValidity,
   readCertificates,
   repeatDaily,
   type Validity,
   warnAboutValidity,
-} from '../../lib/net/index.js';
-import type { DaemonContext } from './context.js';
+} from '../../lib/net/index.ts';
+import type { DaemonContext } from './context.ts';
 
 export const CLIENT_CERTIFICATE_FLAGS = ['client-cert', 'client-cert-file', 'peer-client-cert-file'] as const;
 

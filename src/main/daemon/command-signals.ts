@@ -1,5 +1,5 @@
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { shippedGracefulStops } from '../../render/confdir/index.js';
+import type { CommandSpec } from '../../lib/subprocess/index.ts';
+import { shippedGracefulStops } from '../../render/confdir/index.ts';
 import {
   FORWARDED_SIGNALS,
   type GracefulStop,
@@ -9,8 +9,8 @@ import {
   type OperatingSystem,
   type Supervisor,
   stopGracefully,
-} from '../../services/index.js';
-import type { DaemonContext } from './context.js';
+} from '../../services/index.ts';
+import type { DaemonContext } from './context.ts';
 
 /**
  * Receives the signals that are meant for the supervised command, from long before its start. It forwards them, except

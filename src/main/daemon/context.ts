@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty';
 import pc from 'picocolors';
-import { DaemonProgress } from '../../cli/index.js';
+import { DaemonProgress } from '../../cli/index.ts';
 import {
   type Config,
   type DaemonFlags,
@@ -8,10 +8,10 @@ import {
   sourceSpec,
   usesBackend,
   withSrvNodes,
-} from '../../config/index.js';
-import { messageOf, snapshotEnvironment } from '../../lib/index.js';
-import { type Clock, type Log, type LogLevel, silentLog, sleep } from '../../lib/io/index.js';
-import type { SdNotify } from '../../lib/linux/index.js';
+} from '../../config/index.ts';
+import { messageOf, snapshotEnvironment } from '../../lib/index.ts';
+import { type Clock, type Log, type LogLevel, silentLog, sleep } from '../../lib/io/index.ts';
+import type { SdNotify } from '../../lib/linux/index.ts';
 import {
   logConsoleErrors,
   logDestination,
@@ -20,13 +20,13 @@ import {
   terminalLog,
   textLog,
   writeStderr,
-} from '../../lib/log/index.js';
-import { NodeClock } from '../../lib/node/index.js';
-import { usesColor } from '../../lib/text/index.js';
-import { Lifecycle } from './lifecycle.js';
-import { untrustedDirectoryWarnings } from './privilege-warnings.js';
-import { connectToSystemd, withStateDirectory } from './systemd.js';
-import { UnitReporter } from './unit-reporter.js';
+} from '../../lib/log/index.ts';
+import { NodeClock } from '../../lib/node/index.ts';
+import { usesColor } from '../../lib/text/index.ts';
+import { Lifecycle } from './lifecycle.ts';
+import { untrustedDirectoryWarnings } from './privilege-warnings.ts';
+import { connectToSystemd, withStateDirectory } from './systemd.ts';
+import { UnitReporter } from './unit-reporter.ts';
 
 const SRV_RETRY_MS = 2_000;
 

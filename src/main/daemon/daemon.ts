@@ -1,17 +1,17 @@
 import { closeSync, writeFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { type Config, sourceSpec } from '../../config/index.js';
-import type { RendererClient } from '../threads/renderer/client.js';
-import { monitorClientCertificates } from './client-certificates.js';
-import { CommandSignals } from './command-signals.js';
-import { createContext, type DaemonContext } from './context.js';
-import { StartupInterruptedError } from './lifecycle.js';
-import { createAccessPolicy, metricsUrls } from './listeners.js';
-import { LocalSocketServer } from './local-socket.js';
-import { chooseMode, type DaemonMode, startServer } from './mode.js';
-import { createRenderer } from './renderer.js';
-import type { DaemonServer, LoadGrpcHandler } from './server.js';
-import { isResponsive, rendererState } from './systemd.js';
+import { type Config, sourceSpec } from '../../config/index.ts';
+import type { RendererClient } from '../threads/renderer/client.ts';
+import { monitorClientCertificates } from './client-certificates.ts';
+import { CommandSignals } from './command-signals.ts';
+import { createContext, type DaemonContext } from './context.ts';
+import { StartupInterruptedError } from './lifecycle.ts';
+import { createAccessPolicy, metricsUrls } from './listeners.ts';
+import { LocalSocketServer } from './local-socket.ts';
+import { chooseMode, type DaemonMode, startServer } from './mode.ts';
+import { createRenderer } from './renderer.ts';
+import type { DaemonServer, LoadGrpcHandler } from './server.ts';
+import { isResponsive, rendererState } from './systemd.ts';
 
 /**
  * Runs the daemon until a signal or the supervised command stops it, and returns the exit code. Each component
@@ -59,7 +59,7 @@ async function runUntilStopped(
     context.unit.setConflicts(() => server.conflicts());
     renderer = context.flags['no-render'] ? undefined : await createRenderer(server, signals, context);
     if (context.flags['metrics-addr'] !== '' || metricsUrls(context.flags).length > 0)
-      await (await import('./metrics.js')).serveMetrics(server, renderer, context);
+      await (await import('./metrics.ts')).serveMetrics(server, renderer, context);
     void monitorClientCertificates(context);
     await waitUntilCaughtUp(server, context);
     await renderer?.markStart();

@@ -1,6 +1,6 @@
 import { basename, dirname, join, relative } from 'node:path';
-import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
-import type { Random } from '../../lib/io/index.js';
+import { isTlsUrl, parseUnixUrl } from '../../lib/index.ts';
+import type { Random } from '../../lib/io/index.ts';
 
 /** The port that confetctl connects to by default. */
 const DEFAULT_CLIENT_PORT = '2379';

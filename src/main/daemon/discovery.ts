@@ -1,6 +1,6 @@
-import { type Config, type DaemonFlags, type MemberConfig, memberConfig } from '../../config/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import type { Dns, SendHttp } from '../../lib/io/index.js';
+import { type Config, type DaemonFlags, type MemberConfig, memberConfig } from '../../config/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Dns, SendHttp } from '../../lib/io/index.ts';
 import {
   type DiscoveryDeps,
   type DiscoveryResult,
@@ -8,8 +8,8 @@ import {
   discoverSrv,
   formatRegistration,
   memberAddCommand,
-} from '../../store/cluster/index.js';
-import { peerListenerRequiredError } from '../../store/index.js';
+} from '../../store/cluster/index.ts';
+import { peerListenerRequiredError } from '../../store/index.ts';
 
 export interface DiscoveryNetwork extends Omit<DiscoveryDeps, 'send'> {
   readonly dns: Dns;

@@ -10,8 +10,8 @@ import {
   type DaemonFlags,
   dataDirectory,
   namedStateDirectory,
-} from '../../config/index.js';
-import { lockDirectory } from '../../lib/fs/index.js';
+} from '../../config/index.ts';
+import { lockDirectory } from '../../lib/fs/index.ts';
 import {
   codeOf,
   HOOKS_FILE,
@@ -22,8 +22,8 @@ import {
   type StateFileName,
   storeOrigin,
   versionOf,
-} from '../../lib/index.js';
-import { isRecord, parseJson } from '../../lib/text/index.js';
+} from '../../lib/index.ts';
+import { isRecord, parseJson } from '../../lib/text/index.ts';
 import {
   formatId,
   hashClusterToken,
@@ -31,7 +31,7 @@ import {
   memberId,
   parseMembers,
   samePeerUrls,
-} from '../../store/cluster/index.js';
+} from '../../store/cluster/index.ts';
 import {
   archiveUnusedMember,
   type DirectoryIdentity,
@@ -39,7 +39,7 @@ import {
   type Member,
   type StoredCluster,
   type UnusedMemberDeps,
-} from '../../store/index.js';
+} from '../../store/index.ts';
 
 /**
  * Archives a member that never had keys or users, if the flags ask for a proxy or for another cluster.

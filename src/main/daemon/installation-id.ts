@@ -1,6 +1,6 @@
-import type { DaemonFlags } from '../../config/index.js';
-import { isLoopback, withoutBrackets } from '../../lib/index.js';
-import type { DirectoryIdentity } from '../../store/index.js';
+import type { DaemonFlags } from '../../config/index.ts';
+import { isLoopback, withoutBrackets } from '../../lib/index.ts';
+import type { DirectoryIdentity } from '../../store/index.ts';
 
 /** As in etcd, this follows from the default peer URL and the default cluster token. */
 const DEFAULT_CLUSTER_ID = 0xcdf818194e3a8c32n;

@@ -1,5 +1,5 @@
-import { messageOf } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
+import { messageOf } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
 
 /** The part of `process` that the lifecycle uses. */
 interface SignalTarget {

@@ -1,16 +1,16 @@
 // The addresses on which the daemon listens, and who may connect to them.
 
 import type { Socket } from 'node:net';
-import { type Config, type DaemonFlags, requiresPeerCertificate, usesBackend } from '../../config/index.js';
-import { ConfetdError, isTlsUrl } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import { type Config, type DaemonFlags, requiresPeerCertificate, usesBackend } from '../../config/index.ts';
+import { ConfetdError, isTlsUrl } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
 import {
   accountName,
   type ConnectionOwner,
   findAccount,
   findGroup,
   importSocketOwner,
-} from '../../lib/linux/index.js';
+} from '../../lib/linux/index.ts';
 import {
   AdminGroup,
   type BrowserPolicy,
@@ -22,7 +22,7 @@ import {
   ownHosts,
   parseListenUrl,
   readHostNames,
-} from '../../server/index.js';
+} from '../../server/index.ts';
 
 /** The access rules that all listeners share. */
 export interface AccessPolicy {

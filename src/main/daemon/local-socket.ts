@@ -7,14 +7,14 @@ import {
   type DaemonFlags,
   dataDirectory,
   servesKeys,
-} from '../../config/index.js';
-import { ConfetdError, crc32c, messageOf, parseUnixUrl } from '../../lib/index.js';
-import { findGroup, shareWithGroup } from '../../lib/linux/index.js';
-import { listenLocally } from '../../lib/local-socket/index.js';
-import { type AdminGroup, importLocalApi, type LocalApi, type ServeStream } from '../../server/index.js';
-import type { DaemonContext } from './context.js';
-import { adminGroupName, needsClientCertificate } from './listeners.js';
-import type { LoadGrpcHandler } from './server.js';
+} from '../../config/index.ts';
+import { ConfetdError, crc32c, messageOf, parseUnixUrl } from '../../lib/index.ts';
+import { findGroup, shareWithGroup } from '../../lib/linux/index.ts';
+import { listenLocally } from '../../lib/local-socket/index.ts';
+import { type AdminGroup, importLocalApi, type LocalApi, type ServeStream } from '../../server/index.ts';
+import type { DaemonContext } from './context.ts';
+import { adminGroupName, needsClientCertificate } from './listeners.ts';
+import type { LoadGrpcHandler } from './server.ts';
 
 const MAX_CONNECTIONS = 1_024;
 

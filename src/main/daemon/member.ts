@@ -6,10 +6,10 @@ import {
   type DaemonFlags,
   type MemberConfig,
   readRootPassword,
-} from '../../config/index.js';
-import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
-import { ConfetdError, messageOf, storeOrigin, systemCode } from '../../lib/index.js';
-import { NodeRandom } from '../../lib/node/index.js';
+} from '../../config/index.ts';
+import { lockDirectory, NodeDisk } from '../../lib/fs/index.ts';
+import { ConfetdError, messageOf, storeOrigin, systemCode } from '../../lib/index.ts';
+import { NodeRandom } from '../../lib/node/index.ts';
 import {
   apiVersions,
   ClientApi,
@@ -28,32 +28,32 @@ import {
   registerRenderMetrics,
   registerSnapshotMetrics,
   watchMemberProblems,
-} from '../../server/index.js';
-import { Passwords } from '../../store/auth/index.js';
-import { formatId } from '../../store/cluster/index.js';
+} from '../../server/index.ts';
+import { Passwords } from '../../store/auth/index.ts';
+import { formatId } from '../../store/cluster/index.ts';
 import {
   type Member,
   type MemberOptions,
   prepareDirectory,
   setRootPassword,
   startMember,
-} from '../../store/index.js';
-import { DamagedStateError } from '../../store/mvcc/index.js';
-import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
-import { memberFeed } from '../adapters/member-feed.js';
-import { memberKeys } from '../adapters/member-keys.js';
-import { sqliteStateDeps, withRowCache } from '../adapters/sqlite-state.js';
-import { BcryptClient } from '../threads/bcrypt/client.js';
-import { exportInThread } from '../threads/snapshot/client.js';
-import { watchCertificateProblems } from './certificate-problems.js';
-import type { DaemonContext } from './context.js';
-import { createPageLink } from './demo.js';
-import { adoptPeerUrls, settingsConflicts } from './existing-member.js';
-import { StartupInterruptedError } from './lifecycle.js';
-import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
-import { listenPrivately } from './private-sockets.js';
-import type { DaemonServer } from './server.js';
-import { loadClientTls, loadPeerTls } from './tls.js';
+} from '../../store/index.ts';
+import { DamagedStateError } from '../../store/mvcc/index.ts';
+import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.ts';
+import { memberFeed } from '../adapters/member-feed.ts';
+import { memberKeys } from '../adapters/member-keys.ts';
+import { sqliteStateDeps, withRowCache } from '../adapters/sqlite-state.ts';
+import { BcryptClient } from '../threads/bcrypt/client.ts';
+import { exportInThread } from '../threads/snapshot/client.ts';
+import { watchCertificateProblems } from './certificate-problems.ts';
+import type { DaemonContext } from './context.ts';
+import { createPageLink } from './demo.ts';
+import { adoptPeerUrls, settingsConflicts } from './existing-member.ts';
+import { StartupInterruptedError } from './lifecycle.ts';
+import { type AccessPolicy, createExposure, localClientUrl } from './listeners.ts';
+import { listenPrivately } from './private-sockets.ts';
+import type { DaemonServer } from './server.ts';
+import { loadClientTls, loadPeerTls } from './tls.ts';
 
 const MiB = 1024 * 1024;
 

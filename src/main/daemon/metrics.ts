@@ -1,9 +1,9 @@
-import { logsIn } from '../../config/index.js';
-import { openMetricsListeners } from '../../server/index.js';
-import type { RendererClient } from '../threads/renderer/client.js';
-import type { DaemonContext } from './context.js';
-import { admitsAllAccounts, metricsUrls } from './listeners.js';
-import type { DaemonServer } from './server.js';
+import { logsIn } from '../../config/index.ts';
+import { openMetricsListeners } from '../../server/index.ts';
+import type { RendererClient } from '../threads/renderer/client.ts';
+import type { DaemonContext } from './context.ts';
+import { admitsAllAccounts, metricsUrls } from './listeners.ts';
+import type { DaemonServer } from './server.ts';
 
 /** Listens on --metrics-addr and --listen-metrics-urls. */
 export async function serveMetrics(

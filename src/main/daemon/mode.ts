@@ -9,14 +9,14 @@ import {
   type MemberConfig,
   proxiesBackend,
   usesBackend,
-} from '../../config/index.js';
-import { NodeDisk } from '../../lib/fs/index.js';
-import { probeAddress, waitForAddresses } from '../../server/index.js';
-import type { DaemonContext } from './context.js';
-import { type AccessPolicy, listenAddresses } from './listeners.js';
-import { type ProxyConfig, proxyConfig } from './proxy-config.js';
-import { createRenderOnlyServer } from './render-only.js';
-import type { DaemonServer } from './server.js';
+} from '../../config/index.ts';
+import { NodeDisk } from '../../lib/fs/index.ts';
+import { probeAddress, waitForAddresses } from '../../server/index.ts';
+import type { DaemonContext } from './context.ts';
+import { type AccessPolicy, listenAddresses } from './listeners.ts';
+import { type ProxyConfig, proxyConfig } from './proxy-config.ts';
+import { createRenderOnlyServer } from './render-only.ts';
+import type { DaemonServer } from './server.ts';
 
 export type DaemonMode =
   | { readonly kind: 'member'; readonly member: MemberConfig }
@@ -43,8 +43,8 @@ export async function chooseMode(context: DaemonContext): Promise<DaemonMode> {
 /** Returns undefined if the data directory has no member. */
 async function existingMember({ flags, clock, log }: DaemonContext) {
   if (!existsSync(join(dataDirectory(flags), 'member'))) return undefined;
-  const { abandonedMemberWarnings, archiveMemberIfUnused } = await import('./existing-member.js');
-  const { sqliteStateDeps } = await import('../adapters/sqlite-state.js');
+  const { abandonedMemberWarnings, archiveMemberIfUnused } = await import('./existing-member.ts');
+  const { sqliteStateDeps } = await import('../adapters/sqlite-state.ts');
   const deps = { ...sqliteStateDeps(new NodeDisk()), clock, log };
   return {
     warnings: () => abandonedMemberWarnings(flags, deps),
@@ -68,12 +68,12 @@ export async function startServer(
   );
   switch (mode.kind) {
     case 'member':
-      return lifecycle.add(await (await import('./join.js')).startAsMember(mode.member, access, context));
+      return lifecycle.add(await (await import('./join.ts')).startAsMember(mode.member, access, context));
     case 'proxy':
-      return lifecycle.add(await (await import('./join.js')).startAsProxy(mode.proxy, access, context));
+      return lifecycle.add(await (await import('./join.ts')).startAsProxy(mode.proxy, access, context));
     case 'backend-proxy':
       return lifecycle.add(
-        await (await import('./proxy.js')).startBackendProxy(mode.conflicts, access, context),
+        await (await import('./proxy.ts')).startBackendProxy(mode.conflicts, access, context),
       );
     case 'render-only':
       return lifecycle.add(await createRenderOnlyServer(mode.conflicts, access, context));

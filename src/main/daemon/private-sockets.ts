@@ -1,9 +1,9 @@
 import { chmod } from 'node:fs/promises';
-import { isTlsUrl, messageOf } from '../../lib/index.js';
-import { preparePrivateSocket } from '../../lib/local-socket/index.js';
-import type { BoundAddress } from '../../server/index.js';
-import type { DaemonContext } from './context.js';
-import { type AccessPolicy, needsClientCertificate } from './listeners.js';
+import { isTlsUrl, messageOf } from '../../lib/index.ts';
+import { preparePrivateSocket } from '../../lib/local-socket/index.ts';
+import type { BoundAddress } from '../../server/index.ts';
+import type { DaemonContext } from './context.ts';
+import { type AccessPolicy, needsClientCertificate } from './listeners.ts';
 
 interface ClientListener {
   listen(url: string, suggestion: string): Promise<unknown>;

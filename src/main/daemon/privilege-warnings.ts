@@ -2,8 +2,8 @@
 
 import { readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type DaemonFlags, dataDirectory, namedStateDirectory } from '../../config/index.js';
-import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/fs/index.js';
+import { type DaemonFlags, dataDirectory, namedStateDirectory } from '../../config/index.ts';
+import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/fs/index.ts';
 
 /**
  * If this daemon runs as root, returns a warning for each of its directories that another account can change. They aren't

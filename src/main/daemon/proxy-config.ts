@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Config, dataDirectory, usesBackend } from '../../config/index.js';
+import { type Config, dataDirectory, usesBackend } from '../../config/index.ts';
 
 export interface ProxyConfig {
   readonly directory: string;

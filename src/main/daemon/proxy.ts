@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { nodeTlsOptions, openClusterClient, openTls, storeOf } from '../../backends/index.js';
-import type { Client } from '../../client/index.js';
+import { nodeTlsOptions, openClusterClient, openTls, storeOf } from '../../backends/index.ts';
+import type { Client } from '../../client/index.ts';
 import {
   commandWithOtherPorts,
   type DaemonFlags,
@@ -9,12 +9,12 @@ import {
   namedStateDirectory,
   sourceSpec,
   withMemberAsEtcd,
-} from '../../config/index.js';
-import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
-import { ConfetdError, formatServerAddress, toBytes } from '../../lib/index.js';
-import { httpClient } from '../../lib/net/index.js';
-import { NodeRandom } from '../../lib/node/index.js';
-import { apiVersions, parseListenUrl, readPage, registerCertificateMetrics } from '../../server/index.js';
+} from '../../config/index.ts';
+import { lockDirectory, NodeDisk } from '../../lib/fs/index.ts';
+import { ConfetdError, formatServerAddress, toBytes } from '../../lib/index.ts';
+import { httpClient } from '../../lib/net/index.ts';
+import { NodeRandom } from '../../lib/node/index.ts';
+import { apiVersions, parseListenUrl, readPage, registerCertificateMetrics } from '../../server/index.ts';
 import {
   ClusterProxy,
   isHttpUrl,
@@ -22,17 +22,17 @@ import {
   type ProxyDeps,
   type ProxyOptions,
   SavedPeers,
-} from '../../server/proxy/index.js';
-import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.js';
-import { prepareDirectory } from '../../store/index.js';
-import { watchCertificateProblems } from './certificate-problems.js';
-import type { DaemonContext } from './context.js';
-import { createPageLink } from './demo.js';
-import { type DiscoveryNetwork, parseDiscoveryProxy, rejectConflictingBootstrapFlags } from './discovery.js';
-import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
-import { listenPrivately } from './private-sockets.js';
-import type { DaemonServer } from './server.js';
-import { clientCertificate, loadClientTls, loadPeerTls, loadUpstreamTls } from './tls.js';
+} from '../../server/proxy/index.ts';
+import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.ts';
+import { prepareDirectory } from '../../store/index.ts';
+import { watchCertificateProblems } from './certificate-problems.ts';
+import type { DaemonContext } from './context.ts';
+import { createPageLink } from './demo.ts';
+import { type DiscoveryNetwork, parseDiscoveryProxy, rejectConflictingBootstrapFlags } from './discovery.ts';
+import { type AccessPolicy, createExposure, localClientUrl } from './listeners.ts';
+import { listenPrivately } from './private-sockets.ts';
+import type { DaemonServer } from './server.ts';
+import { clientCertificate, loadClientTls, loadPeerTls, loadUpstreamTls } from './tls.ts';
 
 /** The peer URLs of the initial members, from the flags, the discovery service or DNS. */
 export async function findPeerUrls(

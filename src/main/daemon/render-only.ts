@@ -1,4 +1,4 @@
-import { storeOf } from '../../backends/index.js';
+import { storeOf } from '../../backends/index.ts';
 import {
   commandWithOtherPorts,
   type DaemonFlags,
@@ -6,14 +6,14 @@ import {
   logsIn,
   namedStateDirectory,
   sourceSpec,
-} from '../../config/index.js';
-import { assert } from '../../lib/index.js';
-import { importRenderApi, type RenderApi } from '../../server/index.js';
-import { watchCertificateProblems } from './certificate-problems.js';
-import type { DaemonContext } from './context.js';
-import { type AccessPolicy, createExposure, listensWithTls } from './listeners.js';
-import { listenPrivately } from './private-sockets.js';
-import type { DaemonServer } from './server.js';
+} from '../../config/index.ts';
+import { assert } from '../../lib/index.ts';
+import { importRenderApi, type RenderApi } from '../../server/index.ts';
+import { watchCertificateProblems } from './certificate-problems.ts';
+import type { DaemonContext } from './context.ts';
+import { type AccessPolicy, createExposure, listensWithTls } from './listeners.ts';
+import { listenPrivately } from './private-sockets.ts';
+import type { DaemonServer } from './server.ts';
 
 /**
  * The server of a daemon that has neither a member nor a proxy. If --listen-client-urls is given, it serves the
@@ -27,7 +27,7 @@ export async function createRenderOnlyServer(
   const { adminGroup, browsers } = access;
   const directory = namedStateDirectory(flags) ?? dataDirectory(flags);
   const tls = listensWithTls(flags)
-    ? await (await import('./tls.js')).loadClientTls(flags, directory, {
+    ? await (await import('./tls.ts')).loadClientTls(flags, directory, {
         clock,
         log,
         stopped: lifecycle.stopped,

@@ -1,6 +1,6 @@
-import { storeOf } from '../../backends/index.js';
-import { packageVersion } from '../../cli/index.js';
-import { backendNames, clientPortFlags, servesKeys, sourceSpec, storeFlags } from '../../config/index.js';
+import { storeOf } from '../../backends/index.ts';
+import { packageVersion } from '../../cli/index.ts';
+import { backendNames, clientPortFlags, servesKeys, sourceSpec, storeFlags } from '../../config/index.ts';
 import {
   type Controls,
   describeHost,
@@ -12,22 +12,22 @@ import {
   fleetHostName,
   RolloutHalts,
   StaleLists,
-} from '../../fleet/index.js';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { withTimeout } from '../../lib/io/index.js';
-import { usesColor } from '../../lib/text/index.js';
-import { type RenderEvent, terminal } from '../../render/index.js';
-import { clusterPosition, memberPosition, newestClusterRevision } from '../adapters/store-position.js';
-import { chooseStateDirectory } from '../state-directory/index.js';
-import { RendererClient } from '../threads/renderer/client.js';
-import type { CommandSignals } from './command-signals.js';
-import type { DaemonContext } from './context.js';
-import { demoHint, pageHint } from './demo.js';
-import { installationIdOf } from './installation-id.js';
-import { localClientUrl } from './listeners.js';
-import type { DaemonServer } from './server.js';
-import { createSupervisor } from './supervised-command.js';
-import { readyStatus } from './systemd.js';
+} from '../../fleet/index.ts';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { withTimeout } from '../../lib/io/index.ts';
+import { usesColor } from '../../lib/text/index.ts';
+import { type RenderEvent, terminal } from '../../render/index.ts';
+import { clusterPosition, memberPosition, newestClusterRevision } from '../adapters/store-position.ts';
+import { chooseStateDirectory } from '../state-directory/index.ts';
+import { RendererClient } from '../threads/renderer/client.ts';
+import type { CommandSignals } from './command-signals.ts';
+import type { DaemonContext } from './context.ts';
+import { demoHint, pageHint } from './demo.ts';
+import { installationIdOf } from './installation-id.ts';
+import { localClientUrl } from './listeners.ts';
+import type { DaemonServer } from './server.ts';
+import { createSupervisor } from './supervised-command.ts';
+import { readyStatus } from './systemd.ts';
 
 /** How long a reload that is under way may delay the stop of the supervised program. */
 const LAST_RELOAD_MS = 1_000;

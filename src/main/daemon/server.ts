@@ -1,6 +1,6 @@
-import type { EmbeddedFeed } from '../../backends/index.js';
-import type { DaemonFlags } from '../../config/index.js';
-import type { LocalMember } from '../../fleet/index.js';
+import type { EmbeddedFeed } from '../../backends/index.ts';
+import type { DaemonFlags } from '../../config/index.ts';
+import type { LocalMember } from '../../fleet/index.ts';
 import type {
   Exposure,
   ListenerTls,
@@ -8,8 +8,8 @@ import type {
   Registry,
   RenderControl,
   ServeStream,
-} from '../../server/index.js';
-import type { Member } from '../../store/index.js';
+} from '../../server/index.ts';
+import type { Member } from '../../store/index.ts';
 
 export type LoadGrpcHandler = () => Promise<ServeStream>;
 

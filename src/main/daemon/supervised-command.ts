@@ -1,9 +1,9 @@
 import { isatty } from 'node:tty';
-import { withTimeout } from '../../lib/io/index.js';
-import { isEndedBy, loadChildStarter, shellExitCode } from '../../lib/subprocess/index.js';
-import { type ExecSettings, linuxOs, namedBy, Supervisor, stopServices } from '../../services/index.js';
-import type { CommandSignals } from './command-signals.js';
-import type { DaemonContext } from './context.js';
+import { withTimeout } from '../../lib/io/index.ts';
+import { isEndedBy, loadChildStarter, shellExitCode } from '../../lib/subprocess/index.ts';
+import { type ExecSettings, linuxOs, namedBy, Supervisor, stopServices } from '../../services/index.ts';
+import type { CommandSignals } from './command-signals.ts';
+import type { DaemonContext } from './context.ts';
 
 /** Beyond its `kill_timeout`: how long a rollback may take to start a command again that has exited. */
 const MAX_ROLLBACK_MS = 60_000;

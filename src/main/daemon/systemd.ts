@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { type Config, usesBackend } from '../../config/index.js';
-import { codeOf, messageOf } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { SdNotify, sendDatagram } from '../../lib/linux/index.js';
-import type { RenderEvent } from '../../render/index.js';
-import type { RendererClient } from '../threads/renderer/client.js';
-import type { UnitState } from './unit-reporter.js';
+import { type Config, usesBackend } from '../../config/index.ts';
+import { codeOf, messageOf } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { SdNotify, sendDatagram } from '../../lib/linux/index.ts';
+import type { RenderEvent } from '../../render/index.ts';
+import type { RendererClient } from '../threads/renderer/client.ts';
+import type { UnitState } from './unit-reporter.ts';
 
 /**
  * The variables of systemd's notification protocol. Child processes must not inherit them, or they could notify systemd

@@ -1,9 +1,9 @@
 // Converts the TLS flags to the certificates of listeners and of outgoing connections.
 
-import { nodeTlsOptions, openTls } from '../../backends/index.js';
-import { type DaemonFlags, requiresPeerCertificate, tlsProtocol } from '../../config/index.js';
-import { parseUnixUrl, withoutBrackets } from '../../lib/index.js';
-import type { DailyCheckDeps } from '../../lib/net/index.js';
+import { nodeTlsOptions, openTls } from '../../backends/index.ts';
+import { type DaemonFlags, requiresPeerCertificate, tlsProtocol } from '../../config/index.ts';
+import { parseUnixUrl, withoutBrackets } from '../../lib/index.ts';
+import type { DailyCheckDeps } from '../../lib/net/index.ts';
 import {
   checkPeerIdentity,
   parseListenUrl,
@@ -11,9 +11,9 @@ import {
   renewableTls,
   selfSignedCertificate,
   type TlsDeps,
-} from '../../server/index.js';
-import type { PeerTls } from '../../store/transport/index.js';
-import { listensWithTls } from './listeners.js';
+} from '../../server/index.ts';
+import type { PeerTls } from '../../store/transport/index.ts';
+import { listensWithTls } from './listeners.ts';
 
 /**
  * Loads the certificates for https:// client and metrics URLs; returns undefined if there is no such URL. With --auto-tls

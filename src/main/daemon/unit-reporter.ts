@@ -1,5 +1,5 @@
-import type { Clock, Log, Timer } from '../../lib/io/index.js';
-import type { SdNotify } from '../../lib/linux/index.js';
+import type { Clock, Log, Timer } from '../../lib/io/index.ts';
+import type { SdNotify } from '../../lib/linux/index.ts';
 
 /** The status line is updated at most this often. */
 const UPDATE_DELAY_MS = 1_000;

@@ -2,12 +2,12 @@
 // handle signals or leave anything running.
 
 import { basename, dirname, extname, posix, resolve } from 'node:path';
-import { EnvSource, flatten, LocalRevisions, Mirror } from '../../backends/index.js';
-import { codeOf, messageOf, positionOf } from '../../lib/index.js';
-import { silentLog } from '../../lib/io/index.js';
-import { NodeClock } from '../../lib/node/index.js';
-import { SYNTAXES } from '../../lib/syntax/index.js';
-import { areDelimiters, BUILT_IN_DEFAULTS, syntaxOfTemplate } from '../../render/confdir/index.js';
+import { EnvSource, flatten, LocalRevisions, Mirror } from '../../backends/index.ts';
+import { codeOf, messageOf, positionOf } from '../../lib/index.ts';
+import { silentLog } from '../../lib/io/index.ts';
+import { NodeClock } from '../../lib/node/index.ts';
+import { SYNTAXES } from '../../lib/syntax/index.ts';
+import { areDelimiters, BUILT_IN_DEFAULTS, syntaxOfTemplate } from '../../render/confdir/index.ts';
 import {
   compileWith,
   environmentOf,
@@ -16,11 +16,11 @@ import {
   MirrorView,
   type RenderDeps,
   TextDisk,
-} from '../../render/index.js';
-import { validateConfdir } from '../../render/preview/index.js';
-import { type Helpers, renderWithLookups, type TemplateDisk } from '../../templates/index.js';
-import { renderDeps } from '../adapters/render-deps.js';
-import type * as api from './api.js';
+} from '../../render/index.ts';
+import { validateConfdir } from '../../render/preview/index.ts';
+import { type Helpers, renderWithLookups, type TemplateDisk } from '../../templates/index.ts';
+import { renderDeps } from '../adapters/render-deps.ts';
+import type * as api from './api.d.ts';
 
 /** What `typeof` says of each option. */
 type OptionTypes<Options> = Readonly<Record<keyof Options, 'string' | 'object' | 'function'>>;

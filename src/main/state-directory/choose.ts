@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { confdirOptions, type DaemonFlags, namedStateDirectory } from '../../config/index.js';
-import type { StateFileName } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Release, StateKind } from '../../render/index.js';
-import { findDefaultDirectory } from './find.js';
-import type { Environment } from './name.js';
-import { placeOf } from './place.js';
-import { removeUnusedDirectories } from './remove-unused.js';
+import { confdirOptions, type DaemonFlags, namedStateDirectory } from '../../config/index.ts';
+import type { StateFileName } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Release, StateKind } from '../../render/index.ts';
+import { findDefaultDirectory } from './find.ts';
+import type { Environment } from './name.ts';
+import { placeOf } from './place.ts';
+import { removeUnusedDirectories } from './remove-unused.ts';
 
 /** Room for the record and the journal of a small change. */
 const MIN_FREE_BYTES = 32 * 1024;

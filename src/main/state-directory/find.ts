@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { confdirOptions, type DaemonFlags } from '../../config/index.js';
-import { isWithin } from '../../lib/index.js';
-import { load, type Resource } from '../../render/confdir/index.js';
-import { destinationOf, movedPath, type RunPlace, recordedFiles } from '../../render/index.js';
-import { lastRunOf, listDirectories, readerOf } from './existing.js';
-import { defaultStateDirectory, type Environment } from './name.js';
-import { entriesOf, levelsOf, placeOf, realPath } from './place.js';
+import { confdirOptions, type DaemonFlags } from '../../config/index.ts';
+import { isWithin } from '../../lib/index.ts';
+import { load, type Resource } from '../../render/confdir/index.ts';
+import { destinationOf, movedPath, type RunPlace, recordedFiles } from '../../render/index.ts';
+import { lastRunOf, listDirectories, readerOf } from './existing.ts';
+import { defaultStateDirectory, type Environment } from './name.ts';
+import { entriesOf, levelsOf, placeOf, realPath } from './place.ts';
 
 export interface FoundDirectory {
   readonly path: string;

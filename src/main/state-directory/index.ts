@@ -5,5 +5,5 @@
  * serves that confdir's later releases (`find.ts`). It is never renamed or copied, so its lock separates their runs.
  */
 
-export { chooseStateDirectory, type StateChoice } from './choose.js';
-export { findDefaultDirectory } from './find.js';
+export { chooseStateDirectory, type StateChoice } from './choose.ts';
+export { findDefaultDirectory } from './find.ts';

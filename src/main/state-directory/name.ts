@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { homedir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
-import type { DaemonFlags } from '../../config/index.js';
+import type { DaemonFlags } from '../../config/index.ts';
 
 export type Environment = Readonly<NodeJS.ProcessEnv>;
 

@@ -2,10 +2,10 @@
 
 import { lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import type { DaemonFlags } from '../../config/index.js';
-import { isWithin } from '../../lib/index.js';
-import type { RunPlace } from '../../render/index.js';
-import { type Environment, sourceOf } from './name.js';
+import type { DaemonFlags } from '../../config/index.ts';
+import { isWithin } from '../../lib/index.ts';
+import type { RunPlace } from '../../render/index.ts';
+import { type Environment, sourceOf } from './name.ts';
 
 export function placeOf(flags: DaemonFlags, env: Environment): RunPlace {
   const cwd = process.cwd();

@@ -1,11 +1,11 @@
 import { closeSync, constants, lstatSync, openSync, readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { HOOKS_FILE, type StateFileName } from '../../lib/index.js';
-import { lockByte } from '../../lib/linux/index.js';
-import { fieldsOf, parseJson } from '../../lib/text/index.js';
-import { recordedFiles } from '../../render/index.js';
-import { lastRunOf, listDirectories, readerOf } from './existing.js';
+import { HOOKS_FILE, type StateFileName } from '../../lib/index.ts';
+import { lockByte } from '../../lib/linux/index.ts';
+import { fieldsOf, parseJson } from '../../lib/text/index.ts';
+import { recordedFiles } from '../../render/index.ts';
+import { lastRunOf, listDirectories, readerOf } from './existing.ts';
 
 const UNUSED_MS = 30 * 24 * 3_600_000;
 

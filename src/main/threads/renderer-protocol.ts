@@ -5,10 +5,10 @@ import type {
   SourcePosition,
   SourceSpec,
   WatchNotice,
-} from '../../backends/index.js';
-import type { Log, LogLevel } from '../../lib/io/index.js';
-import type { LoadOptions, Problem } from '../../render/confdir/index.js';
-import type { HookCoordinator, HookFiles } from '../../render/hooks/index.js';
+} from '../../backends/index.ts';
+import type { Log, LogLevel } from '../../lib/io/index.ts';
+import type { LoadOptions, Problem } from '../../render/confdir/index.ts';
+import type { HookCoordinator, HookFiles } from '../../render/hooks/index.ts';
 import type {
   DrainQuery,
   HostDrainState,
@@ -18,10 +18,10 @@ import type {
   RenderSummary,
   RolloutSlots,
   SessionDeps,
-} from '../../render/index.js';
-import type { RenderControl } from '../../server/index.js';
-import type { SupervisedProgram } from '../../services/index.js';
-import type { QuarantineData } from '../../templates/index.js';
+} from '../../render/index.ts';
+import type { RenderControl } from '../../server/index.ts';
+import type { SupervisedProgram } from '../../services/index.ts';
+import type { QuarantineData } from '../../templates/index.ts';
 
 /** The settings of the renderer's thread. They are plain data, so that the thread could become a separate process. */
 export interface RendererSettings extends Omit<LoadOptions, 'env'> {

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, type ErrorCode, messageOf } from '../../lib/index.js';
+import { ConfetdError, codeOf, type ErrorCode, messageOf } from '../../lib/index.ts';
 
 /** The messages between two threads, modelled on JSON-RPC. Arguments and results must survive `structuredClone`. */
 export type RpcMessage =

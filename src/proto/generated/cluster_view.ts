@@ -5,9 +5,9 @@
 // source: cluster_view.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.ts";
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
-import { Problem } from "./render.js";
+import { Problem } from "./render.ts";
 
 export const protobufPackage = "confetdpb";
 

@@ -5,10 +5,10 @@
 // source: etcd_election.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.ts";
 import type { handleServerStreamingCall, handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
-import { KeyValue } from "./etcd_kv.js";
-import { ResponseHeader } from "./etcd_rpc.js";
+import { KeyValue } from "./etcd_kv.ts";
+import { ResponseHeader } from "./etcd_rpc.ts";
 
 export const protobufPackage = "v3electionpb";
 

@@ -5,7 +5,7 @@
 // source: etcd_kv.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.ts";
 
 export const protobufPackage = "mvccpb";
 

@@ -5,15 +5,15 @@
 // source: etcd_rpc.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.ts";
 import type {
   handleBidiStreamingCall,
   handleServerStreamingCall,
   handleUnaryCall,
   UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Permission, UserAddOptions } from "./etcd_auth.js";
-import { Event, KeyValue } from "./etcd_kv.js";
+import { Permission, UserAddOptions } from "./etcd_auth.ts";
+import { Event, KeyValue } from "./etcd_kv.ts";
 
 export const protobufPackage = "etcdserverpb";
 

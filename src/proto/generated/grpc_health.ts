@@ -5,7 +5,7 @@
 // source: grpc_health.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.ts";
 import type { handleServerStreamingCall, handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 
 export const protobufPackage = "grpc.health.v1";

@@ -5,7 +5,7 @@
 // source: grpc_reflection.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.ts";
 import type { handleBidiStreamingCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 
 export const protobufPackage = "grpc.reflection.v1";

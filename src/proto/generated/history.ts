@@ -5,9 +5,9 @@
 // source: history.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.ts";
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
-import { ResponseHeader } from "./etcd_rpc.js";
+import { ResponseHeader } from "./etcd_rpc.ts";
 
 export const protobufPackage = "confetdpb";
 

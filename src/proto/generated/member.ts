@@ -5,7 +5,7 @@
 // source: member.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.ts";
 import {
   AlarmRequest,
   AuthDisableRequest,
@@ -26,8 +26,8 @@ import {
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from "./etcd_rpc.js";
-import { StoredMember } from "./store.js";
+} from "./etcd_rpc.ts";
+import { StoredMember } from "./store.ts";
 
 export const protobufPackage = "memberpb";
 

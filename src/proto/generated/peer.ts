@@ -5,7 +5,7 @@
 // source: peer.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.ts";
 import type {
   handleBidiStreamingCall,
   handleClientStreamingCall,
@@ -19,10 +19,10 @@ import {
   LeaseKeepAliveResponse,
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
-} from "./etcd_rpc.js";
-import { MemberChange } from "./member.js";
-import { Message } from "./raft.js";
-import { StoredMember } from "./store.js";
+} from "./etcd_rpc.ts";
+import { MemberChange } from "./member.ts";
+import { Message } from "./raft.ts";
+import { StoredMember } from "./store.ts";
 
 export const protobufPackage = "peerpb";
 

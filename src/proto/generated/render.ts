@@ -5,7 +5,7 @@
 // source: render.proto
 
 /* eslint-disable */
-import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.ts";
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 
 export const protobufPackage = "confetdpb";

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
-import type { Clock } from '../../lib/io/index.js';
-import { configDigest } from './digest.js';
-import { withSupervisedCommand } from './exec.js';
-import { type LoadOptions, parseSavedCopies, readFiles, reservedDirectories } from './load.js';
-import { resolveConfiguration } from './resolve.js';
-import type { TemplateSpec } from './template-spec.js';
-import type { ConfdFile, Configuration, PreviousConfiguration } from './types.js';
-import { type ConfdirWatchOptions, type PathWatcher, watchConfdir } from './watch.js';
+import type { Clock } from '../../lib/io/index.ts';
+import { configDigest } from './digest.ts';
+import { withSupervisedCommand } from './exec.ts';
+import { type LoadOptions, parseSavedCopies, readFiles, reservedDirectories } from './load.ts';
+import { resolveConfiguration } from './resolve.ts';
+import type { TemplateSpec } from './template-spec.ts';
+import type { ConfdFile, Configuration, PreviousConfiguration } from './types.ts';
+import { type ConfdirWatchOptions, type PathWatcher, watchConfdir } from './watch.ts';
 
 /** A daemon's access to its configuration directory. */
 export interface ConfigDirectory {

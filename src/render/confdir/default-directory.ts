@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemCode } from '../../lib/index.js';
-import { TOML_EXTENSION } from './directory.js';
+import { systemCode } from '../../lib/index.ts';
+import { TOML_EXTENSION } from './directory.ts';
 
 export const CONFETD_DIRECTORY = '/etc/confetd';
 export const CONFD_DIRECTORY = '/etc/confd';

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ConfetdError } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import { findFiles, readCurrentBytes, TOML_EXTENSION } from './directory.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import { findFiles, readCurrentBytes, TOML_EXTENSION } from './directory.ts';
 
 /** The directories of a configuration, and which of their files count. */
 const PARTS: Readonly<Record<string, (path: string) => boolean>> = {

@@ -1,8 +1,8 @@
 import { closeSync, constants, type Dirent, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { completeFiles, readdir, realpath, stat } from '../../lib/fs/index.js';
-import { isBackup, messageOf, systemCode, VOLUME_LINK } from '../../lib/index.js';
-import { fileProblem, type Problem } from './problem.js';
+import { completeFiles, readdir, realpath, stat } from '../../lib/fs/index.ts';
+import { isBackup, messageOf, systemCode, VOLUME_LINK } from '../../lib/index.ts';
+import { fileProblem, type Problem } from './problem.ts';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */
 const MAX_FILES = 10_000;

@@ -1,14 +1,14 @@
 // What a file of conf.d that has an error was meant to define. Waits use that to tell which changes the error may concern.
 
 import { resolve } from 'node:path';
-import { readExpanded } from './environment.js';
-import { readForEach, watchedSubtrees } from './for-each.js';
-import { readHookKeys, readSubtrees } from './keys.js';
-import type { Problem } from './problem.js';
-import type { FileContext } from './resource.js';
-import { FILE, GROUP, HOOK, ROOT } from './settings/declarations.js';
-import { type Fields, openDocument } from './toml/fields.js';
-import type { Draft, Hook, Resource } from './types.js';
+import { readExpanded } from './environment.ts';
+import { readForEach, watchedSubtrees } from './for-each.ts';
+import { readHookKeys, readSubtrees } from './keys.ts';
+import type { Problem } from './problem.ts';
+import type { FileContext } from './resource.ts';
+import { FILE, GROUP, HOOK, ROOT } from './settings/declarations.ts';
+import { type Fields, openDocument } from './toml/fields.ts';
+import type { Draft, Hook, Resource } from './types.ts';
 
 /** The draft of a table, or of a whole file, that can't be understood. */
 export function unknownDraft(file: string, isHook = false): Draft {

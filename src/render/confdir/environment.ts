@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import type { Setting } from './settings/setting.js';
-import type { Fields } from './toml/fields.js';
+import type { Setting } from './settings/setting.ts';
+import type { Fields } from './toml/fields.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

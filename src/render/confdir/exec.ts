@@ -1,8 +1,8 @@
-import { givenEnvironment } from '../../lib/index.js';
-import { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from '../../services/index.js';
-import { environmentReader, readProbe } from './recipes/probe.js';
-import type { Fields } from './toml/fields.js';
-import type { Configuration } from './types.js';
+import { givenEnvironment } from '../../lib/index.ts';
+import { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from '../../services/index.ts';
+import { environmentReader, readProbe } from './recipes/probe.ts';
+import type { Fields } from './toml/fields.ts';
+import type { Configuration } from './types.ts';
 
 /**
  * Reads `[exec]`. `command` has the words after `--` on the command line, which take precedence. Returns undefined if

@@ -1,10 +1,10 @@
-import { readHook } from './hook.js';
-import type { Problem } from './problem.js';
-import { type FileContext, readGroup, readResource } from './resource.js';
-import { ROOT, TEMPLATE } from './settings/declarations.js';
-import { hasKey } from './settings/setting.js';
-import { type Fields, openDocument } from './toml/fields.js';
-import { type Configuration, NO_DEFINITIONS } from './types.js';
+import { readHook } from './hook.ts';
+import type { Problem } from './problem.ts';
+import { type FileContext, readGroup, readResource } from './resource.ts';
+import { ROOT, TEMPLATE } from './settings/declarations.ts';
+import { hasKey } from './settings/setting.ts';
+import { type Fields, openDocument } from './toml/fields.ts';
+import { type Configuration, NO_DEFINITIONS } from './types.ts';
 
 /** Parses one file of conf.d. If it has an error, only its problems are returned. Never throws. */
 export function parseFile(bytes: Buffer, context: FileContext): Configuration {

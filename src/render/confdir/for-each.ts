@@ -1,11 +1,11 @@
 import { posix } from 'node:path';
-import { doubleStarMistake } from '../../lib/index.js';
-import type { Probe } from '../../services/index.js';
-import { type Environment, readExpanded } from './environment.js';
-import { directoryOf, joinKey, WILDCARD } from './keys.js';
-import { FILE } from './settings/declarations.js';
-import type { Fields } from './toml/fields.js';
-import type { ForEach, Item, Resource } from './types.js';
+import { doubleStarMistake } from '../../lib/index.ts';
+import type { Probe } from '../../services/index.ts';
+import { type Environment, readExpanded } from './environment.ts';
+import { directoryOf, joinKey, WILDCARD } from './keys.ts';
+import { FILE } from './settings/declarations.ts';
+import type { Fields } from './toml/fields.ts';
+import type { ForEach, Item, Resource } from './types.ts';
 
 /** Matches `{{name}}` (the last part of an item's key) and `{{item}}` (the whole key), with or without Go's dot. */
 const PLACEHOLDER = /\{\{\s*\.?(name|item)\s*\}\}/g;

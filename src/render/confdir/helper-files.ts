@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ReservedDirectory } from './ownership.js';
+import type { ReservedDirectory } from './ownership.ts';
 
 /** Whether an entry of CONFDIR/helpers is loaded. Editors and Kubernetes create hidden ones. */
 export function isHelperFile(name: string): boolean {

@@ -1,5 +1,5 @@
-import { filesNamed } from '../../lib/text/index.js';
-import type { ConfdFile, Hook } from './types.js';
+import { filesNamed } from '../../lib/text/index.ts';
+import type { ConfdFile, Hook } from './types.ts';
 
 /** Whether the hook has the setting `name`. */
 export function isNamed({ name, defaultName }: Hook): boolean {

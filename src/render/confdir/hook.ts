@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { expandVariables, readExpanded } from './environment.js';
-import { readHookKeys } from './keys.js';
-import { readWait } from './reloading.js';
-import { type FileContext, sensitivityOf } from './resource.js';
-import { HOOK, PLAIN_HOOK } from './settings/declarations.js';
-import { readAll } from './settings/setting.js';
-import type { Fields } from './toml/fields.js';
-import type { Header, Hook, Webhook } from './types.js';
+import type { CommandSpec } from '../../lib/subprocess/index.ts';
+import { expandVariables, readExpanded } from './environment.ts';
+import { readHookKeys } from './keys.ts';
+import { readWait } from './reloading.ts';
+import { type FileContext, sensitivityOf } from './resource.ts';
+import { HOOK, PLAIN_HOOK } from './settings/declarations.ts';
+import { readAll } from './settings/setting.ts';
+import type { Fields } from './toml/fields.ts';
+import type { Header, Hook, Webhook } from './types.ts';
 
 /** A name and a value of RFC 9110, in ASCII. */
 const HEADER = /^([\w!#$%&'*+.^`|~-]+):([\t -~]*)$/;

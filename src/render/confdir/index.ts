@@ -12,18 +12,18 @@
  * changes on disk, and schema.ts describes the files to editors.
  */
 
-export { QUIET_PERIOD_MS } from '../../lib/fs/index.js';
-export { type ConfigDirectory, configDirectory } from './config-directory.js';
-export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
-export { requireConfigDigest } from './digest.js';
-export { draftOfResource, unknownDraft } from './draft.js';
-export { readExec } from './exec.js';
-export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
-export { isHelperFile } from './helper-files.js';
-export { CHANGE_VARIABLES, type ChangeVariable, isWebhook, needsKeyVariable, parseHeader } from './hook.js';
-export { isNamed } from './hook-names.js';
-export { assumedConfigOf } from './instances.js';
-export { type KeyMatching, PREFIX_MODES } from './keys.js';
+export { QUIET_PERIOD_MS } from '../../lib/fs/index.ts';
+export { type ConfigDirectory, configDirectory } from './config-directory.ts';
+export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.ts';
+export { requireConfigDigest } from './digest.ts';
+export { draftOfResource, unknownDraft } from './draft.ts';
+export { readExec } from './exec.ts';
+export { instantiate, itemNameError, watchedSubtrees } from './for-each.ts';
+export { isHelperFile } from './helper-files.ts';
+export { CHANGE_VARIABLES, type ChangeVariable, isWebhook, needsKeyVariable, parseHeader } from './hook.ts';
+export { isNamed } from './hook-names.ts';
+export { assumedConfigOf } from './instances.ts';
+export { type KeyMatching, PREFIX_MODES } from './keys.ts';
 export {
   formatProblem,
   isFatal,
@@ -33,31 +33,31 @@ export {
   logProblems,
   requireDefinitions,
   reservedDirectories,
-} from './load.js';
-export type { ReservedDirectory } from './ownership.js';
-export { fileProblem, type Problem } from './problem.js';
-export type { FilledRecipe } from './recipes/fill.js';
-export { Recipes, readCustomRecipes, shippedGracefulStops } from './recipes/recipes.js';
-export { fillService, readService } from './recipes/service.js';
-export { type Recipe, type RecipeOrError, SCRIPT_ROLE } from './recipes/types.js';
-export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
-export { BLIND_CHECK } from './resource.js';
-export { checkUserOf, inRole, withUsedRole } from './roles.js';
-export { confdSchema } from './schema.js';
-export { MAX_OUTPUT_BYTES } from './settings/declarations.js';
-export { areDelimiters } from './settings/value-types.js';
-export { describeMisnamedFiles, describeSkippedFiles } from './skipped-files.js';
-export { needsServiceForSyntax, syntaxOf, syntaxOfTemplate } from './syntax.js';
+} from './load.ts';
+export type { ReservedDirectory } from './ownership.ts';
+export { fileProblem, type Problem } from './problem.ts';
+export type { FilledRecipe } from './recipes/fill.ts';
+export { Recipes, readCustomRecipes, shippedGracefulStops } from './recipes/recipes.ts';
+export { fillService, readService } from './recipes/service.ts';
+export { type Recipe, type RecipeOrError, SCRIPT_ROLE } from './recipes/types.ts';
+export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.ts';
+export { BLIND_CHECK } from './resource.ts';
+export { checkUserOf, inRole, withUsedRole } from './roles.ts';
+export { confdSchema } from './schema.ts';
+export { MAX_OUTPUT_BYTES } from './settings/declarations.ts';
+export { areDelimiters } from './settings/value-types.ts';
+export { describeMisnamedFiles, describeSkippedFiles } from './skipped-files.ts';
+export { needsServiceForSyntax, syntaxOf, syntaxOfTemplate } from './syntax.ts';
 export {
   envsubstPlaceholder,
   isPrinted,
   readsStandardInput,
   resourcesFromArguments,
-} from './template-argument.js';
-export { type TemplateSpec, templateId } from './template-spec.js';
-export { Fields, openDocument } from './toml/fields.js';
-export { parseToml, type TomlTable } from './toml/parse.js';
-export { Positions } from './toml/positions.js';
+} from './template-argument.ts';
+export { type TemplateSpec, templateId } from './template-spec.ts';
+export { Fields, openDocument } from './toml/fields.ts';
+export { parseToml, type TomlTable } from './toml/parse.ts';
+export { Positions } from './toml/positions.ts';
 export {
   type ConfdFile,
   type Configuration,
@@ -73,6 +73,6 @@ export {
   type Staying,
   type Wait,
   type Webhook,
-} from './types.js';
-export { unloadedHookPrefixes } from './unloaded-hooks.js';
-export { type PathWatcher, watchPaths } from './watch.js';
+} from './types.ts';
+export { unloadedHookPrefixes } from './unloaded-hooks.ts';
+export { type PathWatcher, watchPaths } from './watch.ts';

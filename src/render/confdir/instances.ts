@@ -1,10 +1,10 @@
 // An instance of a service, such as one of several nginx on a host, is described by all resources that write its files.
 import { dirname } from 'node:path';
-import { isWithin } from '../../lib/index.js';
-import type { SettingValues } from './recipes/placeholders.js';
-import { fillService, lacksInstance, namesNoInstance } from './recipes/service.js';
-import { MAIN_ROLE, type ServiceDeclaration } from './recipes/types.js';
-import type { Resource, ServiceUse } from './types.js';
+import { isWithin } from '../../lib/index.ts';
+import type { SettingValues } from './recipes/placeholders.ts';
+import { fillService, lacksInstance, namesNoInstance } from './recipes/service.ts';
+import { MAIN_ROLE, type ServiceDeclaration } from './recipes/types.ts';
+import type { Resource, ServiceUse } from './types.ts';
 
 /**
  * Gives a resource its service and the commands that check its file. The main file is checked before the swap. Any

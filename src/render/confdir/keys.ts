@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
-import { compileGlob, doubleStarMistake, messageOf } from '../../lib/index.js';
-import { type Environment, expandVariables, readExpanded } from './environment.js';
-import { FILE } from './settings/declarations.js';
-import type { Fields } from './toml/fields.js';
-import type { Hook } from './types.js';
+import { compileGlob, doubleStarMistake, messageOf } from '../../lib/index.ts';
+import { type Environment, expandVariables, readExpanded } from './environment.ts';
+import { FILE } from './settings/declarations.ts';
+import type { Fields } from './toml/fields.ts';
+import type { Hook } from './types.ts';
 
 export type PrefixMode = (typeof PREFIX_MODES)[number];
 export const PREFIX_MODES = ['replace', 'join'] as const;

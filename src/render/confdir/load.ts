@@ -1,21 +1,21 @@
 import { join, resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { givenEnvironment, messageOf, systemCode } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import type { ExecSettings } from '../../services/index.js';
-import { findTomlFiles, readConfigFile, TOML_EXTENSION } from './directory.js';
-import { readDrafts } from './draft.js';
-import { type Environment, recordingEnvironment } from './environment.js';
-import { withSupervisedCommand } from './exec.js';
-import { parseFile } from './file.js';
-import { reservedForHelpers } from './helper-files.js';
-import type { KeyMatching, PrefixMode } from './keys.js';
-import type { ReservedDirectory } from './ownership.js';
-import { fileProblem, type Problem } from './problem.js';
-import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.js';
-import { BUILT_IN_DEFAULTS } from './reloading.js';
-import { resolveConfiguration } from './resolve.js';
-import type { Secrets } from './resource.js';
+import { givenEnvironment, messageOf, systemCode } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import type { ExecSettings } from '../../services/index.ts';
+import { findTomlFiles, readConfigFile, TOML_EXTENSION } from './directory.ts';
+import { readDrafts } from './draft.ts';
+import { type Environment, recordingEnvironment } from './environment.ts';
+import { withSupervisedCommand } from './exec.ts';
+import { parseFile } from './file.ts';
+import { reservedForHelpers } from './helper-files.ts';
+import type { KeyMatching, PrefixMode } from './keys.ts';
+import type { ReservedDirectory } from './ownership.ts';
+import { fileProblem, type Problem } from './problem.ts';
+import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.ts';
+import { BUILT_IN_DEFAULTS } from './reloading.ts';
+import { resolveConfiguration } from './resolve.ts';
+import type { Secrets } from './resource.ts';
 import {
   type ConfdFile,
   type ConfdFiles,
@@ -24,7 +24,7 @@ import {
   NO_DEFINITIONS,
   type PreviousConfiguration,
   type ResourceDefaults,
-} from './types.js';
+} from './types.ts';
 
 /** Number of files that are read and parsed in one iteration of the event loop. */
 const SLICE = 32;

@@ -1,6 +1,6 @@
-import { realPath, realPaths } from '../../lib/fs/index.js';
-import { isWithin } from '../../lib/index.js';
-import type { ConfdFile, Resource } from './types.js';
+import { realPath, realPaths } from '../../lib/fs/index.ts';
+import { isWithin } from '../../lib/index.ts';
+import type { ConfdFile, Resource } from './types.ts';
 
 /** A directory that must not contain any destination. */
 export interface ReservedDirectory {

@@ -1,9 +1,9 @@
 import { watch } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { isOnRemoteMount, watchEntry } from '../../lib/fs/index.js';
-import { systemCode } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import { isOnRemoteMount, watchEntry } from '../../lib/fs/index.ts';
+import { systemCode } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
 
 /** As on Linux. */
 const MAX_LINKS = 40;

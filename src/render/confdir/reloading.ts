@@ -1,10 +1,10 @@
-import { hasPlaceholder, unsupportedAction } from '../../lib/subprocess/index.js';
-import { readService, type ServiceContext } from './recipes/service.js';
-import type { ServiceDeclaration } from './recipes/types.js';
-import { FILE, RELOAD, ROLLOUT, WAIT } from './settings/declarations.js';
-import { readAll, type Setting } from './settings/setting.js';
-import { type Fields, MAX_DURATION_MS } from './toml/fields.js';
-import type { ReloadSettings, ResourceDefaults, Rollout, Wait } from './types.js';
+import { hasPlaceholder, unsupportedAction } from '../../lib/subprocess/index.ts';
+import { readService, type ServiceContext } from './recipes/service.ts';
+import type { ServiceDeclaration } from './recipes/types.ts';
+import { FILE, RELOAD, ROLLOUT, WAIT } from './settings/declarations.ts';
+import { readAll, type Setting } from './settings/setting.ts';
+import { type Fields, MAX_DURATION_MS } from './toml/fields.ts';
+import type { ReloadSettings, ResourceDefaults, Rollout, Wait } from './types.ts';
 
 /** Settings for what happens after one destination file, or all files of a group, have been swapped into place. */
 export interface ReloadConfig extends Omit<ReloadSettings, 'service'> {

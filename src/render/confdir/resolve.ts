@@ -1,17 +1,17 @@
 import { dirname } from 'node:path';
-import { draftOfHook } from './draft.js';
-import { findNameConflicts, isNamed } from './hook-names.js';
-import { findSettingConflicts, mergeInstances } from './instances.js';
-import { Ownership, type ReservedDirectory } from './ownership.js';
-import { isRecipe } from './recipes/recipes.js';
-import { templateId } from './template-spec.js';
+import { draftOfHook } from './draft.ts';
+import { findNameConflicts, isNamed } from './hook-names.ts';
+import { findSettingConflicts, mergeInstances } from './instances.ts';
+import { Ownership, type ReservedDirectory } from './ownership.ts';
+import { isRecipe } from './recipes/recipes.ts';
+import { templateId } from './template-spec.ts';
 import {
   type ConfdFile,
   type ConfdFiles,
   type Configuration,
   NO_DEFINITIONS,
   type Resource,
-} from './types.js';
+} from './types.ts';
 
 export interface ResolveOptions {
   readonly reserved: readonly ReservedDirectory[];

@@ -1,15 +1,15 @@
 import { extname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { hasPlaceholder, namesSrc, unsupportedAction } from '../../lib/subprocess/index.js';
-import { type Environment, expandVariables, readExpanded } from './environment.js';
-import { commonSubtree, readForEach, watchedSubtrees } from './for-each.js';
-import { withService } from './instances.js';
-import { joinKey, type KeysContext, quotedDirectoryOf, readSubtrees } from './keys.js';
-import { FRAGMENT_ROLE, MAIN_ROLE, type Recipe } from './recipes/types.js';
-import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.js';
-import { FILE, GROUP, PLAIN_FILE, RELOAD } from './settings/declarations.js';
-import { hasKey, readAll } from './settings/setting.js';
-import type { Fields } from './toml/fields.js';
-import type { Resource } from './types.js';
+import { hasPlaceholder, namesSrc, unsupportedAction } from '../../lib/subprocess/index.ts';
+import { type Environment, expandVariables, readExpanded } from './environment.ts';
+import { commonSubtree, readForEach, watchedSubtrees } from './for-each.ts';
+import { withService } from './instances.ts';
+import { joinKey, type KeysContext, quotedDirectoryOf, readSubtrees } from './keys.ts';
+import { FRAGMENT_ROLE, MAIN_ROLE, type Recipe } from './recipes/types.ts';
+import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.ts';
+import { FILE, GROUP, PLAIN_FILE, RELOAD } from './settings/declarations.ts';
+import { hasKey, readAll } from './settings/setting.ts';
+import type { Fields } from './toml/fields.ts';
+import type { Resource } from './types.ts';
 
 /** Context in which a file's tables are read. */
 export interface FileContext extends KeysContext, ReloadContext {

@@ -1,10 +1,10 @@
 // A recipe can tell the files of its service apart by their roles, such as a zone, a password file or a certificate.
 import { basename } from 'node:path';
-import { compileGlob } from '../../lib/index.js';
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { findMatches } from '../../services/index.js';
-import { FRAGMENT_ROLE } from './recipes/types.js';
-import type { Resource } from './types.js';
+import { compileGlob } from '../../lib/index.ts';
+import type { CommandSpec } from '../../lib/subprocess/index.ts';
+import { findMatches } from '../../services/index.ts';
+import { FRAGMENT_ROLE } from './recipes/types.ts';
+import type { Resource } from './types.ts';
 
 /**
  * Returns the resource with the role that its file has in one change, and with the commands that check such a file.

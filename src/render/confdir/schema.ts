@@ -1,10 +1,10 @@
 // The JSON Schema of a file in conf.d, for editors. Rules that involve several keys are left to the code that reads them.
 
-import type { Recipes } from './recipes/recipes.js';
-import { COMMON_SETTINGS, type Recipe } from './recipes/types.js';
-import { RELOAD, ROOT, SERVICE } from './settings/declarations.js';
-import type { JsonSchema } from './settings/json-schema.js';
-import { settingSchema, tableSchema } from './settings/setting.js';
+import type { Recipes } from './recipes/recipes.ts';
+import { COMMON_SETTINGS, type Recipe } from './recipes/types.ts';
+import { RELOAD, ROOT, SERVICE } from './settings/declarations.ts';
+import type { JsonSchema } from './settings/json-schema.ts';
+import { settingSchema, tableSchema } from './settings/setting.ts';
 
 /** The name of any systemd unit. */
 const UNIT = { type: 'string', pattern: '\\.service$' } as const;

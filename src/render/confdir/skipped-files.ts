@@ -1,7 +1,7 @@
 import { basename, join } from 'node:path';
-import { readdir } from '../../lib/fs/index.js';
-import { findTomlFiles } from './directory.js';
-import { isHelperFile } from './helper-files.js';
+import { readdir } from '../../lib/fs/index.ts';
+import { findTomlFiles } from './directory.ts';
+import { isHelperFile } from './helper-files.ts';
 
 /** What npm and editors put among the helpers. */
 const EXPECTED_AMONG_HELPERS = /^\.|^package(?:-lock)?\.json$/;

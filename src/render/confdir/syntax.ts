@@ -1,10 +1,10 @@
 // Chooses the syntax in which a rendered file is read, so that no value can become a part of it.
 import { basename, dirname, join } from 'node:path';
-import { commandText } from '../../lib/subprocess/index.js';
-import type { FileSyntax, Syntax } from '../../lib/syntax/index.js';
-import { FRAGMENT_ROLE, MAIN_ROLE } from './recipes/types.js';
-import { inRole } from './roles.js';
-import type { Resource } from './types.js';
+import { commandText } from '../../lib/subprocess/index.ts';
+import type { FileSyntax, Syntax } from '../../lib/syntax/index.ts';
+import { FRAGMENT_ROLE, MAIN_ROLE } from './recipes/types.ts';
+import { inRole } from './roles.ts';
+import type { Resource } from './types.ts';
 
 type Names = readonly (readonly [RegExp, Syntax])[];
 

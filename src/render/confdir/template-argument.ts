@@ -1,17 +1,17 @@
 import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { realPath, realPaths } from '../../lib/fs/index.js';
-import { ConfetdError, isWithin, messageOf } from '../../lib/index.js';
-import type { Syntax } from '../../lib/syntax/index.js';
-import { listFiles } from './directory.js';
-import { reservedForHelpers } from './helper-files.js';
-import { type LoadOptions, optionsContext } from './load.js';
-import { recipesFromCopies } from './recipes/recipes.js';
-import { readResource } from './resource.js';
-import { Fields } from './toml/fields.js';
-import { Positions } from './toml/positions.js';
-import type { Resource } from './types.js';
+import { realPath, realPaths } from '../../lib/fs/index.ts';
+import { ConfetdError, isWithin, messageOf } from '../../lib/index.ts';
+import type { Syntax } from '../../lib/syntax/index.ts';
+import { listFiles } from './directory.ts';
+import { reservedForHelpers } from './helper-files.ts';
+import { type LoadOptions, optionsContext } from './load.ts';
+import { recipesFromCopies } from './recipes/recipes.ts';
+import { readResource } from './resource.ts';
+import { Fields } from './toml/fields.ts';
+import { Positions } from './toml/positions.ts';
+import type { Resource } from './types.ts';
 
 const STANDARD_INPUT = ['-', '/dev/stdin'];
 const STANDARD_OUTPUT = ['-', '/dev/stdout'];

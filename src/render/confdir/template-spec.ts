@@ -1,4 +1,4 @@
-import type { Resource } from './types.js';
+import type { Resource } from './types.ts';
 
 /** The settings of a resource that determine its compiled template. */
 export type TemplateSpec = Pick<Resource, 'srcPath' | 'helpersDirectory' | 'includeDirectory'> &

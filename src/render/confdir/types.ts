@@ -1,9 +1,9 @@
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import type { Probe, ServiceSpec } from '../../services/index.js';
-import type { Position, Problem } from './problem.js';
-import type { RoleChecks, ServiceDeclaration } from './recipes/types.js';
-import type { OUTPUT_FORMATS, PLAIN_FILE, PLAIN_HOOK } from './settings/declarations.js';
-import type { Values } from './settings/setting.js';
+import type { CommandSpec } from '../../lib/subprocess/index.ts';
+import type { Probe, ServiceSpec } from '../../services/index.ts';
+import type { Position, Problem } from './problem.ts';
+import type { RoleChecks, ServiceDeclaration } from './recipes/types.ts';
+import type { OUTPUT_FORMATS, PLAIN_FILE, PLAIN_HOOK } from './settings/declarations.ts';
+import type { Values } from './settings/setting.ts';
 
 /**
  * One `[template]` of conf.d, with resolved paths and with its keys joined to the prefix. Durations are in

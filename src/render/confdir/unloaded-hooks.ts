@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
-import { isWithin } from '../../lib/index.js';
-import { TOML_EXTENSION } from './directory.js';
-import type { Configuration } from './types.js';
+import { isWithin } from '../../lib/index.ts';
+import { TOML_EXTENSION } from './directory.ts';
+import type { Configuration } from './types.ts';
 
 /**
  * How the default names of the hooks begin that an error may keep from being loaded: `web#` for the file `web.toml`, `sub/` for a

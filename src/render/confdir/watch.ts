@@ -1,9 +1,9 @@
 import { join, resolve } from 'node:path';
 import type { FSWatcher } from 'chokidar';
-import { completeFiles, Debouncer, PathVersions, readdir } from '../../lib/fs/index.js';
-import { Mutex } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { PathEvents } from './path-events.js';
+import { completeFiles, Debouncer, PathVersions, readdir } from '../../lib/fs/index.ts';
+import { Mutex } from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import { PathEvents } from './path-events.ts';
 
 export interface ConfdirWatchOptions {
   readonly clock: Clock;

@@ -1,9 +1,9 @@
-import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
-import type { RenderPauseResponse } from '../../proto/generated/render.js';
-import { type ManagedFile, refusedContent, scan } from '../desired/index.js';
-import { describeReason, isLeftover, stateOf } from '../model/index.js';
-import { editOf, type ReloadGroup } from '../reconcile/index.js';
-import { currentRange, type DaemonParts } from './parts.js';
+import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.ts';
+import type { RenderPauseResponse } from '../../proto/generated/render.ts';
+import { type ManagedFile, refusedContent, scan } from '../desired/index.ts';
+import { describeReason, isLeftover, stateOf } from '../model/index.ts';
+import { editOf, type ReloadGroup } from '../reconcile/index.ts';
+import { currentRange, type DaemonParts } from './parts.ts';
 
 /** Number of records that are written at the same time. */
 const CONCURRENCY = 16;

@@ -8,10 +8,10 @@
  * - `keys-timeout.ts` lets a supervised command start although no keys have arrived.
  */
 
-export { FileControls } from './controls.js';
-export { scheduleKeysTimeout } from './keys-timeout.js';
-export { currentRange, type DaemonParts } from './parts.js';
-export { PeriodicWork } from './periodic-work.js';
-export { findRejections, type Rejection } from './rejections.js';
-export { Timers } from './timers.js';
-export { waitForFiles } from './wait.js';
+export { FileControls } from './controls.ts';
+export { scheduleKeysTimeout } from './keys-timeout.ts';
+export { currentRange, type DaemonParts } from './parts.ts';
+export { PeriodicWork } from './periodic-work.ts';
+export { findRejections, type Rejection } from './rejections.ts';
+export { Timers } from './timers.ts';
+export { waitForFiles } from './wait.ts';

@@ -1,5 +1,5 @@
-import { problemOfFilesInPlace } from '../reconcile/index.js';
-import type { DaemonParts } from './parts.js';
+import { problemOfFilesInPlace } from '../reconcile/index.ts';
+import type { DaemonParts } from './parts.ts';
 
 /** How often files that a command may not start with are looked at again. */
 const REPEAT_MS = 5_000;

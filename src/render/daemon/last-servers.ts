@@ -1,10 +1,10 @@
 // Whether a change would remove the last server of an upstream or a backend that is in use, before it is stored.
 
-import { groupBy } from '../../lib/index.js';
-import { bytesOf } from '../../lib/text/index.js';
-import type { FileChange } from '../../services/index.js';
-import { inRole, type Resource } from '../confdir/index.js';
-import type { RenderDeps } from '../wiring.js';
+import { groupBy } from '../../lib/index.ts';
+import { bytesOf } from '../../lib/text/index.ts';
+import type { FileChange } from '../../services/index.ts';
+import { inRole, type Resource } from '../confdir/index.ts';
+import type { RenderDeps } from '../wiring.ts';
 
 /** A file of a service. */
 export interface TriedFile {

@@ -1,10 +1,10 @@
-import type { Mirror } from '../../backends/index.js';
-import type { KeyFeed, KeyRetention, Loader, Range } from '../desired/index.js';
-import type { Policy } from '../model/index.js';
-import type { Controller } from '../reconcile/index.js';
-import type { RenderProgress } from '../status/index.js';
-import type { Assembly, RenderDeps } from '../wiring.js';
-import type { Timers } from './timers.js';
+import type { Mirror } from '../../backends/index.ts';
+import type { KeyFeed, KeyRetention, Loader, Range } from '../desired/index.ts';
+import type { Policy } from '../model/index.ts';
+import type { Controller } from '../reconcile/index.ts';
+import type { RenderProgress } from '../status/index.ts';
+import type { Assembly, RenderDeps } from '../wiring.ts';
+import type { Timers } from './timers.ts';
 
 /** What the renderer of a daemon consists of, and what it has been given. */
 export interface DaemonParts extends RenderDeps, Assembly {

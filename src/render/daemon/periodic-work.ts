@@ -5,10 +5,10 @@ import {
   type ManagedFile,
   scan,
   usesDns,
-} from '../desired/index.js';
-import { isLeftover } from '../model/index.js';
-import { editOf } from '../reconcile/index.js';
-import { currentRange, type DaemonParts } from './parts.js';
+} from '../desired/index.ts';
+import { isLeftover } from '../model/index.ts';
+import { editOf } from '../reconcile/index.ts';
+import { currentRange, type DaemonParts } from './parts.ts';
 
 /**
  * How often services are asked whether they run or were reloaded, and files with `on_drift = "report"` whether they were edited. There is

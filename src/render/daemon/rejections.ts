@@ -1,8 +1,8 @@
 // Whether this host's templates would reject a value, before it is stored.
 
-import { type Mirror, type ProposedKey, updatesOf } from '../../backends/index.js';
-import type { RejectedValue } from '../../proto/generated/render.js';
-import { type Resource, templateId } from '../confdir/index.js';
+import { type Mirror, type ProposedKey, updatesOf } from '../../backends/index.ts';
+import type { RejectedValue } from '../../proto/generated/render.ts';
+import { type Resource, templateId } from '../confdir/index.ts';
 import {
   type FileRenderer,
   findOwnRefusal,
@@ -13,10 +13,10 @@ import {
   type RenderInput,
   strictest,
   type Trial,
-} from '../desired/index.js';
-import { countKeys } from '../guards/index.js';
-import { findLastServers, type TriedFile } from './last-servers.js';
-import type { DaemonParts } from './parts.js';
+} from '../desired/index.ts';
+import { countKeys } from '../guards/index.ts';
+import { findLastServers, type TriedFile } from './last-servers.ts';
+import type { DaemonParts } from './parts.ts';
 
 const UNNAMED_BACKEND = 'an upstream or backend is in use, and has no server left';
 const LAST_VALID =

@@ -1,5 +1,5 @@
-import type { Clock } from '../../lib/io/index.js';
-import { TimerQueue } from '../reconcile/index.js';
+import type { Clock } from '../../lib/io/index.ts';
+import { TimerQueue } from '../reconcile/index.ts';
 
 const KEYS = { resync: {}, scan: {}, poll: {}, dns: {}, templates: {}, pauses: {}, keys: {}, outage: {} };
 type Name = keyof typeof KEYS;

@@ -1,17 +1,17 @@
-import { cleanKey } from '../../backends/index.js';
-import { unlessAborted, withDeadline } from '../../lib/io/index.js';
-import type { RenderWaitResponse } from '../../proto/generated/render.js';
-import type { ManagedFile } from '../desired/index.js';
-import { awaitBackends } from '../reconcile/index.js';
+import { cleanKey } from '../../backends/index.ts';
+import { unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import type { RenderWaitResponse } from '../../proto/generated/render.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import { awaitBackends } from '../reconcile/index.ts';
 import {
   awaitServers,
   encodeAwaited,
   questionOf,
   type WaitOptions,
   type WaitRequest,
-} from '../status/index.js';
-import type { DaemonParts } from './parts.js';
-import type { PeriodicWork } from './periodic-work.js';
+} from '../status/index.ts';
+import type { DaemonParts } from './parts.ts';
+import type { PeriodicWork } from './periodic-work.ts';
 
 /** How long a wait looks whether the causes of its failures have ended. A group can be busy with later changes for longer. */
 const RECHECK_TIMEOUT_MS = 10_000;

@@ -1,7 +1,7 @@
-import type { CompleteFiles } from '../../lib/fs/index.js';
-import type { Clock, Memory } from '../../lib/io/index.js';
-import type { Helpers, HelperTexts, Resolver, TemplateDisk, TemplateEngine } from '../../templates/index.js';
-import type { RenderFiles } from '../disk/index.js';
+import type { CompleteFiles } from '../../lib/fs/index.ts';
+import type { Clock, Memory } from '../../lib/io/index.ts';
+import type { Helpers, HelperTexts, Resolver, TemplateDisk, TemplateEngine } from '../../templates/index.ts';
+import type { RenderFiles } from '../disk/index.ts';
 
 /** What loading and rendering templates needs from the host. */
 export interface DesiredDeps {

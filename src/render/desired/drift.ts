@@ -1,5 +1,5 @@
-import { type FileNow, fingerprintOf } from '../disk/index.js';
-import type { FileVersion, Warning } from '../model/index.js';
+import { type FileNow, fingerprintOf } from '../disk/index.ts';
+import type { FileVersion, Warning } from '../model/index.ts';
 
 /** This many repairs within this time are more than manual edits: another program writes the file, too. */
 const MANY_REPAIRS = 3;

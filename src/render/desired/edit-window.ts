@@ -1,4 +1,4 @@
-import type { Mirror } from '../../backends/index.js';
+import type { Mirror } from '../../backends/index.ts';
 
 /**
  * Says when an edit by hand may be an emergency edit: at a daemon's start, and while its source is lost. No key could

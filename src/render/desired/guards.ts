@@ -3,11 +3,11 @@
  * objection. They are listed in the order in which they apply.
  */
 
-import type { SourcePosition } from '../../backends/index.js';
-import type { PauseOrigin } from '../../lib/text/index.js';
-import type { Resource } from '../confdir/index.js';
-import { hasHistory } from '../guards/index.js';
-import type { GuardReason } from '../model/index.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import type { PauseOrigin } from '../../lib/text/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import { hasHistory } from '../guards/index.ts';
+import type { GuardReason } from '../model/index.ts';
 
 type Objection<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
 

@@ -1,4 +1,4 @@
-import type { Lookup, RenderContext } from '../../templates/index.js';
+import type { Lookup, RenderContext } from '../../templates/index.ts';
 
 /** Maximum number of variables, and of lookups, recorded per render. */
 const MAX_REMEMBERED = 10_000;

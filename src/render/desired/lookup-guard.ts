@@ -1,9 +1,9 @@
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { describeUnanswered, type Unanswered } from '../../templates/index.js';
-import type { Resource } from '../confdir/index.js';
-import { type FileNow, sha256 } from '../disk/index.js';
-import type { FileVersion, Reason, Warning } from '../model/index.js';
-import type { Sensitivity } from './sensitive/sensitivity.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { describeUnanswered, type Unanswered } from '../../templates/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import { type FileNow, sha256 } from '../disk/index.ts';
+import type { FileVersion, Reason, Warning } from '../model/index.ts';
+import type { Sensitivity } from './sensitive/sensitivity.ts';
 
 export interface LookupGuardDeps {
   readonly sensitivity: Pick<Sensitivity, 'redactError'>;

@@ -1,9 +1,9 @@
-import { REREAD_GAP_MS } from '../../backends/index.js';
-import { coalesced, mapConcurrently } from '../../lib/index.js';
-import { sleep } from '../../lib/io/index.js';
-import { asksDns, fetchLookup, isSameOutcome, type Lookup } from '../../templates/index.js';
-import { type FileRendererDeps, LOOKUP_TIMEOUT_MS } from './file/file-renderer.js';
-import type { ManagedFile } from './file/managed-file.js';
+import { REREAD_GAP_MS } from '../../backends/index.ts';
+import { coalesced, mapConcurrently } from '../../lib/index.ts';
+import { sleep } from '../../lib/io/index.ts';
+import { asksDns, fetchLookup, isSameOutcome, type Lookup } from '../../templates/index.ts';
+import { type FileRendererDeps, LOOKUP_TIMEOUT_MS } from './file/file-renderer.ts';
+import type { ManagedFile } from './file/managed-file.ts';
 
 /** Number of lookups at the same time, and of files whose lookups are handled in one iteration of the event loop. */
 const CONCURRENCY = 32;

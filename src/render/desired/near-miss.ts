@@ -3,13 +3,13 @@
  * name, or the key is below a listed directory. Without one, an unread key or an empty list is no sign of a mistake.
  */
 
-import type { Mirror } from '../../backends/index.js';
-import { closestMatch } from '../../lib/text/index.js';
-import type { Dependencies, MisspelledField } from '../../templates/index.js';
-import type { Resource } from '../confdir/index.js';
-import type { Misspelling, ReadSet, Warning } from '../model/index.js';
-import { MirrorView } from './keys/view.js';
-import type { KeyLookups } from './lists.js';
+import type { Mirror } from '../../backends/index.ts';
+import { closestMatch } from '../../lib/text/index.ts';
+import type { Dependencies, MisspelledField } from '../../templates/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import type { Misspelling, ReadSet, Warning } from '../model/index.ts';
+import { MirrorView } from './keys/view.ts';
+import type { KeyLookups } from './lists.ts';
 
 /** Bounds the work of one search to a few milliseconds. */
 const MAX_COMPARISONS = 3_000;

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { ConfetdError, Mutex, messageOf, type StateFileName } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { isRecord, parseJson } from '../../lib/text/index.js';
-import type { StateDirectory } from '../disk/index.js';
-import { type Pause, paused } from './guards.js';
+import { ConfetdError, Mutex, messageOf, type StateFileName } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { isRecord, parseJson } from '../../lib/text/index.ts';
+import type { StateDirectory } from '../disk/index.ts';
+import { type Pause, paused } from './guards.ts';
 
 /** Name of the file in the state directory. */
 const STATE_FILE: StateFileName = 'pauses';

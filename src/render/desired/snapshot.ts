@@ -1,6 +1,6 @@
-import { inSubtree, type KeyUpdate, type Mirror } from '../../backends/index.js';
-import type { Outage } from '../guards/index.js';
-import type { KeyLookups } from './lists.js';
+import { inSubtree, type KeyUpdate, type Mirror } from '../../backends/index.ts';
+import type { Outage } from '../guards/index.ts';
+import type { KeyLookups } from './lists.ts';
 
 /** The keys at one revision, and the expired keys that files keep at that revision. It never changes. */
 export interface KeySnapshot {

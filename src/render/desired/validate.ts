@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import { ConfetdError, loadPackage } from '../../lib/index.js';
-import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../lib/text/index.js';
-import { type OutputFormat, parseToml, type Resource } from '../confdir/index.js';
-import type { Sensitivity } from './sensitive/sensitivity.js';
+import { ConfetdError, loadPackage } from '../../lib/index.ts';
+import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../lib/text/index.ts';
+import { type OutputFormat, parseToml, type Resource } from '../confdir/index.ts';
+import type { Sensitivity } from './sensitive/sensitivity.ts';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */
 interface SyntaxProblem extends TextPosition {

@@ -4,10 +4,10 @@ import {
   outermostSubtrees,
   type Pair,
   textPrefix,
-} from '../../backends/index.js';
-import type { Resource } from '../confdir/index.js';
-import { hasHistory } from '../guards/index.js';
-import type { FileVersion } from '../model/index.js';
+} from '../../backends/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import { hasHistory } from '../guards/index.ts';
+import type { FileVersion } from '../model/index.ts';
 
 /** Keys are counted for each render, so the count stops here. */
 const MAX_COUNTED = 64;

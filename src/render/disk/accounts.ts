@@ -1,4 +1,4 @@
-import { findGroup, findUser } from '../../lib/linux/index.js';
+import { findGroup, findUser } from '../../lib/linux/index.ts';
 
 /** Looks up the numeric IDs of users and groups by name; undefined if there is no such name. */
 export interface Accounts {

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
-import { ConfetdError, Mutex, messageOf, systemCode } from '../../lib/index.js';
-import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.js';
+import { ConfetdError, Mutex, messageOf, systemCode } from '../../lib/index.ts';
+import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.ts';
 
 /** Edits by hand that are kept for each destination. */
 const MAX_EDITS = 5;

@@ -8,9 +8,9 @@ import {
   isTrusted,
   withEntry,
   writersOf,
-} from '../../lib/fs/index.js';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import type { Attributes } from './files.js';
+} from '../../lib/fs/index.ts';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
+import type { Attributes } from './files.ts';
 
 // Where a check reads a new file if it can't be staged, or if the check runs as root and another account could edit or
 // exchange the staged file.

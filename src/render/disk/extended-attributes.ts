@@ -1,6 +1,6 @@
 import { fstatSync } from 'node:fs';
-import { messageOf, systemCode } from '../../lib/index.js';
-import { ACL, attributeNames, getAttribute, setAttribute } from '../../lib/linux/index.js';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import { ACL, attributeNames, getAttribute, setAttribute } from '../../lib/linux/index.ts';
 
 /** Attributes that aren't copied, because they describe the old content, or would give the new content privileges. */
 const NOT_COPIED: ReadonlySet<string> = new Set(['security.capability', 'security.ima', 'security.evm']);

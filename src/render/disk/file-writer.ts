@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, isOutOfSpace, messageOf, systemCode } from '../../lib/index.js';
-import type { Log, Random } from '../../lib/io/index.js';
-import type { Resource } from '../confdir/index.js';
-import type { Backups } from './backups.js';
-import { decodeCopy, encodeCopy } from './commented-copy.js';
-import { type Attributes, type CheckCopy, type FileNow, type RenderFiles, withoutSetId } from './files.js';
-import { isPem } from './is-pem.js';
-import { fingerprintOf, type Observed, sha256 } from './observe.js';
-import { type StagingPlace, StaleFiles } from './stale-files.js';
+import { ConfetdError, isOutOfSpace, messageOf, systemCode } from '../../lib/index.ts';
+import type { Log, Random } from '../../lib/io/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import type { Backups } from './backups.ts';
+import { decodeCopy, encodeCopy } from './commented-copy.ts';
+import { type Attributes, type CheckCopy, type FileNow, type RenderFiles, withoutSetId } from './files.ts';
+import { isPem } from './is-pem.ts';
+import { fingerprintOf, type Observed, sha256 } from './observe.ts';
+import { type StagingPlace, StaleFiles } from './stale-files.ts';
 
 /** Where a file is, and how it is replaced. */
 interface WriteTarget extends Pick<Resource, 'stageDir' | 'inPlace'> {

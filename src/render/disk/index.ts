@@ -5,16 +5,16 @@
  * with `file-writer.ts`, which stages, swaps and restores one file, and `journal.ts`, which makes a change survive a crash.
  */
 
-export { type Accounts, hostAccounts } from './accounts.js';
-export { Backups } from './backups.js';
-export { FileWriter, type Staged } from './file-writer.js';
-export type { Attributes, FileNow, RenderFiles } from './files.js';
-export { isPem } from './is-pem.js';
-export { fileOperations, isolatedFiles } from './isolated-files.js';
-export { type Journal, type JournalEntry, Journals } from './journal.js';
-export { type HostLocks, Locks } from './locks.js';
-export { NodeRenderFiles } from './node-files.js';
-export { IDENTIFY, NodeLocks } from './node-locks.js';
+export { type Accounts, hostAccounts } from './accounts.ts';
+export { Backups } from './backups.ts';
+export { FileWriter, type Staged } from './file-writer.ts';
+export type { Attributes, FileNow, RenderFiles } from './files.ts';
+export { isPem } from './is-pem.ts';
+export { fileOperations, isolatedFiles } from './isolated-files.ts';
+export { type Journal, type JournalEntry, Journals } from './journal.ts';
+export { type HostLocks, Locks } from './locks.ts';
+export { NodeRenderFiles } from './node-files.ts';
+export { IDENTIFY, NodeLocks } from './node-locks.ts';
 export {
   asPrivate,
   differences,
@@ -27,7 +27,7 @@ export {
   reasonToKeep,
   sha256,
   tryReadDestination,
-} from './observe.js';
-export { type ReadonlyRecord, Records, StoredRecord } from './records.js';
-export { isNameOfId, nameOf, StateDirectory } from './state-directory.js';
-export { isWorldReadable, OTHERS_READ, WORLD_READABLE } from './world-readable.js';
+} from './observe.ts';
+export { type ReadonlyRecord, Records, StoredRecord } from './records.ts';
+export { isNameOfId, nameOf, StateDirectory } from './state-directory.ts';
+export { isWorldReadable, OTHERS_READ, WORLD_READABLE } from './world-readable.ts';

@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
-import { isolate, type PathOperation } from '../../lib/fs/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { removeTemporary } from './check-copy.js';
-import { type Attributes, MAX_FILE_BYTES, type RenderFiles } from './files.js';
-import { NodeRenderFiles } from './node-files.js';
+import { isolate, type PathOperation } from '../../lib/fs/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { removeTemporary } from './check-copy.ts';
+import { type Attributes, MAX_FILE_BYTES, type RenderFiles } from './files.ts';
+import { NodeRenderFiles } from './node-files.ts';
 
 type WriteArgs = [path: string, attributes: Attributes, content: Buffer, like?: string];
 

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
-import { ConfetdError, messageOf, refuseNewerFormat, systemCode, versionOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { parseJson } from '../../lib/text/index.js';
-import type { Item } from '../confdir/index.js';
-import type { FileVersion } from '../model/index.js';
-import type { FileWriter, Restorable } from './file-writer.js';
-import { item, VERSION } from './record.js';
-import { nameOf, type StateDirectory } from './state-directory.js';
+import { ConfetdError, messageOf, refuseNewerFormat, systemCode, versionOf } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { parseJson } from '../../lib/text/index.ts';
+import type { Item } from '../confdir/index.ts';
+import type { FileVersion } from '../model/index.ts';
+import type { FileWriter, Restorable } from './file-writer.ts';
+import { item, VERSION } from './record.ts';
+import { nameOf, type StateDirectory } from './state-directory.ts';
 
 const FORMAT = 4;
 const EXTENSION = '.journal';

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { isRecord } from '../../lib/text/index.js';
+import { isRecord } from '../../lib/text/index.ts';
 
 // Lenient schemas for saved JSON. A missing or invalid value falls back to a default, so that one such value doesn't make
 // the whole file unreadable.

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { ConfetdError, codeOf } from '../../lib/index.js';
-import { type Clock, type Log, type Random, sleep } from '../../lib/io/index.js';
+import { ConfetdError, codeOf } from '../../lib/index.ts';
+import { type Clock, type Log, type Random, sleep } from '../../lib/io/index.ts';
 
 /** A one-shot run tries again after this long on average. The delay is random, so that two of them don't keep colliding. */
 const RETRY_DELAY_MS = 100;

@@ -31,7 +31,7 @@ import {
   openFile,
   renameFile,
   withEntry,
-} from '../../lib/fs/index.js';
+} from '../../lib/fs/index.ts';
 import {
   ConfetdError,
   isAddonError,
@@ -39,11 +39,11 @@ import {
   systemCode,
   systemError,
   threadsForFiles,
-} from '../../lib/index.js';
-import { BlockingWritePolicy, type Clock, type Log, sleep } from '../../lib/io/index.js';
-import { planCopy, planOwnCopy, removeTemporary } from './check-copy.js';
-import { allowReading, copyAttributes, hasMark, setMark } from './extended-attributes.js';
-import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.js';
+} from '../../lib/index.ts';
+import { BlockingWritePolicy, type Clock, type Log, sleep } from '../../lib/io/index.ts';
+import { planCopy, planOwnCopy, removeTemporary } from './check-copy.ts';
+import { allowReading, copyAttributes, hasMark, setMark } from './extended-attributes.ts';
+import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.ts';
 
 /** Maximum process ID on 64-bit Linux. */
 const MAX_PID = 2 ** 22;

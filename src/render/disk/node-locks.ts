@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { closeSync, constants, lstatSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isolate, type PathOperation, withEntry } from '../../lib/fs/index.js';
-import { messageOf, systemCode } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { lockByte, unlockByte } from '../../lib/linux/index.js';
-import type { Holder, HostLocks } from './locks.js';
+import { isolate, type PathOperation, withEntry } from '../../lib/fs/index.ts';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { lockByte, unlockByte } from '../../lib/linux/index.ts';
+import type { Holder, HostLocks } from './locks.ts';
 
 const FLAGS = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 /** Linux keeps the locks of a file in a list: taking 10,000 in one file needs seconds. */

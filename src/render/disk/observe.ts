@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import type { Resource } from '../confdir/index.js';
-import type { FileRecord } from '../model/index.js';
-import type { Accounts } from './accounts.js';
-import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import type { FileRecord } from '../model/index.ts';
+import type { Accounts } from './accounts.ts';
+import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.ts';
 
 /** The current state of a destination, and the attributes that its resource wants. */
 export interface Observed {

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, Mutex, messageOf, refuseNewerFormat, versionOf } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { fieldsOf, isRecord, parseJson } from '../../lib/text/index.js';
-import { type FileRecord, OUTDATED } from '../model/index.js';
-import { EMPTY_RECORD, parseRecord, SAVED_FIELDS, unreadableFields } from './record.js';
-import { isNameOfId, nameOf, type StateDirectory } from './state-directory.js';
+import { ConfetdError, Mutex, messageOf, refuseNewerFormat, versionOf } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { fieldsOf, isRecord, parseJson } from '../../lib/text/index.ts';
+import { type FileRecord, OUTDATED } from '../model/index.ts';
+import { EMPTY_RECORD, parseRecord, SAVED_FIELDS, unreadableFields } from './record.ts';
+import { isNameOfId, nameOf, type StateDirectory } from './state-directory.ts';
 
 const FORMAT = 5;
 /**

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { RenderFiles } from './files.js';
+import type { RenderFiles } from './files.ts';
 
 /** The name of a staged file: a beginning that identifies its destination, a process ID and a random number. */
 const STAGED_NAME = /^(\..+\.)([0-9a-f]{8})[0-9a-f]{8}$/s;

@@ -7,11 +7,11 @@ import {
   STATE_FILE_VERSIONS,
   systemCode,
   versionOf,
-} from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { parseJson } from '../../lib/text/index.js';
-import type { FileNow, RenderFiles } from './files.js';
-import type { Locks } from './locks.js';
+} from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { parseJson } from '../../lib/text/index.ts';
+import type { FileNow, RenderFiles } from './files.ts';
+import type { Locks } from './locks.ts';
 
 /** The files that outlive the process: records, journals, pauses and the like. Each is replaced atomically and durably. */
 export class StateDirectory {

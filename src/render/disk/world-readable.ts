@@ -1,7 +1,7 @@
 import { lstatSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { BurstCache, isolate, type PathOperation } from '../../lib/fs/index.js';
-import { isWithin, systemCode } from '../../lib/index.js';
+import { BurstCache, isolate, type PathOperation } from '../../lib/fs/index.ts';
+import { isWithin, systemCode } from '../../lib/index.ts';
 
 /** Permission bits of accounts that are neither the owner nor in the group. */
 export const OTHERS_READ = 0o004;

@@ -19,8 +19,8 @@ export {
   isVault,
   populatedIn,
   wasPopulated,
-} from './layers.js';
-export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.js';
+} from './layers.ts';
+export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.ts';
 export {
   isRelatedToLoop,
   isSelfTriggered,
@@ -28,5 +28,5 @@ export {
   type Loop,
   loopEndsAtMs,
   nextLoopCount,
-} from './loop.js';
-export { type Evidence, isLost, overlaps, unexplainedDeletions } from './loss.js';
+} from './loop.ts';
+export { type Evidence, isLost, overlaps, unexplainedDeletions } from './loss.ts';

@@ -5,7 +5,7 @@ import {
   type Mirror,
   outermostSubtrees,
   textPrefix,
-} from '../../backends/index.js';
+} from '../../backends/index.ts';
 
 /** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
 export function hasHistory(origin: string): boolean {

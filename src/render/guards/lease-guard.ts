@@ -8,8 +8,8 @@ import {
   type Pair,
   type PairLease,
   type Snapshot,
-} from '../../backends/index.js';
-import { compileGlob, groupBy } from '../../lib/index.js';
+} from '../../backends/index.ts';
+import { compileGlob, groupBy } from '../../lib/index.ts';
 
 /** All leased keys of a directory have expired within one TTL. The files in `dests` still see `pairs`. */
 export interface Outage {

@@ -1,5 +1,5 @@
 /** Detects a task, such as a reload or a hook, that triggers itself by changing the keys that it runs for. */
-import { type Backoff, backoffMs } from '../../lib/index.js';
+import { type Backoff, backoffMs } from '../../lib/index.ts';
 
 /** A task is delayed from the last of this many runs in a row that were each caused only by the one before. */
 export const LOOP_THRESHOLD = 5;

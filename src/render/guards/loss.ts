@@ -9,8 +9,8 @@ import {
   keyOfChange,
   type LayerKeys,
   type Mirror,
-} from '../../backends/index.js';
-import { hasHistory, hasKeys } from './layers.js';
+} from '../../backends/index.ts';
+import { hasHistory, hasKeys } from './layers.ts';
 
 /** The keys that a file or a hook misses in one layer. */
 export interface Absence {

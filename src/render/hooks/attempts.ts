@@ -1,7 +1,7 @@
-import { Mutex } from '../../lib/index.js';
-import type { AttemptCount, Checkpoint, PartialRevision } from './checkpoints.js';
-import type { HookInput } from './input.js';
-import type { SharedHook } from './shared-hook.js';
+import { Mutex } from '../../lib/index.ts';
+import type { AttemptCount, Checkpoint, PartialRevision } from './checkpoints.ts';
+import type { HookInput } from './input.ts';
+import type { SharedHook } from './shared-hook.ts';
 
 /**
  * Counts the runs of a hook with `attempts` since its last success. No change overtakes one that has failed, so they

@@ -1,6 +1,6 @@
-import { type BatchSize, divideDelivery, fittingCount, sizeAfter } from './batch.js';
-import type { Checkpoint } from './checkpoints.js';
-import { DEFAULT_LIMITS, EventQueue } from './event-queue.js';
+import { type BatchSize, divideDelivery, fittingCount, sizeAfter } from './batch.ts';
+import type { Checkpoint } from './checkpoints.ts';
+import { DEFAULT_LIMITS, EventQueue } from './event-queue.ts';
 import {
   concatInputs,
   type Gap,
@@ -9,8 +9,8 @@ import {
   hasWork,
   inputAfter,
   lacksRevision,
-} from './input.js';
-import type { Delivery } from './split.js';
+} from './input.ts';
+import type { Delivery } from './split.ts';
 
 /**
  * The events that a hook has yet to process. The events of the first run that failed are kept apart from later ones, so

@@ -1,10 +1,10 @@
 // How many changes one run of a hook with `batch` gets.
 
-import { type Hook, isWebhook } from '../confdir/index.js';
-import type { HookEvent } from './event.js';
-import { estimateBytes } from './event-queue.js';
-import type { HookInput } from './input.js';
-import { type Delivery, isReplayable, replayRevisionOf } from './split.js';
+import { type Hook, isWebhook } from '../confdir/index.ts';
+import type { HookEvent } from './event.ts';
+import { estimateBytes } from './event-queue.ts';
+import type { HookInput } from './input.ts';
+import { type Delivery, isReplayable, replayRevisionOf } from './split.ts';
 
 /** A number of changes, and their size by {@link estimateBytes}, which counts each character twice. */
 export interface BatchSize {

@@ -1,7 +1,7 @@
-import type { SourcePosition } from '../../backends/index.js';
-import type { Loss, SavedBlockage } from './checkpoints.js';
-import { coalesceEvents, type HookEvent } from './event.js';
-import type { Gap } from './input.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import type { Loss, SavedBlockage } from './checkpoints.ts';
+import { coalesceEvents, type HookEvent } from './event.ts';
+import type { Gap } from './input.ts';
 
 /** Why keys seem lost. */
 export type LossCause = Omit<Loss, 'keys'>;

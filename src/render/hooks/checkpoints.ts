@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
-import type { SourcePosition, StateFiles } from '../../backends/index.js';
-import { HOOKS_FILE, Mutex, messageOf, STATE_FILE_VERSIONS } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { parseJson } from '../../lib/text/index.js';
-import { type Hook, isNamed } from '../confdir/index.js';
-import { GAP_CAUSES, type Gap } from './input.js';
+import type { SourcePosition, StateFiles } from '../../backends/index.ts';
+import { HOOKS_FILE, Mutex, messageOf, STATE_FILE_VERSIONS } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { parseJson } from '../../lib/text/index.ts';
+import { type Hook, isNamed } from '../confdir/index.ts';
+import { GAP_CAUSES, type Gap } from './input.ts';
 
 /** A hook has received all changes of `subtrees` up to this position. */
 export interface Checkpoint extends SourcePosition {

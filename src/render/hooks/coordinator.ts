@@ -1,6 +1,6 @@
-import type { SourcePosition } from '../../backends/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import type { AttemptCount } from './checkpoints.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import type { AttemptCount } from './checkpoints.ts';
 
 export interface SharedPosition extends SourcePosition {
   /** Whether the position is of another cluster or from before a restore, and so says nothing about this store's events. */

@@ -1,5 +1,5 @@
-import { coalesceEvents, type HookEvent } from './event.js';
-import type { Gap, HookBatch, HookInput } from './input.js';
+import { coalesceEvents, type HookEvent } from './event.ts';
+import type { Gap, HookBatch, HookInput } from './input.ts';
 
 export interface QueueLimits {
   /**

@@ -1,6 +1,6 @@
-import type { ChangeOrigin } from '../../backends/index.js';
-import { authorName, bytesOf, hasLoneBytes } from '../../lib/text/index.js';
-import type { Hook } from '../confdir/index.js';
+import type { ChangeOrigin } from '../../backends/index.ts';
+import { authorName, bytesOf, hasLoneBytes } from '../../lib/text/index.ts';
+import type { Hook } from '../confdir/index.ts';
 
 /** One change of one key, as hooks see it. Keys and values are exact: see lib/text/byte-text.ts. */
 export interface HookEvent {

@@ -1,15 +1,15 @@
-import { maskCredentials } from '../../lib/credentials/index.js';
-import { messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
-import { hasPrivateKey, isSecretPair, shellOperand } from '../../lib/text/index.js';
-import { CHANGE_VARIABLES, type Hook, isWebhook, needsKeyVariable } from '../confdir/index.js';
-import { explain } from '../model/index.js';
-import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.js';
-import { mayShareKeys } from './keys.js';
-import { changesOf, shownKey, situationOf } from './reasons.js';
-import type { HookRun, RunResult } from './report.js';
-import { WebhookClient, type WebhookDeps } from './webhook.js';
+import { maskCredentials } from '../../lib/credentials/index.ts';
+import { messageOf } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.ts';
+import { hasPrivateKey, isSecretPair, shellOperand } from '../../lib/text/index.ts';
+import { CHANGE_VARIABLES, type Hook, isWebhook, needsKeyVariable } from '../confdir/index.ts';
+import { explain } from '../model/index.ts';
+import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.ts';
+import { mayShareKeys } from './keys.ts';
+import { changesOf, shownKey, situationOf } from './reasons.ts';
+import type { HookRun, RunResult } from './report.ts';
+import { WebhookClient, type WebhookDeps } from './webhook.ts';
 
 /** The error is usually at the end of a command's output. */
 const MAX_OUTPUT_LENGTH = 2_000;

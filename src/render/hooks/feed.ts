@@ -7,13 +7,13 @@ import {
   type Pair,
   type Snapshot,
   type SourcePosition,
-} from '../../backends/index.js';
-import { compareBytes } from '../../lib/text/index.js';
-import { hasHistory } from '../guards/index.js';
-import { type Checkpoint, LOST_CHECKPOINT } from './checkpoints.js';
-import { changeOfPut, type HookEvent } from './event.js';
-import type { Gap, HookBatch } from './input.js';
-import { type HookKeys, isHookKey } from './keys.js';
+} from '../../backends/index.ts';
+import { compareBytes } from '../../lib/text/index.ts';
+import { hasHistory } from '../guards/index.ts';
+import { type Checkpoint, LOST_CHECKPOINT } from './checkpoints.ts';
+import { changeOfPut, type HookEvent } from './event.ts';
+import type { Gap, HookBatch } from './input.ts';
+import { type HookKeys, isHookKey } from './keys.ts';
 
 export interface HookFeedOptions {
   readonly keys: HookKeys;

@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Backoff, backoffMs } from '../../lib/index.js';
-import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
-import type { Hook } from '../confdir/index.js';
-import { explain, type Reason } from '../model/index.js';
-import type { Checkpoint } from './checkpoints.js';
-import { coalesceEvents, type HookEvent } from './event.js';
-import { DEFAULT_LIMITS, EventQueue } from './event-queue.js';
-import type { HostGate } from './host-gate.js';
-import { type HookBatch, type HookInput, hasWork, lacksRevision } from './input.js';
-import type { Intake } from './intake.js';
-import { situationOf } from './reasons.js';
+import { type Backoff, backoffMs } from '../../lib/index.ts';
+import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.ts';
+import type { Hook } from '../confdir/index.ts';
+import { explain, type Reason } from '../model/index.ts';
+import type { Checkpoint } from './checkpoints.ts';
+import { coalesceEvents, type HookEvent } from './event.ts';
+import { DEFAULT_LIMITS, EventQueue } from './event-queue.ts';
+import type { HostGate } from './host-gate.ts';
+import { type HookBatch, type HookInput, hasWork, lacksRevision } from './input.ts';
+import type { Intake } from './intake.ts';
+import { situationOf } from './reasons.ts';
 
 /** How soon the files are asked again if nothing else happens. */
 const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 1_000 };

@@ -9,10 +9,10 @@ import {
   type Source,
   type SourceListener,
   type SourcePosition,
-} from '../../backends/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { isSecretPair } from '../../lib/text/index.js';
-import type { Hook } from '../confdir/index.js';
+} from '../../backends/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { isSecretPair } from '../../lib/text/index.ts';
+import type { Hook } from '../confdir/index.ts';
 import {
   countKeys,
   type Evidence,
@@ -22,16 +22,16 @@ import {
   populatedIn,
   unexplainedDeletions,
   wasPopulated,
-} from '../guards/index.js';
-import { explain } from '../model/index.js';
-import { Blockage, type LossCause } from './blockage.js';
-import type { Checkpoint, Loss } from './checkpoints.js';
-import { eventsToRun, type HookEvent } from './event.js';
-import { differences, HookFeed } from './feed.js';
-import { type HookBatch, hasWork } from './input.js';
-import { isHookKey } from './keys.js';
-import { reasonOfBlock, situationOf } from './reasons.js';
-import type { HookBlock } from './report.js';
+} from '../guards/index.ts';
+import { explain } from '../model/index.ts';
+import { Blockage, type LossCause } from './blockage.ts';
+import type { Checkpoint, Loss } from './checkpoints.ts';
+import { eventsToRun, type HookEvent } from './event.ts';
+import { differences, HookFeed } from './feed.ts';
+import { type HookBatch, hasWork } from './input.ts';
+import { isHookKey } from './keys.ts';
+import { reasonOfBlock, situationOf } from './reasons.ts';
+import type { HookBlock } from './report.ts';
 
 /** `min_entries` waits for no more deleted keys than this: keys could come and go below the minimum without end. */
 const MAX_MISSING_FOR_MINIMUM = 100_000;

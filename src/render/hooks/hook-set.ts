@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
-import type { SourcePosition, StateFiles } from '../../backends/index.js';
-import { Mutex } from '../../lib/index.js';
-import type { Hook } from '../confdir/index.js';
-import type { HookChanges } from '../model/index.js';
+import type { SourcePosition, StateFiles } from '../../backends/index.ts';
+import { Mutex } from '../../lib/index.ts';
+import type { Hook } from '../confdir/index.ts';
+import type { HookChanges } from '../model/index.ts';
 import {
   accepted,
   type Checkpoint,
@@ -14,12 +14,12 @@ import {
   identityOf,
   LOST_RECORD,
   matchHooks,
-} from './checkpoints.js';
-import { isHookKey } from './keys.js';
-import { type HookReport, isStuck } from './report.js';
-import { sharedId } from './shared-hook.js';
-import type { WaitOutcome } from './waits.js';
-import { HookWorker, type HookWorkerDeps } from './worker.js';
+} from './checkpoints.ts';
+import { isHookKey } from './keys.ts';
+import { type HookReport, isStuck } from './report.ts';
+import { sharedId } from './shared-hook.ts';
+import type { WaitOutcome } from './waits.ts';
+import { HookWorker, type HookWorkerDeps } from './worker.ts';
 
 export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
   readonly stateFiles: StateFiles;

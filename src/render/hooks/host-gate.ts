@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { SourcePosition } from '../../backends/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { AwaitedHosts, HookCoordinator } from './coordinator.js';
-import type { HookInput } from './input.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { AwaitedHosts, HookCoordinator } from './coordinator.ts';
+import type { HookInput } from './input.ts';
 
 /** How long it takes, with a margin, until this host learns that another one is no longer stuck. */
 const PROPAGATION_MS = 3_000;

@@ -2,7 +2,7 @@
 
 import { BlockList, isIP, isIPv4 } from 'node:net';
 import { domainToASCII } from 'node:url';
-import { canonicalHost, isLoopback, withoutBrackets } from '../../lib/index.js';
+import { canonicalHost, isLoopback, withoutBrackets } from '../../lib/index.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

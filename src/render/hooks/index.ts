@@ -18,7 +18,7 @@
  * `webhook.ts`. `hook-set.ts` keeps one worker for each hook, and `input.ts` defines what a command gets.
  */
 
-export { type AttemptCount, AttemptCountSchema } from './checkpoints.js';
+export { type AttemptCount, AttemptCountSchema } from './checkpoints.ts';
 export {
   type AwaitedHosts,
   type HookCoordinator,
@@ -28,12 +28,12 @@ export {
   type LockRequest,
   NO_COORDINATOR,
   type SharedPosition,
-} from './coordinator.js';
-export { changeOfPut, type HookEvent } from './event.js';
-export type { FilesVerdict, HookFiles, KeyReads, VerdictOptions } from './file-gate.js';
-export { type HookOutcome, HookSet, type HookSetDeps } from './hook-set.js';
-export { hookEnvironment } from './input.js';
-export { isHookKey } from './keys.js';
-export { exhaustionOf, failureOf, loopOf, reasonOfBlock, shownKey, situationOf } from './reasons.js';
-export type { HookReport, HookRun, HookState } from './report.js';
-export type { HookPauses } from './worker.js';
+} from './coordinator.ts';
+export { changeOfPut, type HookEvent } from './event.ts';
+export type { FilesVerdict, HookFiles, KeyReads, VerdictOptions } from './file-gate.ts';
+export { type HookOutcome, HookSet, type HookSetDeps } from './hook-set.ts';
+export { hookEnvironment } from './input.ts';
+export { isHookKey } from './keys.ts';
+export { exhaustionOf, failureOf, loopOf, reasonOfBlock, shownKey, situationOf } from './reasons.ts';
+export type { HookReport, HookRun, HookState } from './report.ts';
+export type { HookPauses } from './worker.ts';

@@ -1,7 +1,7 @@
-import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
-import { hasLoneBytes } from '../../lib/text/index.js';
-import type { ChangeVariable } from '../confdir/index.js';
-import { eventJson, type HookEvent, originFields, v2Action } from './event.js';
+import { fitsEnvironmentVariable } from '../../lib/subprocess/index.ts';
+import { hasLoneBytes } from '../../lib/text/index.ts';
+import type { ChangeVariable } from '../confdir/index.ts';
+import { eventJson, type HookEvent, originFields, v2Action } from './event.ts';
 
 export const GAP_CAUSES = ['compacted', 'no_history', 'replaced', 'blocked', 'dropped'] as const;
 

@@ -4,17 +4,17 @@ import {
   type Source,
   type SourcePosition,
   type SourceSubscription,
-} from '../../backends/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { Hook } from '../confdir/index.js';
-import { hasHistory } from '../guards/index.js';
-import type { Backlog } from './backlog.js';
-import { maxBatchOf } from './batch.js';
-import type { Checkpoint } from './checkpoints.js';
-import { DEFAULT_LIMITS, estimateBytes } from './event-queue.js';
-import { GuardedFeed } from './guarded-feed.js';
-import { type HookBatch, hasWork } from './input.js';
-import { Lookahead } from './lookahead.js';
+} from '../../backends/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import type { Hook } from '../confdir/index.ts';
+import { hasHistory } from '../guards/index.ts';
+import type { Backlog } from './backlog.ts';
+import { maxBatchOf } from './batch.ts';
+import type { Checkpoint } from './checkpoints.ts';
+import { DEFAULT_LIMITS, estimateBytes } from './event-queue.ts';
+import { GuardedFeed } from './guarded-feed.ts';
+import { type HookBatch, hasWork } from './input.ts';
+import { Lookahead } from './lookahead.ts';
 
 /** Number of batches whose revisions are remembered separately. */
 const MAX_EVENT_RANGES = 1_024;

@@ -1,6 +1,6 @@
-import { cleanKey, containsSubtree, inSubtrees, textPrefix } from '../../backends/index.js';
-import { compileGlob, RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { Hook } from '../confdir/index.js';
+import { cleanKey, containsSubtree, inSubtrees, textPrefix } from '../../backends/index.ts';
+import { compileGlob, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import type { Hook } from '../confdir/index.ts';
 
 export type HookKeys = Pick<Hook, 'subtrees' | 'patterns'>;
 

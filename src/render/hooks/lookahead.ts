@@ -1,9 +1,9 @@
-import type { ChangeBatch, Snapshot } from '../../backends/index.js';
-import type { Hook } from '../confdir/index.js';
-import type { Checkpoint } from './checkpoints.js';
-import { eventsToRun } from './event.js';
-import type { HookFeed } from './feed.js';
-import { type HookBatch, lacksRevision } from './input.js';
+import type { ChangeBatch, Snapshot } from '../../backends/index.ts';
+import type { Hook } from '../confdir/index.ts';
+import type { Checkpoint } from './checkpoints.ts';
+import { eventsToRun } from './event.ts';
+import type { HookFeed } from './feed.ts';
+import { type HookBatch, lacksRevision } from './input.ts';
 
 /**
  * Counts the changes that a hook has left in the store's history, without keeping them. While the hook is behind, the

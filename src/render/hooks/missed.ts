@@ -1,5 +1,5 @@
-import { type History, inSubtrees } from '../../backends/index.js';
-import { type HookKeys, isHookKey } from './keys.js';
+import { type History, inSubtrees } from '../../backends/index.ts';
+import { type HookKeys, isHookKey } from './keys.ts';
 
 /** A hook that is new, or has new keys, gets no change up to `revision`, except in the `subtrees` that it had before. */
 interface HookStart {

@@ -1,8 +1,8 @@
-import type { Backoff } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Wait } from '../confdir/index.js';
-import { type Loop, loopEndsAtMs, nextLoopCount } from '../guards/index.js';
-import type { HookBatch } from './input.js';
+import type { Backoff } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Wait } from '../confdir/index.ts';
+import { type Loop, loopEndsAtMs, nextLoopCount } from '../guards/index.ts';
+import type { HookBatch } from './input.ts';
 
 /**
  * The delay for a hook that seems to trigger itself. The delay starts lower than for reloads, because any burst looks

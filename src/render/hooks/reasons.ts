@@ -1,10 +1,10 @@
 // Describes what has happened to a hook as entries of the table of reasons, so that the log and the status agree.
 
-import { printableLine, wellFormed } from '../../lib/text/index.js';
-import { backendOf, entryName } from '../guards/index.js';
-import type { HookChanges, HookLoop, Reason, Situation } from '../model/index.js';
-import type { HookInput } from './input.js';
-import type { HookBlock, HookReport, HookRun, HookState } from './report.js';
+import { printableLine, wellFormed } from '../../lib/text/index.ts';
+import { backendOf, entryName } from '../guards/index.ts';
+import type { HookChanges, HookLoop, Reason, Situation } from '../model/index.ts';
+import type { HookInput } from './input.ts';
+import type { HookBlock, HookReport, HookRun, HookState } from './report.ts';
 
 const MAX_KEY_LENGTH = 200;
 const MAX_NAMED_CHANGES = 3;

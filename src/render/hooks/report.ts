@@ -1,9 +1,9 @@
-import type { Exit } from '../../lib/subprocess/index.js';
-import type { Hook } from '../confdir/index.js';
-import type { HookChanges, Reason } from '../model/index.js';
-import type { LossCause } from './blockage.js';
-import type { AwaitedHosts } from './coordinator.js';
-import type { Gap } from './input.js';
+import type { Exit } from '../../lib/subprocess/index.ts';
+import type { Hook } from '../confdir/index.ts';
+import type { HookChanges, Reason } from '../model/index.ts';
+import type { LossCause } from './blockage.ts';
+import type { AwaitedHosts } from './coordinator.ts';
+import type { Gap } from './input.ts';
 
 /** How a command or a request has ended. */
 export interface RunResult {

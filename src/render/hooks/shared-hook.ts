@@ -1,8 +1,8 @@
-import type { SourcePosition } from '../../backends/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import type { Hook } from '../confdir/index.js';
-import { type AttemptCount, type Checkpoint, identityOf } from './checkpoints.js';
-import type { HookCoordinator, SharedPosition } from './coordinator.js';
+import type { SourcePosition } from '../../backends/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import type { Hook } from '../confdir/index.ts';
+import { type AttemptCount, type Checkpoint, identityOf } from './checkpoints.ts';
+import type { HookCoordinator, SharedPosition } from './coordinator.ts';
 
 /** How long a lock outlasts the hook's timeout: the time to terminate the command and to save the position. */
 const LOCK_MARGIN_MS = 30_000;

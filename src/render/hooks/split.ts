@@ -1,7 +1,7 @@
-import { crc32c } from '../../lib/index.js';
-import type { Checkpoint, PartialRevision } from './checkpoints.js';
-import type { HookEvent } from './event.js';
-import type { HookInput } from './input.js';
+import { crc32c } from '../../lib/index.ts';
+import type { Checkpoint, PartialRevision } from './checkpoints.ts';
+import type { HookEvent } from './event.ts';
+import type { HookInput } from './input.ts';
 
 /** The input of a run, and the checkpoint that its success establishes, if it does. */
 export interface Delivery {

@@ -1,7 +1,7 @@
-import type { Checkpoint } from './checkpoints.js';
-import type { FileGate } from './file-gate.js';
-import type { Intake } from './intake.js';
-import type { HookActivity } from './report.js';
+import type { Checkpoint } from './checkpoints.ts';
+import type { FileGate } from './file-gate.ts';
+import type { Intake } from './intake.ts';
+import type { HookActivity } from './report.ts';
 
 /** How the wait for a revision ends. `failedEarlier`: the hook is stuck on older changes, and the revision has none for it. */
 export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';

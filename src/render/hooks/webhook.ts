@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
-import { messageOf, systemCode } from '../../lib/index.js';
-import type { Clock, HttpResponse, SendHttp } from '../../lib/io/index.js';
-import { decodeText } from '../../lib/text/index.js';
-import { type Header, type Hook, parseHeader, type Webhook } from '../confdir/index.js';
-import { eventJson } from './event.js';
-import { type Environment, proxyFor } from './https-proxy.js';
-import type { HookInput } from './input.js';
-import type { RunResult } from './report.js';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock, HttpResponse, SendHttp } from '../../lib/io/index.ts';
+import { decodeText } from '../../lib/text/index.ts';
+import { type Header, type Hook, parseHeader, type Webhook } from '../confdir/index.ts';
+import { eventJson } from './event.ts';
+import { type Environment, proxyFor } from './https-proxy.ts';
+import type { HookInput } from './input.ts';
+import type { RunResult } from './report.ts';
 
 /** The number of bytes that are read of a response. */
 const EXCERPT_BYTES = 1_024;

@@ -2,9 +2,9 @@
  * Judges a file. The status, waits, drains, one-shots, readiness, hooks with `after_files` and the hosts' reports all
  * call {@link assess}, and only filter and print its result. That result is never stored, so it can't outlast its cause.
  */
-import type { PreviousFile } from '../../proto/index.js';
-import type { BackendCause, DownBackend, Health } from '../../services/index.js';
-import type { FailedCheck } from './reasons/failed.js';
+import type { PreviousFile } from '../../proto/index.ts';
+import type { BackendCause, DownBackend, Health } from '../../services/index.ts';
+import type { FailedCheck } from './reasons/failed.ts';
 import {
   APPLYING,
   type NotInEffectReason,
@@ -12,8 +12,8 @@ import {
   type ReloadLoop,
   stateOf,
   type Warning,
-} from './reasons/table.js';
-import type { FileRecord } from './record.js';
+} from './reasons/table.ts';
+import type { FileRecord } from './record.ts';
 import {
   type AbsenceHints,
   activationWarning,
@@ -21,8 +21,8 @@ import {
   crashOf,
   notRunning,
   outageWarning,
-} from './service-reasons.js';
-import { isOfName, mayHaveCaused, reasonOfWarning } from './service-warnings.js';
+} from './service-reasons.ts';
+import { isOfName, mayHaveCaused, reasonOfWarning } from './service-warnings.ts';
 
 /**
  * What is known about a file. The four states are independent: each follows one step on the way from the keys to the

@@ -1,5 +1,5 @@
-import type { GracefulStop, Health, ServiceResult } from '../../services/index.js';
-import type { CommandKind } from './record.js';
+import type { GracefulStop, Health, ServiceResult } from '../../services/index.ts';
+import type { CommandKind } from './record.ts';
 
 /** What is being done at the moment, to show progress. */
 export type Activity =

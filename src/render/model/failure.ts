@@ -1,5 +1,5 @@
-import { codeOf, isBug, messageOf, positionOf, systemCode } from '../../lib/index.js';
-import type { Reason } from './reasons/table.js';
+import { codeOf, isBug, messageOf, positionOf, systemCode } from '../../lib/index.ts';
+import type { Reason } from './reasons/table.ts';
 
 /** Why changes have failed. `retries.ts` says how each cause is retried. */
 export interface Failure {

@@ -3,7 +3,7 @@
  * the one that its service is known to have loaded. A difference between the first two is a change (see `plan.ts`). A
  * difference between the last two is a due reload, and {@link isReloadDue} alone decides that.
  */
-import type { Reason } from './reasons/table.js';
+import type { Reason } from './reasons/table.ts';
 
 /** What was observed at a destination. */
 export interface DiskState {

@@ -1,4 +1,4 @@
-import type { LoadOptions } from '../confdir/index.js';
+import type { LoadOptions } from '../confdir/index.ts';
 
 /**
  * Where the state directory comes from. `named`: from --state-dir, a data directory or systemd. `default`: confetd has

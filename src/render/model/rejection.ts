@@ -3,8 +3,8 @@
  * has rejected the last change of a file, the keys probably still have the mistake, and no check has found it. The service
  * would then fail at its next start, as at a boot. So that file stays as it is until a running service can judge new content.
  */
-import type { Reason } from './reasons/table.js';
-import type { ChangeFacts, Result } from './types.js';
+import type { Reason } from './reasons/table.ts';
+import type { ChangeFacts, Result } from './types.ts';
 
 /**
  * Returns the results of the changes that a stopped service must not get. A change that only brings the last good content

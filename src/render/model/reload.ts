@@ -1,8 +1,8 @@
 /** A reload that has ended, and what its result means for the files. */
-import type { ServiceResult } from '../../services/index.js';
-import type { Failure } from './failure.js';
-import type { Reason } from './reasons/table.js';
-import type { FoundWarning } from './service-warnings.js';
+import type { ServiceResult } from '../../services/index.ts';
+import type { Failure } from './failure.ts';
+import type { Reason } from './reasons/table.ts';
+import type { FoundWarning } from './service-warnings.ts';
 
 export interface Reload {
   /** The name of the service, or the `reload_cmd`. */

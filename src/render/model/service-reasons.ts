@@ -1,8 +1,8 @@
-import { truncatedList } from '../../lib/text/index.js';
-import type { DownBackend, Health, Master, UnprovenBackend } from '../../services/index.js';
-import type { Reason, Warning } from './reasons/table.js';
-import type { FileRecord, ServiceAnswer } from './record.js';
-import type { ChangeFacts } from './types.js';
+import { truncatedList } from '../../lib/text/index.ts';
+import type { DownBackend, Health, Master, UnprovenBackend } from '../../services/index.ts';
+import type { Reason, Warning } from './reasons/table.ts';
+import type { FileRecord, ServiceAnswer } from './record.ts';
+import type { ChangeFacts } from './types.ts';
 
 const MAX_NAMED_BACKENDS = 3;
 

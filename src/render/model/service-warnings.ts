@@ -3,8 +3,8 @@
  * change has brought, and the files that have caused them.
  */
 import { basename } from 'node:path';
-import type { WarningSource } from '../../services/index.js';
-import type { Warning } from './reasons/table.js';
+import type { WarningSource } from '../../services/index.ts';
+import type { Warning } from './reasons/table.ts';
 
 /** A warning in the output of a check or of a reload. */
 export interface FoundWarning {

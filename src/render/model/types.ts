@@ -1,7 +1,7 @@
 /** What the decisions in this directory are about. All times are milliseconds of a monotonic clock. */
-import { groupBy } from '../../lib/index.js';
-import type { Reason } from './reasons/table.js';
-import type { RecordUpdate, Rejection } from './record.js';
+import { groupBy } from '../../lib/index.ts';
+import type { Reason } from './reasons/table.ts';
+import type { RecordUpdate, Rejection } from './record.ts';
 
 /** What the rules in this directory need to know of a `Change`: a file whose desired version differs from the one in place. */
 export interface ChangeFacts {

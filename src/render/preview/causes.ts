@@ -1,15 +1,15 @@
 // Finds the file that has made a check fail. One command often reads many files, and its error needn't name any of them.
 
 import { basename } from 'node:path';
-import { errorLines } from '../../services/index.js';
-import type { Resource } from '../confdir/index.js';
+import { errorLines } from '../../services/index.ts';
+import type { Resource } from '../confdir/index.ts';
 import {
   findLikelyCauses,
   firstPosition,
   isParse,
   lastLines,
   type PlannedCheck,
-} from '../reconcile/index.js';
+} from '../reconcile/index.ts';
 
 interface CheckedFile {
   readonly resource: Resource;

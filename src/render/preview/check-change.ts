@@ -2,9 +2,9 @@
 // treats such files as the daemon does (see `reconcile/rules/retries.ts`): they stay as they are, unless the change only
 // works together with them. Finding such files takes a render of each, so only a change that doesn't pass alone pays for it.
 
-import { type CheckResult, changesetOf, groupKeyOf } from '../reconcile/index.js';
-import { type CheckRequest, without } from './checks.js';
-import type { Previewer, PreviewFile } from './previewer.js';
+import { type CheckResult, changesetOf, groupKeyOf } from '../reconcile/index.ts';
+import { type CheckRequest, without } from './checks.ts';
+import type { Previewer, PreviewFile } from './previewer.ts';
 
 export interface ChangeCheck extends Omit<CheckRequest, 'files' | 'previous' | 'isChecked'> {
   /** The files that may read the proposed keys, and the rest of their `[[group]]`s, rendered with those keys. */

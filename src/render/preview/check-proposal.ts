@@ -1,21 +1,21 @@
-import { combinedSubtrees, type Snapshot, type Subtree } from '../../backends/index.js';
-import { groupsOf } from '../../lib/index.js';
-import { changedLines } from '../../lib/text/index.js';
+import { combinedSubtrees, type Snapshot, type Subtree } from '../../backends/index.ts';
+import { groupsOf } from '../../lib/index.ts';
+import { changedLines } from '../../lib/text/index.ts';
 import {
   PreviewedFile_Effect as Effect,
   type FileCheck,
   PreviewedFile,
   type RenderPreviewResponse,
   FileCheck_Result as Result,
-} from '../../proto/generated/render.js';
-import { findingOfProposal } from '../../success/index.js';
-import { BLIND_CHECK, type Resource } from '../confdir/index.js';
-import { discard, sharingGroups, unredacted } from '../desired/index.js';
-import type { RenderOptions } from '../model/index.js';
-import type { CheckResult } from '../reconcile/index.js';
-import { checkChange } from './check-change.js';
-import { describeCheck } from './checks.js';
-import { byDest, type ChangePreview, type Previewer, type PreviewFile, problemOf } from './previewer.js';
+} from '../../proto/generated/render.ts';
+import { findingOfProposal } from '../../success/index.ts';
+import { BLIND_CHECK, type Resource } from '../confdir/index.ts';
+import { discard, sharingGroups, unredacted } from '../desired/index.ts';
+import type { RenderOptions } from '../model/index.ts';
+import type { CheckResult } from '../reconcile/index.ts';
+import { checkChange } from './check-change.ts';
+import { describeCheck } from './checks.ts';
+import { byDest, type ChangePreview, type Previewer, type PreviewFile, problemOf } from './previewer.ts';
 import {
   compareFiles,
   concernedBy,
@@ -33,9 +33,9 @@ import {
   withoutUnremovedItems,
   withSkippedItems,
   writtenNames,
-} from './proposal.js';
-import { findReplacedFiles, type ReadProvenance } from './replaced-files.js';
-import { findUnrelatedFailures } from './unrelated-failures.js';
+} from './proposal.ts';
+import { findReplacedFiles, type ReadProvenance } from './replaced-files.ts';
+import { findUnrelatedFailures } from './unrelated-failures.ts';
 
 export type OutdatedFile = Pick<Resource, 'dest' | 'subtrees'> & { readonly sensitive: boolean };
 

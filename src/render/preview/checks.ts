@@ -1,11 +1,11 @@
-import { messageOf } from '../../lib/index.js';
-import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
-import { hasPrivateKey, withoutVolatile } from '../../lib/text/index.js';
-import { type FileChange, redactQuotes } from '../../services/index.js';
-import { fails } from '../../success/index.js';
-import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
-import { type Redact, sharingGroups, unredacted } from '../desired/index.js';
-import { tryReadDestination } from '../disk/index.js';
+import { messageOf } from '../../lib/index.ts';
+import { type CommandResult, describeExit } from '../../lib/subprocess/index.ts';
+import { hasPrivateKey, withoutVolatile } from '../../lib/text/index.ts';
+import { type FileChange, redactQuotes } from '../../services/index.ts';
+import { fails } from '../../success/index.ts';
+import { inRole, type Resource, withUsedRole } from '../confdir/index.ts';
+import { type Redact, sharingGroups, unredacted } from '../desired/index.ts';
+import { tryReadDestination } from '../disk/index.ts';
 import {
   causesOf,
   describeReason,
@@ -13,7 +13,7 @@ import {
   newWarnings,
   type Reason,
   reasonOfWarning,
-} from '../model/index.js';
+} from '../model/index.ts';
 import {
   type CheckResult,
   checkFailure,
@@ -26,12 +26,12 @@ import {
   notInstalled,
   type PlannedCheck,
   planProposal,
-} from '../reconcile/index.js';
-import type { RenderDeps } from '../wiring.js';
-import { findPossibleCauses, locatedIn } from './causes.js';
-import type { PreviewFile } from './dry-run.js';
-import { findNewWarnings, type PassedCheck } from './new-warnings.js';
-import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.js';
+} from '../reconcile/index.ts';
+import type { RenderDeps } from '../wiring.ts';
+import { findPossibleCauses, locatedIn } from './causes.ts';
+import type { PreviewFile } from './dry-run.ts';
+import { findNewWarnings, type PassedCheck } from './new-warnings.ts';
+import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.ts';
 
 /** A file as it would be; without content, it would be removed. */
 export type ProposedFile = Pick<PreviewFile, 'resource' | 'content' | 'isSensitive'>;

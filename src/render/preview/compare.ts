@@ -1,9 +1,9 @@
-import { cleanKey } from '../../backends/index.js';
-import { type Observed, octal } from '../disk/index.js';
-import { describeReason, type Reason } from '../model/index.js';
-import { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../status/index.js';
-import type { PreviewedKeyChange } from './key-changes.js';
-import { type PreviewFile, problemOf } from './previewer.js';
+import { cleanKey } from '../../backends/index.ts';
+import { type Observed, octal } from '../disk/index.ts';
+import { describeReason, type Reason } from '../model/index.ts';
+import { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../status/index.ts';
+import type { PreviewedKeyChange } from './key-changes.ts';
+import { type PreviewFile, problemOf } from './previewer.ts';
 
 /** How a destination would change. */
 export interface Difference {

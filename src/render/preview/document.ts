@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
-import type { Problem, Resource } from '../confdir/index.js';
-import { stateOf } from '../model/index.js';
-import { type Difference, explainProblem } from './compare.js';
-import type { PreviewedKeyChange } from './key-changes.js';
-import { locateReason } from './locate-error.js';
-import type { PreviewFile } from './previewer.js';
+import type { Problem, Resource } from '../confdir/index.ts';
+import { stateOf } from '../model/index.ts';
+import { type Difference, explainProblem } from './compare.ts';
+import type { PreviewedKeyChange } from './key-changes.ts';
+import { locateReason } from './locate-error.ts';
+import type { PreviewFile } from './previewer.ts';
 
 export type DocumentProblem = Omit<Problem, 'severity'>;
 

@@ -1,10 +1,10 @@
 // A check that runs without one of its service's files blames a correct file, such as the line of haproxy.cfg that names a
 // missing map. The file that can't be rendered has an error of its own, so such a result is no second error.
 
-import { plural } from '../../lib/text/index.js';
-import type { Problem, Resource } from '../confdir/index.js';
-import type { CheckResult } from '../reconcile/index.js';
-import { describeCheck } from './checks.js';
+import { plural } from '../../lib/text/index.ts';
+import type { Problem, Resource } from '../confdir/index.ts';
+import type { CheckResult } from '../reconcile/index.ts';
+import { describeCheck } from './checks.ts';
 
 /** A file whose error is reported. If its settings have the error, only its destination is known. */
 export type UnrenderedFile = Pick<Resource, 'dest'> &

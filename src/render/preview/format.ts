@@ -7,10 +7,10 @@ import {
   printable,
   printableLine,
   truncatedList,
-} from '../../lib/text/index.js';
-import type { Difference } from './compare.js';
-import type { PreviewedKeyChange } from './key-changes.js';
-import type { PreviewFile } from './previewer.js';
+} from '../../lib/text/index.ts';
+import type { Difference } from './compare.ts';
+import type { PreviewedKeyChange } from './key-changes.ts';
+import type { PreviewFile } from './previewer.ts';
 
 const LINE_FEED = 10;
 

@@ -5,8 +5,8 @@ import {
   goPosition,
   parseGoTemplate,
   type Statements,
-} from '../../templates/index.js';
-import { type KeyReference, readsKeys } from './references.js';
+} from '../../templates/index.ts';
+import { type KeyReference, readsKeys } from './references.ts';
 
 interface GoReferences {
   readonly keys: readonly KeyReference[];

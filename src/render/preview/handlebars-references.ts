@@ -1,5 +1,5 @@
-import { bracesInKey, Handlebars, parseHandlebars } from '../../templates/index.js';
-import { type KeyReference, readsKeys } from './references.js';
+import { bracesInKey, Handlebars, parseHandlebars } from '../../templates/index.ts';
+import { type KeyReference, readsKeys } from './references.ts';
 
 /** Finds the literal keys that a `.hbs` file looks up. Throws if it doesn't parse. */
 export function handlebarsReferences(text: string, file: string): readonly KeyReference[] {

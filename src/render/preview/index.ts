@@ -10,12 +10,12 @@
  * them as text and JSON, and `validation.ts` checks templates without any keys.
  */
 
-export { checkProposedKeys, type OutdatedFile } from './check-proposal.js';
-export { requireHistory } from './key-changes.js';
-export { Keyless } from './keyless.js';
-export { printDocument, withoutPosition } from './output.js';
-export { Previewer, problemOf } from './previewer.js';
-export { type MayRead, namesOutside, type ProposedKey, previewProposedKeys } from './proposal.js';
+export { checkProposedKeys, type OutdatedFile } from './check-proposal.ts';
+export { requireHistory } from './key-changes.ts';
+export { Keyless } from './keyless.ts';
+export { printDocument, withoutPosition } from './output.ts';
+export { Previewer, problemOf } from './previewer.ts';
+export { type MayRead, namesOutside, type ProposedKey, previewProposedKeys } from './proposal.ts';
 export {
   changedDests,
   printRenderResult,
@@ -25,14 +25,14 @@ export {
   renderAtRevision,
   renderBetweenRevisions,
   withLosses,
-} from './render-command.js';
-export type { ReadProvenance } from './replaced-files.js';
-export { serveSandbox } from './sandbox/helper.js';
-export { selectResources } from './selection.js';
+} from './render-command.ts';
+export type { ReadProvenance } from './replaced-files.ts';
+export { serveSandbox } from './sandbox/helper.ts';
+export { selectResources } from './selection.ts';
 export {
   checkBackendKeys,
   checkOutput,
   type OutputCheck,
   printValidationResult,
   validateConfdir,
-} from './validate-command.js';
+} from './validate-command.ts';

@@ -1,5 +1,5 @@
-import type { History, Snapshot, Source } from '../../backends/index.js';
-import { ConfetdError, mapConcurrently } from '../../lib/index.js';
+import type { History, Snapshot, Source } from '../../backends/index.ts';
+import { ConfetdError, mapConcurrently } from '../../lib/index.ts';
 
 /** Returns the source's history. Fails with `source` if it keeps none; `flag` is the flag that requires it. */
 export function requireHistory(source: Pick<Source, 'name' | 'history'>, flag: string): History {

@@ -1,8 +1,8 @@
-import { groupBy } from '../../lib/index.js';
-import { checkPairs, mayHavePairs, PemParser } from '../desired/index.js';
-import type { CheckResult } from '../reconcile/index.js';
-import type { RenderDeps } from '../wiring.js';
-import { type CheckRequest, type ProposedFile, withOwners } from './checks.js';
+import { groupBy } from '../../lib/index.ts';
+import { checkPairs, mayHavePairs, PemParser } from '../desired/index.ts';
+import type { CheckResult } from '../reconcile/index.ts';
+import type { RenderDeps } from '../wiring.ts';
+import { type CheckRequest, type ProposedFile, withOwners } from './checks.ts';
 
 /** Returns a failure for each certificate or key that the daemon would refuse because of its other half. */
 export async function checkKeyPairs(

@@ -1,7 +1,7 @@
-import type { Snapshot, Source } from '../../backends/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import type { KeyView, RenderContext, RenderResult, Template } from '../../templates/index.js';
-import type { RenderDeps } from '../wiring.js';
+import type { Snapshot, Source } from '../../backends/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import type { KeyView, RenderContext, RenderResult, Template } from '../../templates/index.ts';
+import type { RenderDeps } from '../wiring.ts';
 
 const NO_KEYS: Snapshot = { origin: 'none', revision: 0, pairs: [] };
 /** The members of a `KeyView` that don't come from the store. */

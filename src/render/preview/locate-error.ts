@@ -1,7 +1,7 @@
 import { basename, isAbsolute } from 'node:path';
-import type { ErrorPosition } from '../../lib/index.js';
-import type { Problem, Resource } from '../confdir/index.js';
-import type { Reason } from '../model/index.js';
+import type { ErrorPosition } from '../../lib/index.ts';
+import type { Problem, Resource } from '../confdir/index.ts';
+import type { Reason } from '../model/index.ts';
 
 type Place = Pick<Resource, 'position' | 'srcPath'>;
 

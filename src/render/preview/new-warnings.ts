@@ -1,8 +1,8 @@
-import type { Resource } from '../confdir/index.js';
-import { causesOf, countsOf, newWarnings } from '../model/index.js';
-import { findWarnings, isParse } from '../reconcile/index.js';
-import type { RenderDeps } from '../wiring.js';
-import type { SandboxCommand, SandboxResult } from './sandbox/types.js';
+import type { Resource } from '../confdir/index.ts';
+import { causesOf, countsOf, newWarnings } from '../model/index.ts';
+import { findWarnings, isParse } from '../reconcile/index.ts';
+import type { RenderDeps } from '../wiring.ts';
+import type { SandboxCommand, SandboxResult } from './sandbox/types.ts';
 
 interface CheckedFile {
   readonly resource: Resource;

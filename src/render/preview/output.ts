@@ -1,6 +1,6 @@
-import { writeStdout } from '../../lib/log/index.js';
-import { printableJson } from '../../lib/text/index.js';
-import type { DocumentProblem, FileDocument } from './document.js';
+import { writeStdout } from '../../lib/log/index.ts';
+import { printableJson } from '../../lib/text/index.ts';
+import type { DocumentProblem, FileDocument } from './document.ts';
 
 /** Writes the document of `--output json`, which must be all that goes to standard output. */
 export function printDocument(document: {

@@ -8,14 +8,14 @@ import {
   SubtreeSet,
   updatesOf,
   withStoreChanges,
-} from '../../backends/index.js';
+} from '../../backends/index.ts';
 import {
   PreviewedFile_Effect as Effect,
   type PreviewedFile,
   type RenderPreviewResponse,
-} from '../../proto/generated/render.js';
-import { fails } from '../../success/index.js';
-import type { Resource } from '../confdir/index.js';
+} from '../../proto/generated/render.ts';
+import { fails } from '../../success/index.ts';
+import type { Resource } from '../confdir/index.ts';
 import {
   findOwnRefusal,
   mayContain,
@@ -24,13 +24,13 @@ import {
   skippedItem,
   skippedOfChange,
   soughtPaths,
-} from '../desired/index.js';
-import type { Reason } from '../model/index.js';
-import { changesetOf } from '../reconcile/index.js';
-import { encodeReason, unifiedDiff } from '../status/index.js';
-import { byDest, type ChangePreview, type Previewer, type PreviewFile } from './previewer.js';
-import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.js';
-import { findUnrelatedFailures, findUnrelatedTimeouts } from './unrelated-failures.js';
+} from '../desired/index.ts';
+import type { Reason } from '../model/index.ts';
+import { changesetOf } from '../reconcile/index.ts';
+import { encodeReason, unifiedDiff } from '../status/index.ts';
+import { byDest, type ChangePreview, type Previewer, type PreviewFile } from './previewer.ts';
+import { findReplacedFiles, type ReadProvenance, type ReplacedFile } from './replaced-files.ts';
+import { findUnrelatedFailures, findUnrelatedTimeouts } from './unrelated-failures.ts';
 
 export type { ProposedKey };
 

@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../lib/index.js';
-import type { RenderFiles } from '../disk/index.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { RenderFiles } from '../disk/index.ts';
 
 /** Methods that only read. All others, including any that are added later, count as writing. */
 const READ_METHODS: ReadonlySet<PropertyKey> = new Set<keyof RenderFiles>([

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import { inSubtrees, keyOfVariable, textPrefix } from '../../backends/index.js';
-import { compileGlob, messageOf } from '../../lib/index.js';
+import { inSubtrees, keyOfVariable, textPrefix } from '../../backends/index.ts';
+import { compileGlob, messageOf } from '../../lib/index.ts';
 import {
   bracesInKey,
   canMatch,
@@ -9,8 +9,8 @@ import {
   keyArgument,
   looksLikeVariable,
   mistakeInPath,
-} from '../../templates/index.js';
-import type { Problem, Resource } from '../confdir/index.js';
+} from '../../templates/index.ts';
+import type { Problem, Resource } from '../confdir/index.ts';
 
 /** A call that looks up a literal key, glob or directory in the store. Its position is that of the call's errors. */
 export interface KeyReference {

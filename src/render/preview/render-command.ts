@@ -1,18 +1,18 @@
-import { warningLabel } from '../../proto/index.js';
-import { stateOf } from '../model/index.js';
-import { compareRevisions, compareWithDisk, type Difference, explainProblem } from './compare.js';
+import { warningLabel } from '../../proto/index.ts';
+import { stateOf } from '../model/index.ts';
+import { compareRevisions, compareWithDisk, type Difference, explainProblem } from './compare.ts';
 
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
-import { type Snapshot, type Source, subtreesToRequest } from '../../backends/index.js';
-import { writeStderr, writeStdout } from '../../lib/log/index.js';
-import { fails } from '../../success/index.js';
-import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.js';
-import { documentProblems, fileDocument } from './document.js';
-import { formatContents, formatDifferences } from './format.js';
-import { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.js';
-import { printDocument, withoutPosition } from './output.js';
-import { byDest, type Previewer, type PreviewFile } from './previewer.js';
+import { type Snapshot, type Source, subtreesToRequest } from '../../backends/index.ts';
+import { writeStderr, writeStdout } from '../../lib/log/index.ts';
+import { fails } from '../../success/index.ts';
+import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.ts';
+import { documentProblems, fileDocument } from './document.ts';
+import { formatContents, formatDifferences } from './format.ts';
+import { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.ts';
+import { printDocument, withoutPosition } from './output.ts';
+import { byDest, type Previewer, type PreviewFile } from './previewer.ts';
 
 export interface RenderRequest {
   readonly source: Pick<Source, 'name' | 'load' | 'mayDeny' | 'history'>;

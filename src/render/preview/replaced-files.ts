@@ -1,11 +1,11 @@
 // The file on disk isn't always what the current keys give: it may be edited, missing, behind its keys, or not yet managed.
 
-import { cleanKey } from '../../backends/index.js';
-import { groupBy } from '../../lib/index.js';
-import { hasSameWords, type Provenance } from '../desired/index.js';
-import { sha256 } from '../disk/index.js';
-import { changesetOf } from '../reconcile/index.js';
-import type { PreviewFile } from './previewer.js';
+import { cleanKey } from '../../backends/index.ts';
+import { groupBy } from '../../lib/index.ts';
+import { hasSameWords, type Provenance } from '../desired/index.ts';
+import { sha256 } from '../disk/index.ts';
+import { changesetOf } from '../reconcile/index.ts';
+import type { PreviewFile } from './previewer.ts';
 
 /** Asks the daemon about destinations. See `Renderer.provenance`. */
 export type ReadProvenance = (dests: readonly string[]) => Promise<ReadonlyMap<string, Provenance>>;

@@ -1,7 +1,7 @@
 import { basename, resolve } from 'node:path';
-import { ConfetdError } from '../../lib/index.js';
-import { filesNamed, truncatedList } from '../../lib/text/index.js';
-import type { Resource } from '../confdir/index.js';
+import { ConfetdError } from '../../lib/index.ts';
+import { filesNamed, truncatedList } from '../../lib/text/index.ts';
+import type { Resource } from '../confdir/index.ts';
 
 /** Maximum number of candidates that an error lists. */
 const MAX_CANDIDATES = 20;

@@ -2,13 +2,13 @@
 // wait. For example, a file has `keys = ["/web"]`, reads only `/web/port`, and fails because that key is missing. The
 // preview of `put /web/owner` renders the file, and sees it fail, but the failure is unrelated.
 
-import { cleanKey, inSubtree } from '../../backends/index.js';
-import { PreviewedFile_Effect as Effect, type PreviewedFile } from '../../proto/generated/render.js';
-import type { Resource } from '../confdir/index.js';
-import { isInReadSet, itemKeyOf, mayContain, type Provenance, readSetOf } from '../desired/index.js';
-import { changesetOf } from '../reconcile/index.js';
-import type { PreviewFile } from './previewer.js';
-import type { ReadProvenance } from './replaced-files.js';
+import { cleanKey, inSubtree } from '../../backends/index.ts';
+import { PreviewedFile_Effect as Effect, type PreviewedFile } from '../../proto/generated/render.ts';
+import type { Resource } from '../confdir/index.ts';
+import { isInReadSet, itemKeyOf, mayContain, type Provenance, readSetOf } from '../desired/index.ts';
+import { changesetOf } from '../reconcile/index.ts';
+import type { PreviewFile } from './previewer.ts';
+import type { ReadProvenance } from './replaced-files.ts';
 
 /**
  * The destinations that fail with and without a change, read none of its keys, and hold back no file of their `[[group]]`

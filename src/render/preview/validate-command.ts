@@ -2,12 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../../backends/index.js';
-import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.js';
-import { writeStdout } from '../../lib/log/index.js';
-import { commandText } from '../../lib/subprocess/index.js';
-import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.js';
-import { type Finding, fails } from '../../success/index.js';
+import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../../backends/index.ts';
+import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.ts';
+import { writeStdout } from '../../lib/log/index.ts';
+import { commandText } from '../../lib/subprocess/index.ts';
+import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.ts';
+import { type Finding, fails } from '../../success/index.ts';
 import {
   type Configuration,
   fileProblem,
@@ -19,19 +19,19 @@ import {
   Recipes,
   type Resource,
   requireDefinitions,
-} from '../confdir/index.js';
-import { discard, itemKeyOf } from '../desired/index.js';
-import type { RenderFiles } from '../disk/index.js';
-import { describeReason, type Reason } from '../model/index.js';
-import type { CheckResult } from '../reconcile/index.js';
-import { describeCheck } from './checks.js';
-import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
-import { type UnrenderedFile, withoutFollowUpErrors } from './follow-up-errors.js';
-import { locateReason } from './locate-error.js';
-import { printDocument } from './output.js';
-import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
-import { namesOutside, unreadNames } from './proposal.js';
-import { validateTemplates } from './validation.js';
+} from '../confdir/index.ts';
+import { discard, itemKeyOf } from '../desired/index.ts';
+import type { RenderFiles } from '../disk/index.ts';
+import { describeReason, type Reason } from '../model/index.ts';
+import type { CheckResult } from '../reconcile/index.ts';
+import { describeCheck } from './checks.ts';
+import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.ts';
+import { type UnrenderedFile, withoutFollowUpErrors } from './follow-up-errors.ts';
+import { locateReason } from './locate-error.ts';
+import { printDocument } from './output.ts';
+import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.ts';
+import { namesOutside, unreadNames } from './proposal.ts';
+import { validateTemplates } from './validation.ts';
 
 /** Maximum number of keys that the warning about unread ones names. */
 const MAX_UNREAD_NAMES = 20;

@@ -1,14 +1,14 @@
 import { basename, dirname, extname, join } from 'node:path';
-import { messageOf, positionOf, systemCode } from '../../lib/index.js';
-import { byteText, withoutByteOrderMark } from '../../lib/text/index.js';
-import type { CompileOptions } from '../../templates/index.js';
-import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
-import { compileWith, Templates } from '../desired/index.js';
-import type { RenderFiles } from '../disk/index.js';
-import type { RenderDeps } from '../wiring.js';
-import { locateError, problemAt } from './locate-error.js';
-import { readOnly } from './read-only-files.js';
-import { checkKeyPath, checkReference, type KeyReference } from './references.js';
+import { messageOf, positionOf, systemCode } from '../../lib/index.ts';
+import { byteText, withoutByteOrderMark } from '../../lib/text/index.ts';
+import type { CompileOptions } from '../../templates/index.ts';
+import { fileProblem, type Problem, type Resource } from '../confdir/index.ts';
+import { compileWith, Templates } from '../desired/index.ts';
+import type { RenderFiles } from '../disk/index.ts';
+import type { RenderDeps } from '../wiring.ts';
+import { locateError, problemAt } from './locate-error.ts';
+import { readOnly } from './read-only-files.ts';
+import { checkKeyPath, checkReference, type KeyReference } from './references.ts';
 
 /** Maximum number of files in a template directory. */
 const MAX_FILES = 10_000;
@@ -117,10 +117,10 @@ async function referenceProblems(
   let keys: readonly KeyReference[] = [];
   try {
     if (extname(file).toLowerCase() === '.hbs') {
-      const { handlebarsReferences } = await import('./handlebars-references.js');
+      const { handlebarsReferences } = await import('./handlebars-references.ts');
       keys = handlebarsReferences(text, file);
     } else if (extname(file).toLowerCase() === '.tmpl') {
-      const { goReferences } = await import('./go-references.js');
+      const { goReferences } = await import('./go-references.ts');
       const found = goReferences(text, basename(file), options);
       keys = found.keys;
       // An included file gets its data from the template that includes it.

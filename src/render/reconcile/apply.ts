@@ -2,17 +2,17 @@
  * Applies a batch of changed files: from the rendered content to a service that is proven to run with it.
  * docs/explanation/life-of-a-file.md describes the same steps for operators.
  */
-import { APPLYING, type Reason, reasonOf } from '../model/index.js';
-import { type Batch, BatchError, type BatchFailure, failureOf } from './batch.js';
-import type { GroupParts } from './group-parts.js';
-import { diagnose } from './steps/diagnose.js';
-import { keepOrRollBack, load, reloadIfDue } from './steps/load.js';
-import { admit, prepare } from './steps/prepare.js';
-import { commit, record } from './steps/record.js';
-import { type JournalState, readJournal } from './steps/recover.js';
-import { rollBack } from './steps/roll-back.js';
-import { journal, stage, swap } from './steps/stage.js';
-import { verify } from './steps/verify.js';
+import { APPLYING, type Reason, reasonOf } from '../model/index.ts';
+import { type Batch, BatchError, type BatchFailure, failureOf } from './batch.ts';
+import type { GroupParts } from './group-parts.ts';
+import { diagnose } from './steps/diagnose.ts';
+import { keepOrRollBack, load, reloadIfDue } from './steps/load.ts';
+import { admit, prepare } from './steps/prepare.ts';
+import { commit, record } from './steps/record.ts';
+import { type JournalState, readJournal } from './steps/recover.ts';
+import { rollBack } from './steps/roll-back.ts';
+import { journal, stage, swap } from './steps/stage.ts';
+import { verify } from './steps/verify.ts';
 
 /**
  * A step that has to succeed before anything else may happen to the group, and that has failed because of `cause`, such

@@ -1,7 +1,7 @@
-import { type Clock, sleep } from '../../lib/io/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import type { Question, Warning } from '../model/index.js';
-import type { Controller } from './controller.js';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import type { Question, Warning } from '../model/index.ts';
+import type { Controller } from './controller.ts';
 
 /** The pause between two looks is at least this long, and at least as long as the last one took. */
 const POLL_MS = 100;

@@ -1,5 +1,5 @@
-import type { Mirror } from '../../backends/index.js';
-import type { FileUses, ProbeBaseline } from '../../services/index.js';
+import type { Mirror } from '../../backends/index.ts';
+import type { FileUses, ProbeBaseline } from '../../services/index.ts';
 import {
   APPLYING,
   destsOf,
@@ -10,12 +10,12 @@ import {
   type Result,
   reasonOf,
   type Unchecked,
-} from '../model/index.js';
-import type { Change } from './change.js';
-import type { VerifyFailure } from './commands/checker.js';
-import type { FileTransaction } from './file-transaction.js';
-import type { BatchKind, BatchPlan } from './rules/plan.js';
-import type { RetryBatch } from './rules/retries.js';
+} from '../model/index.ts';
+import type { Change } from './change.ts';
+import type { VerifyFailure } from './commands/checker.ts';
+import type { FileTransaction } from './file-transaction.ts';
+import type { BatchKind, BatchPlan } from './rules/plan.ts';
+import type { RetryBatch } from './rules/retries.ts';
 
 /** The changes that one reconcile applies together, and what has become of each file so far. */
 export class Batch {

@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto';
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { inRole, type Resource, withUsedRole } from '../confdir/index.js';
-import { type Desired, type Dirty, fingerprint, type ManagedFile } from '../desired/index.js';
-import { type FileNow, type JournalEntry, type Observed, sha256 } from '../disk/index.js';
-import type { ChangeFacts } from '../model/index.js';
-import { changesetOf } from './group-files.js';
+import type { CommandSpec } from '../../lib/subprocess/index.ts';
+import { inRole, type Resource, withUsedRole } from '../confdir/index.ts';
+import { type Desired, type Dirty, fingerprint, type ManagedFile } from '../desired/index.ts';
+import { type FileNow, type JournalEntry, type Observed, sha256 } from '../disk/index.ts';
+import type { ChangeFacts } from '../model/index.ts';
+import { changesetOf } from './group-files.ts';
 
 /** A file that differs from what its template yields. The same object goes from the evaluation to the record. */
 export interface Change extends ChangeFacts {

@@ -1,10 +1,10 @@
-import { messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import { type FileWriter, type JournalEntry, sha256 } from '../disk/index.js';
-import type { StateKind } from '../model/index.js';
-import type { Batch } from './batch.js';
-import type { GroupFiles } from './group-files.js';
+import { messageOf } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import { type FileWriter, type JournalEntry, sha256 } from '../disk/index.ts';
+import type { StateKind } from '../model/index.ts';
+import type { Batch } from './batch.ts';
+import type { GroupFiles } from './group-files.ts';
 
 /**
  * Passes due reloads on to the next process, which may have another state directory or none. That process would find the

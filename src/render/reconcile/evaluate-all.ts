@@ -1,9 +1,9 @@
 /** The first half of a reconcile: renders files, compares them with their destinations, and sorts them by the outcome. */
 
-import type { Mirror } from '../../backends/index.js';
-import { messageOf } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Services } from '../../services/index.js';
+import type { Mirror } from '../../backends/index.ts';
+import { messageOf } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Services } from '../../services/index.ts';
 import {
   type Dirty,
   type Evaluation,
@@ -14,15 +14,15 @@ import {
   type ManagedFile,
   Postponed,
   retryDelayOf,
-} from '../desired/index.js';
-import type { FileWriter, Locks } from '../disk/index.js';
-import { type EvaluatedFile, type Policy, type RecordUpdate, stateOf } from '../model/index.js';
-import { type Change, newChange } from './change.js';
-import { changesetOf, type GroupFiles } from './group-files.js';
-import { type ReconcileListener, setWarning } from './listener.js';
-import { LoadTimes } from './load-times.js';
-import type { EvaluateSlow } from './slow-files.js';
-import { SLICE } from './work-queue.js';
+} from '../desired/index.ts';
+import type { FileWriter, Locks } from '../disk/index.ts';
+import { type EvaluatedFile, type Policy, type RecordUpdate, stateOf } from '../model/index.ts';
+import { type Change, newChange } from './change.ts';
+import { changesetOf, type GroupFiles } from './group-files.ts';
+import { type ReconcileListener, setWarning } from './listener.ts';
+import { LoadTimes } from './load-times.ts';
+import type { EvaluateSlow } from './slow-files.ts';
+import { SLICE } from './work-queue.ts';
 
 export interface EvaluateDeps {
   readonly clock: Clock;

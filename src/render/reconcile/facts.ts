@@ -1,7 +1,7 @@
 /** Collects the facts about a file and its service, which `assess` in `model/` judges. */
 
-import { assumedConfigOf, BLIND_CHECK } from '../confdir/index.js';
-import { isRedefined, type ManagedFile } from '../desired/index.js';
+import { assumedConfigOf, BLIND_CHECK } from '../confdir/index.ts';
+import { isRedefined, type ManagedFile } from '../desired/index.ts';
 import {
   type FileFacts,
   isEdited,
@@ -10,9 +10,9 @@ import {
   type RenderOptions,
   type ServiceFacts,
   type Warning,
-} from '../model/index.js';
-import { skippedProgram } from './commands/output.js';
-import type { Schedule } from './reports.js';
+} from '../model/index.ts';
+import { skippedProgram } from './commands/output.ts';
+import type { Schedule } from './reports.ts';
 
 export type FactOptions = Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>;
 

@@ -1,21 +1,21 @@
 import { hash } from 'node:crypto';
 import { dirname, extname, join } from 'node:path';
-import { type Clock, withDeadline } from '../../lib/io/index.js';
+import { type Clock, withDeadline } from '../../lib/io/index.ts';
 import {
   errorLines,
   type FileChange,
   type Prerequisite,
   pathsIn,
   prerequisitesIn,
-} from '../../services/index.js';
-import type { Resolver } from '../../templates/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import type { ObserveDeps } from '../disk/index.js';
-import { byChangeset, destsOf, isEdited } from '../model/index.js';
-import type { Batch, BatchFailure } from './batch.js';
-import type { GroupFiles } from './group-files.js';
-import type { GroupService } from './group-service.js';
-import type { Pacing } from './pacing.js';
+} from '../../services/index.ts';
+import type { Resolver } from '../../templates/index.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import type { ObserveDeps } from '../disk/index.ts';
+import { byChangeset, destsOf, isEdited } from '../model/index.ts';
+import type { Batch, BatchFailure } from './batch.ts';
+import type { GroupFiles } from './group-files.ts';
+import type { GroupService } from './group-service.ts';
+import type { Pacing } from './pacing.ts';
 
 /** After this time a change is tried anyway, because a service in a container has other paths and names than confetd. */
 const MAX_WAIT_MS = 3_600_000;

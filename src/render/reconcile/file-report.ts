@@ -1,8 +1,8 @@
-import type { Dirty, ManagedFile } from '../desired/index.js';
-import { activationMethodOf, type Result } from '../model/index.js';
-import type { Batch } from './batch.js';
-import type { Evaluated } from './evaluate-all.js';
-import type { FileReport } from './reports.js';
+import type { Dirty, ManagedFile } from '../desired/index.ts';
+import { activationMethodOf, type Result } from '../model/index.ts';
+import type { Batch } from './batch.ts';
+import type { Evaluated } from './evaluate-all.ts';
+import type { FileReport } from './reports.ts';
 
 /** Says how a reconcile has ended for a file. `dirty` and `evaluated` are undefined if the reconcile has only finished a journal. */
 export function reportOf(

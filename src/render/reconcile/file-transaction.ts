@@ -1,7 +1,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import { messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { hasNewService, hasSameWords, type ManagedFile, reloaderOf } from '../desired/index.js';
+import { messageOf } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import { hasNewService, hasSameWords, type ManagedFile, reloaderOf } from '../desired/index.ts';
 import {
   type Backups,
   type FileNow,
@@ -14,11 +14,11 @@ import {
   type RenderFiles,
   type Staged,
   sha256,
-} from '../disk/index.js';
-import { type CommandRecord, type Reason, ReasonError, reasonOf } from '../model/index.js';
-import type { Change } from './change.js';
-import type { Checker } from './commands/checker.js';
-import { type ReconcileListener, setWarning } from './listener.js';
+} from '../disk/index.ts';
+import { type CommandRecord, type Reason, ReasonError, reasonOf } from '../model/index.ts';
+import type { Change } from './change.ts';
+import type { Checker } from './commands/checker.ts';
+import { type ReconcileListener, setWarning } from './listener.ts';
 
 /** Checks of one group that run at the same time. Thousands of them must leave room for those of other groups. */
 const MAX_CHECKS = 16;

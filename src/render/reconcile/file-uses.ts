@@ -1,11 +1,11 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { FileChange, FileUses } from '../../services/index.js';
-import { inRole, type Resource, SCRIPT_ROLE } from '../confdir/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import { type ObserveDeps, sha256, tryReadDestination } from '../disk/index.js';
-import type { Policy } from '../model/index.js';
-import type { GroupService } from './group-service.js';
-import { SLICE } from './work-queue.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { FileChange, FileUses } from '../../services/index.ts';
+import { inRole, type Resource, SCRIPT_ROLE } from '../confdir/index.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import { type ObserveDeps, sha256, tryReadDestination } from '../disk/index.ts';
+import type { Policy } from '../model/index.ts';
+import type { GroupService } from './group-service.ts';
+import { SLICE } from './work-queue.ts';
 
 export interface UsesDeps {
   readonly service: Pick<GroupService, 'reloader'>;

@@ -1,8 +1,8 @@
-import { substituteDest } from '../../lib/subprocess/index.js';
-import type { Probe } from '../../services/index.js';
-import type { Resource } from '../confdir/index.js';
-import { type ManagedFile, reloaderOf } from '../desired/index.js';
-import type { FileRecord } from '../model/index.js';
+import { substituteDest } from '../../lib/subprocess/index.ts';
+import type { Probe } from '../../services/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import { type ManagedFile, reloaderOf } from '../desired/index.ts';
+import type { FileRecord } from '../model/index.ts';
 
 /** The files of a service share a reload group, and so do those of a `[[group]]` and those with one reload command. */
 export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): string {

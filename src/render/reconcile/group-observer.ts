@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { coalesced, collecting } from '../../lib/index.js';
-import { type ManagedFile, type Range, reloaderOf, scan } from '../desired/index.js';
-import { failsWithoutChange, type RecordUpdate } from '../model/index.js';
-import type { GroupParts } from './group-parts.js';
-import { Rechecks } from './rechecks.js';
-import { SLICE } from './work-queue.js';
+import { coalesced, collecting } from '../../lib/index.ts';
+import { type ManagedFile, type Range, reloaderOf, scan } from '../desired/index.ts';
+import { failsWithoutChange, type RecordUpdate } from '../model/index.ts';
+import type { GroupParts } from './group-parts.ts';
+import { Rechecks } from './rechecks.ts';
+import { SLICE } from './work-queue.ts';
 
 /** How much a look may cost: see the table in `look.ts`. */
 export type Depth = 'cached' | 'cheap' | 'all';

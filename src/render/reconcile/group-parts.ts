@@ -1,18 +1,18 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { Pauses, Sensitivity } from '../desired/index.js';
-import type { ObserveDeps } from '../disk/index.js';
-import type { Policy } from '../model/index.js';
-import type { Activator } from './commands/activator.js';
-import type { Checker } from './commands/checker.js';
-import type { FailureWatch } from './failure-watch.js';
-import type { GroupFiles } from './group-files.js';
-import type { GroupRecords } from './group-records.js';
-import type { GroupService } from './group-service.js';
-import type { GroupWarnings } from './group-warnings.js';
-import type { InclusionTracker } from './inclusion-tracker.js';
-import type { ReconcileListener } from './listener.js';
-import type { Pacing } from './pacing.js';
-import type { GroupRollout } from './rollout/rollout.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Pauses, Sensitivity } from '../desired/index.ts';
+import type { ObserveDeps } from '../disk/index.ts';
+import type { Policy } from '../model/index.ts';
+import type { Activator } from './commands/activator.ts';
+import type { Checker } from './commands/checker.ts';
+import type { FailureWatch } from './failure-watch.ts';
+import type { GroupFiles } from './group-files.ts';
+import type { GroupRecords } from './group-records.ts';
+import type { GroupService } from './group-service.ts';
+import type { GroupWarnings } from './group-warnings.ts';
+import type { InclusionTracker } from './inclusion-tracker.ts';
+import type { ReconcileListener } from './listener.ts';
+import type { Pacing } from './pacing.ts';
+import type { GroupRollout } from './rollout/rollout.ts';
 
 /** What the steps of `apply.ts` work with. Each step names the parts that it uses. */
 export interface GroupParts extends SharedParts {

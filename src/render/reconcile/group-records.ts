@@ -1,6 +1,6 @@
-import type { Clock, Log } from '../../lib/io/index.js';
-import { reloaderOf } from '../desired/index.js';
-import type { Records } from '../disk/index.js';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { reloaderOf } from '../desired/index.ts';
+import type { Records } from '../disk/index.ts';
 import {
   describeReason,
   destsOf,
@@ -8,8 +8,8 @@ import {
   type RecordUpdate,
   reasonOf,
   updated,
-} from '../model/index.js';
-import type { GroupFiles } from './group-files.js';
+} from '../model/index.ts';
+import type { GroupFiles } from './group-files.ts';
 
 export interface GroupRecordsDeps {
   readonly records: Pick<Records, 'of'>;

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { WarningSource } from '../../services/index.js';
-import type { ManagedFile, Sensitivity } from '../desired/index.js';
+import type { WarningSource } from '../../services/index.ts';
+import type { ManagedFile, Sensitivity } from '../desired/index.ts';
 import {
   causesOf,
   countsOf,
@@ -13,16 +13,16 @@ import {
   remainingWarnings,
   type ShownWarning,
   type WarningCounts,
-} from '../model/index.js';
-import type { Batch } from './batch.js';
-import type { Checker } from './commands/checker.js';
-import { firstPosition } from './commands/diagnostics.js';
-import { distinctWarnings } from './commands/warnings.js';
-import type { GroupFiles } from './group-files.js';
-import type { GroupRecords } from './group-records.js';
-import type { GroupService } from './group-service.js';
-import type { ReconcileListener } from './listener.js';
-import type { FileReport } from './reports.js';
+} from '../model/index.ts';
+import type { Batch } from './batch.ts';
+import type { Checker } from './commands/checker.ts';
+import { firstPosition } from './commands/diagnostics.ts';
+import { distinctWarnings } from './commands/warnings.ts';
+import type { GroupFiles } from './group-files.ts';
+import type { GroupRecords } from './group-records.ts';
+import type { GroupService } from './group-service.ts';
+import type { ReconcileListener } from './listener.ts';
+import type { FileReport } from './reports.ts';
 
 export interface GroupWarningsDeps {
   readonly managedFiles: GroupFiles;

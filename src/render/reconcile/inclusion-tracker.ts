@@ -1,14 +1,14 @@
-import type { FileUses, ShadowedFiles } from '../../services/index.js';
-import { assumedConfigOf, inRole, type Resource } from '../confdir/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import { isLeftover, type RecordUpdate } from '../model/index.js';
-import type { Batch } from './batch.js';
-import { findUnused, hasScriptRole, type KnownRoles, type UsesDeps } from './file-uses.js';
-import type { GroupFiles } from './group-files.js';
-import type { GroupRecords } from './group-records.js';
-import type { GroupService } from './group-service.js';
-import { type ReconcileListener, setWarning } from './listener.js';
-import type { FileReport } from './reports.js';
+import type { FileUses, ShadowedFiles } from '../../services/index.ts';
+import { assumedConfigOf, inRole, type Resource } from '../confdir/index.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import { isLeftover, type RecordUpdate } from '../model/index.ts';
+import type { Batch } from './batch.ts';
+import { findUnused, hasScriptRole, type KnownRoles, type UsesDeps } from './file-uses.ts';
+import type { GroupFiles } from './group-files.ts';
+import type { GroupRecords } from './group-records.ts';
+import type { GroupService } from './group-service.ts';
+import { type ReconcileListener, setWarning } from './listener.ts';
+import type { FileReport } from './reports.ts';
 
 const UNCOMPILED =
   "its check doesn't compile this script, so an error may show only when a request runs it. Give the resource a check_cmd that compiles the script, or a probe that runs it";

@@ -16,24 +16,24 @@
  * probes that have failed although no change was at fault.
  */
 
-export { type Awaited, awaitBackends } from './await-backends.js';
-export type { Change } from './change.js';
-export { Activator } from './commands/activator.js';
-export { type PlannedCheck, planProposal } from './commands/check-plan.js';
-export { type CheckResult, notInstalled } from './commands/check-result.js';
-export { Checker, checkFailure } from './commands/checker.js';
-export { firstPosition, MAX_CHECK_LINES } from './commands/diagnostics.js';
-export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.js';
-export { distinctWarnings, findWarnings, isParse } from './commands/warnings.js';
-export { Controller, type ControllerDeps } from './controller.js';
-export { DueReloads } from './due-reloads.js';
-export { editOf } from './facts.js';
-export { changesetOf, groupKeyOf } from './group-files.js';
-export type { Depth } from './group-observer.js';
-export { problemOfFilesInPlace } from './last-good.js';
-export type { ReconcileListener } from './listener.js';
-export type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
-export type { FileReport, GroupReport, ReportedGroup, Schedule } from './reports.js';
+export { type Awaited, awaitBackends } from './await-backends.ts';
+export type { Change } from './change.ts';
+export { Activator } from './commands/activator.ts';
+export { type PlannedCheck, planProposal } from './commands/check-plan.ts';
+export { type CheckResult, notInstalled } from './commands/check-result.ts';
+export { Checker, checkFailure } from './commands/checker.ts';
+export { firstPosition, MAX_CHECK_LINES } from './commands/diagnostics.ts';
+export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.ts';
+export { distinctWarnings, findWarnings, isParse } from './commands/warnings.ts';
+export { Controller, type ControllerDeps } from './controller.ts';
+export { DueReloads } from './due-reloads.ts';
+export { editOf } from './facts.ts';
+export { changesetOf, groupKeyOf } from './group-files.ts';
+export type { Depth } from './group-observer.ts';
+export { problemOfFilesInPlace } from './last-good.ts';
+export type { ReconcileListener } from './listener.ts';
+export type { ReloadGroup, ReloadGroupDeps } from './reload-group.ts';
+export type { FileReport, GroupReport, ReportedGroup, Schedule } from './reports.ts';
 export type {
   RolloutMember,
   RolloutReport,
@@ -41,8 +41,8 @@ export type {
   SlotDecision,
   SlotOutcome,
   SlotRequest,
-} from './rollout/rollout-slots.js';
-export { isWaiting } from './rollout/slot-request.js';
-export { findLikelyCauses } from './rules/likely-causes.js';
-export { type OrderedFile, orderOf } from './rules/order.js';
-export { TimerQueue } from './timer-queue.js';
+} from './rollout/rollout-slots.ts';
+export { isWaiting } from './rollout/slot-request.ts';
+export { findLikelyCauses } from './rules/likely-causes.ts';
+export { type OrderedFile, orderOf } from './rules/order.ts';
+export { TimerQueue } from './timer-queue.ts';

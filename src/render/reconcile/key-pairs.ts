@@ -1,18 +1,18 @@
 /** Keeps certificates and their keys together when a reconcile chooses its batch. */
 
-import type { Clock } from '../../lib/io/index.js';
-import type { Services } from '../../services/index.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Services } from '../../services/index.ts';
 import {
   checkPairs,
   type ManagedFile,
   mayHavePairs,
   type PemParser,
   type Sensitivity,
-} from '../desired/index.js';
-import type { RenderFiles } from '../disk/index.js';
-import type { EvaluatedFile, Reason, Result } from '../model/index.js';
-import type { Change } from './change.js';
-import type { GroupFiles } from './group-files.js';
+} from '../desired/index.ts';
+import type { RenderFiles } from '../disk/index.ts';
+import type { EvaluatedFile, Reason, Result } from '../model/index.ts';
+import type { Change } from './change.ts';
+import type { GroupFiles } from './group-files.ts';
 
 export interface KeyPairDeps {
   readonly clock: Clock;

@@ -1,14 +1,14 @@
 /** Decides, without any keys, whether a supervised command may start with the files that are in place. */
-import { messageOf } from '../../lib/index.js';
-import { inRole, type Resource } from '../confdir/index.js';
-import type { ManagedFile, Pauses } from '../desired/index.js';
-import { type Records, type RenderFiles, tryReadDestination } from '../disk/index.js';
-import { describeReason, type Policy, type Reason } from '../model/index.js';
-import type { FileInPlace } from './commands/check-plan.js';
-import type { Checker } from './commands/checker.js';
-import type { Controller } from './controller.js';
-import { type EvaluateDeps, takeOver } from './evaluate-all.js';
-import type { ReloadGroup } from './reload-group.js';
+import { messageOf } from '../../lib/index.ts';
+import { inRole, type Resource } from '../confdir/index.ts';
+import type { ManagedFile, Pauses } from '../desired/index.ts';
+import { type Records, type RenderFiles, tryReadDestination } from '../disk/index.ts';
+import { describeReason, type Policy, type Reason } from '../model/index.ts';
+import type { FileInPlace } from './commands/check-plan.ts';
+import type { Checker } from './commands/checker.ts';
+import type { Controller } from './controller.ts';
+import { type EvaluateDeps, takeOver } from './evaluate-all.ts';
+import type { ReloadGroup } from './reload-group.ts';
 
 export interface LastGoodDeps extends Pick<EvaluateDeps, 'locks' | 'writer'> {
   readonly files: RenderFiles;

@@ -1,9 +1,9 @@
 /** What the reconciler tells those who watch it. The status listens through this, and never changes what happens. */
 
-import type { Mirror } from '../../backends/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Resource } from '../confdir/index.js';
-import type { Evaluation, ManagedFile, WarningTopic } from '../desired/index.js';
+import type { Mirror } from '../../backends/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import type { Evaluation, ManagedFile, WarningTopic } from '../desired/index.ts';
 import type {
   Activity,
   CommandKind,
@@ -12,9 +12,9 @@ import type {
   RenderEvent,
   ShownWarning,
   Warning,
-} from '../model/index.js';
-import type { Change } from './change.js';
-import type { GroupReport, ReportedGroup } from './reports.js';
+} from '../model/index.ts';
+import type { Change } from './change.ts';
+import type { GroupReport, ReportedGroup } from './reports.ts';
 
 /** No method may throw. */
 export interface ReconcileListener {

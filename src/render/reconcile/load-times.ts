@@ -1,6 +1,6 @@
-import type { Services } from '../../services/index.js';
-import { inRole, type Resource } from '../confdir/index.js';
-import type { FileNow } from '../disk/index.js';
+import type { Services } from '../../services/index.ts';
+import { inRole, type Resource } from '../confdir/index.ts';
+import type { FileNow } from '../disk/index.ts';
 
 /** Linux counts the age of a process in ticks of 10 ms. */
 const RESOLUTION_MS = 10;

@@ -13,11 +13,11 @@
  * | check     | runs the check           | `all`                   | while it fails; a poll repeats it with a backoff    |
  * | probe     | sends a request          | `all`                   | while it leaves a doubt; a poll repeats it likewise |
  */
-import { groupBy } from '../../lib/index.js';
-import { unlessAborted, withDeadline, withTimeout } from '../../lib/io/index.js';
-import { type Dirty, isRemovedLeftover, type ManagedFile, scan } from '../desired/index.js';
-import type { AwaitedChange, Depth, LookedFiles } from './group-observer.js';
-import type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
+import { groupBy } from '../../lib/index.ts';
+import { unlessAborted, withDeadline, withTimeout } from '../../lib/io/index.ts';
+import { type Dirty, isRemovedLeftover, type ManagedFile, scan } from '../desired/index.ts';
+import type { AwaitedChange, Depth, LookedFiles } from './group-observer.ts';
+import type { ReloadGroup, ReloadGroupDeps } from './reload-group.ts';
 
 /** A service or a mount that doesn't answer must not delay the status. What is found later still counts. */
 const LOOK_TIMEOUT_MS = 1_000;

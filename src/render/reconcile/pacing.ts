@@ -1,6 +1,6 @@
-import { backoffMs } from '../../lib/index.js';
-import type { Clock, Random } from '../../lib/io/index.js';
-import type { Pressure } from '../../services/index.js';
+import { backoffMs } from '../../lib/index.ts';
+import type { Clock, Random } from '../../lib/io/index.ts';
+import type { Pressure } from '../../services/index.ts';
 import {
   APPLYING,
   type ChangeFacts,
@@ -12,11 +12,11 @@ import {
   type ReloadLoop,
   type ReloadSettings,
   type Result,
-} from '../model/index.js';
-import type { Batch, BatchFailure } from './batch.js';
-import type { Change } from './change.js';
-import { staysOut } from './rules/failed-probes.js';
-import { type BatchKind, type BatchPlan, plan } from './rules/plan.js';
+} from '../model/index.ts';
+import type { Batch, BatchFailure } from './batch.ts';
+import type { Change } from './change.ts';
+import { staysOut } from './rules/failed-probes.ts';
+import { type BatchKind, type BatchPlan, plan } from './rules/plan.ts';
 import {
   countReload,
   type Delay,
@@ -24,7 +24,7 @@ import {
   endReload,
   NO_LOOP,
   reloadDelay,
-} from './rules/rate-limiter.js';
+} from './rules/rate-limiter.ts';
 import {
   afterFailure,
   afterSuccess,
@@ -40,7 +40,7 @@ import {
   type RetryBatch,
   reconsider,
   retryAtMs,
-} from './rules/retries.js';
+} from './rules/retries.ts';
 
 const NO_BACKOFF = { failures: 0, retryAtMs: Number.NEGATIVE_INFINITY };
 

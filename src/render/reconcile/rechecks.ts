@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { collecting } from '../../lib/index.js';
-import { type Probe, probeKey, redactQuotes } from '../../services/index.js';
-import type { Resource } from '../confdir/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import type { ProbeDoubt, RecordUpdate } from '../model/index.js';
-import type { GroupParts } from './group-parts.js';
-import { ownProbe } from './rules/probe-owners.js';
-import { asInPlace, checkInPlace } from './steps/verify.js';
+import { collecting } from '../../lib/index.ts';
+import { type Probe, probeKey, redactQuotes } from '../../services/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import type { ProbeDoubt, RecordUpdate } from '../model/index.ts';
+import type { GroupParts } from './group-parts.ts';
+import { ownProbe } from './rules/probe-owners.ts';
+import { asInPlace, checkInPlace } from './steps/verify.ts';
 
 /** Repetitions are due with one of the daemon's polls, so that they are at most a minute apart. */
 const MAX_INTERVAL_MS = 55_000;

@@ -1,8 +1,8 @@
 /** What the controller reports about its groups, and so all that the status and the log know of them. */
 
-import type { FileOutcome, ManagedFile } from '../desired/index.js';
-import type { Reason, Reload, ReloadLoop, ServiceCondition } from '../model/index.js';
-import type { Change } from './change.js';
+import type { FileOutcome, ManagedFile } from '../desired/index.ts';
+import type { Reason, Reload, ReloadLoop, ServiceCondition } from '../model/index.ts';
+import type { Change } from './change.ts';
 
 /** A file with its outcome. It has a `change` if it differed. */
 export type FileReport = FileOutcome & {

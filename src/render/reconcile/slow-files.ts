@@ -1,9 +1,9 @@
-import { type Dirty, type ManagedFile, type RenderScheduler, SLOW_MS } from '../desired/index.js';
-import type { EvaluatedFile } from '../model/index.js';
-import type { Change } from './change.js';
-import { changesetOf } from './group-files.js';
-import { linkFiles } from './rules/linked-files.js';
-import type { WorkQueue } from './work-queue.js';
+import { type Dirty, type ManagedFile, type RenderScheduler, SLOW_MS } from '../desired/index.ts';
+import type { EvaluatedFile } from '../model/index.ts';
+import type { Change } from './change.ts';
+import { changesetOf } from './group-files.ts';
+import { linkFiles } from './rules/linked-files.ts';
+import type { WorkQueue } from './work-queue.ts';
 
 /** Evaluates the files that may be slow, after the others. Returns the files that have to be deferred. */
 export type EvaluateSlow = (progress: Progress) => Promise<ReadonlySet<ManagedFile>>;

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../lib/io/index.js';
-import type { Wait } from '../confdir/index.js';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import type { Wait } from '../confdir/index.ts';
 
 interface Entry<Task> {
   readonly key: object;

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
-import { ConfetdError, LAST_RUN_FILE, messageOf, type StateFileName } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../lib/text/index.js';
-import { configDirectory, load, type Resource } from '../confdir/index.js';
-import { SavedConfiguration } from '../desired/index.js';
-import { nameOf, type RenderFiles, type StateDirectory, sha256 } from '../disk/index.js';
-import type { Release, RunPlace } from '../model/index.js';
-import { formatLastRun, parseLastRun } from './last-run.js';
-import { destinationOf, movedPath, type RecordedFile, recordedFiles } from './recorded-files.js';
+import { ConfetdError, LAST_RUN_FILE, messageOf, type StateFileName } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { fieldsOf, parseJson } from '../../lib/text/index.ts';
+import { configDirectory, load, type Resource } from '../confdir/index.ts';
+import { SavedConfiguration } from '../desired/index.ts';
+import { nameOf, type RenderFiles, type StateDirectory, sha256 } from '../disk/index.ts';
+import type { Release, RunPlace } from '../model/index.ts';
+import { formatLastRun, parseLastRun } from './last-run.ts';
+import { destinationOf, movedPath, type RecordedFile, recordedFiles } from './recorded-files.ts';
 
 const RECORD = '.json';
 /** The record of a file that has stayed in an earlier release's directory. Only a return to that release reads it. */

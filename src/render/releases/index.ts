@@ -6,6 +6,6 @@
  * destination.
  */
 
-export { followRelease } from './follow.js';
-export { parseLastRun } from './last-run.js';
-export { destinationOf, movedPath, recordedFiles, type StateReader } from './recorded-files.js';
+export { followRelease } from './follow.ts';
+export { parseLastRun } from './last-run.ts';
+export { destinationOf, movedPath, recordedFiles, type StateReader } from './recorded-files.ts';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { LAST_RUN_FILE, STATE_FILE_VERSIONS } from '../../lib/index.js';
-import { parseJson } from '../../lib/text/index.js';
-import type { RunPlace } from '../model/index.js';
+import { LAST_RUN_FILE, STATE_FILE_VERSIONS } from '../../lib/index.ts';
+import { parseJson } from '../../lib/text/index.ts';
+import type { RunPlace } from '../model/index.ts';
 
 const Schema = v.object({
   version: v.literal(STATE_FILE_VERSIONS[LAST_RUN_FILE]),

@@ -1,10 +1,10 @@
 import { relative, resolve } from 'node:path';
 import * as v from 'valibot';
-import { parseJson } from '../../lib/text/index.js';
-import { instantiate, type Resource } from '../confdir/index.js';
-import { forEachOf } from '../desired/index.js';
-import { isNameOfId, type StateDirectory } from '../disk/index.js';
-import type { RunPlace } from '../model/index.js';
+import { parseJson } from '../../lib/text/index.ts';
+import { instantiate, type Resource } from '../confdir/index.ts';
+import { forEachOf } from '../desired/index.ts';
+import { isNameOfId, type StateDirectory } from '../disk/index.ts';
+import type { RunPlace } from '../model/index.ts';
 
 /** What a record says about its file. The other fields are kept as they are. */
 const Schema = v.looseObject({

@@ -2,9 +2,9 @@
  * Which files a wait concerns: those that its change has marked dirty, those of the `for_each` items that it has
  * changed, and those that read one of its keys, which each file's `FileReads` decides.
  */
-import type { Mirror } from '../../backends/index.js';
-import { type FileSet, itemKeyOf, KeyUses, type ManagedFile } from '../desired/index.js';
-import type { RecentChange } from './recent-changes.js';
+import type { Mirror } from '../../backends/index.ts';
+import { type FileSet, itemKeyOf, KeyUses, type ManagedFile } from '../desired/index.ts';
+import type { RecentChange } from './recent-changes.ts';
 
 export interface ConcernDeps {
   readonly files: FileSet;

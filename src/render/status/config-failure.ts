@@ -2,10 +2,10 @@
 // follow their keys with the last valid version, so the reason exists only in statuses and waits: no reconcile fails for
 // it, and no rollout halts.
 
-import { isWithin } from '../../lib/index.js';
-import { type Hook, templateId } from '../confdir/index.js';
-import type { ConfigError, Definition, ManagedFile } from '../desired/index.js';
-import { type Reason, type Status, stateOf } from '../model/index.js';
+import { isWithin } from '../../lib/index.ts';
+import { type Hook, templateId } from '../confdir/index.ts';
+import type { ConfigError, Definition, ManagedFile } from '../desired/index.ts';
+import { type Reason, type Status, stateOf } from '../model/index.ts';
 
 /** Further errors of one file stay among those of the host. */
 const MAX_ERRORS = 5;

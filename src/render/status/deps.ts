@@ -1,10 +1,10 @@
-import type { Mirror } from '../../backends/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { KeyFeed, Loader, ManagedFile, Sensitivity } from '../desired/index.js';
-import type { RenderOptions, Situation } from '../model/index.js';
-import type { ReloadGroup } from '../reconcile/index.js';
-import type { Reporter } from './reporter.js';
-import type { WaitedFiles } from './waits.js';
+import type { Mirror } from '../../backends/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { KeyFeed, Loader, ManagedFile, Sensitivity } from '../desired/index.ts';
+import type { RenderOptions, Situation } from '../model/index.ts';
+import type { ReloadGroup } from '../reconcile/index.ts';
+import type { Reporter } from './reporter.ts';
+import type { WaitedFiles } from './waits.ts';
 
 /** The parts of a daemon from which its status and its answers to waits are derived. */
 export interface StatusDeps {

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { maskCredentials } from '../../lib/credentials/index.js';
-import { loadPackage } from '../../lib/index.js';
+import { maskCredentials } from '../../lib/credentials/index.ts';
+import { loadPackage } from '../../lib/index.ts';
 
 export interface DiffOptions {
   /** Lines shown around a change. */

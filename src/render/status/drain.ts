@@ -1,5 +1,5 @@
-import { cleanKey } from '../../backends/index.js';
-import { formatServerAddress, type ServerAddress } from '../../lib/index.js';
+import { cleanKey } from '../../backends/index.ts';
+import { formatServerAddress, type ServerAddress } from '../../lib/index.ts';
 import type {
   BackendHealth,
   DrainObservation,
@@ -9,10 +9,10 @@ import type {
   LoadBalancer,
   ServiceSpec,
   Services,
-} from '../../services/index.js';
-import { type Configuration, inRole } from '../confdir/index.js';
-import { type FileSet, type ManagedFile, reloaderOf } from '../desired/index.js';
-import type { ReloadGroup } from '../reconcile/index.js';
+} from '../../services/index.ts';
+import { type Configuration, inRole } from '../confdir/index.ts';
+import { type FileSet, type ManagedFile, reloaderOf } from '../desired/index.ts';
+import type { ReloadGroup } from '../reconcile/index.ts';
 
 export interface DrainQuery {
   readonly addresses: readonly ServerAddress[];

@@ -1,16 +1,16 @@
-import { describeExit } from '../../lib/subprocess/index.js';
-import * as api from '../../proto/generated/render.js';
-import type { ServiceStep } from '../../services/index.js';
-import type { HistoryEntry, Trigger } from '../desired/index.js';
+import { describeExit } from '../../lib/subprocess/index.ts';
+import * as api from '../../proto/generated/render.ts';
+import type { ServiceStep } from '../../services/index.ts';
+import type { HistoryEntry, Trigger } from '../desired/index.ts';
 import {
   type CommandRecord,
   type ServiceAnswer,
   type ServiceRecord,
   stateOf,
   withProbeDoubt,
-} from '../model/index.js';
-import { skippedProgram } from '../reconcile/index.js';
-import { encodeExit, encodeReason, encodeState } from './encode.js';
+} from '../model/index.ts';
+import { skippedProgram } from '../reconcile/index.ts';
+import { encodeExit, encodeReason, encodeState } from './encode.ts';
 
 // Converts what is recorded about a file to the messages of render.proto.
 

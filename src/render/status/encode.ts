@@ -1,6 +1,6 @@
-import { describeExit, type Exit } from '../../lib/subprocess/index.js';
-import * as api from '../../proto/generated/render.js';
-import { carriedGrades } from '../../success/index.js';
+import { describeExit, type Exit } from '../../lib/subprocess/index.ts';
+import * as api from '../../proto/generated/render.ts';
+import { carriedGrades } from '../../success/index.ts';
 import {
   describeReason,
   nextSteps,
@@ -11,7 +11,7 @@ import {
   type Status,
   stateOf,
   type Warning,
-} from '../model/index.js';
+} from '../model/index.ts';
 
 /** Converts a status to its message in render.proto. */
 export function encodeStatus(

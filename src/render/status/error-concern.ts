@@ -1,10 +1,10 @@
 // Which changes an error of the configuration concerns, beyond those whose keys the files that it holds back have read.
 
-import type { Subtree } from '../../backends/index.js';
-import type { PossibleReads } from '../../proto/generated/render.js';
-import type { AwaitedChange, ConfigError, IntendedReader } from '../desired/index.js';
-import { isHookKey } from '../hooks/index.js';
-import type { RevisionReport, WaitRequest } from './waits.js';
+import type { Subtree } from '../../backends/index.ts';
+import type { PossibleReads } from '../../proto/generated/render.ts';
+import type { AwaitedChange, ConfigError, IntendedReader } from '../desired/index.ts';
+import { isHookKey } from '../hooks/index.ts';
+import type { RevisionReport, WaitRequest } from './waits.ts';
 
 export class ErrorConcern {
   readonly #change: AwaitedChange;

@@ -1,12 +1,12 @@
-import { maskCredentials } from '../../lib/credentials/index.js';
+import { maskCredentials } from '../../lib/credentials/index.ts';
 import type {
   CommandStatus,
   HookStatus,
   Problem,
   RenderStatusResponse,
   RenderWaitResponse,
-} from '../../proto/generated/render.js';
-import type { ConfigError } from '../desired/index.js';
+} from '../../proto/generated/render.ts';
+import type { ConfigError } from '../desired/index.ts';
 import {
   exhaustionOf,
   failureOf,
@@ -18,7 +18,7 @@ import {
   reasonOfBlock,
   shownKey,
   situationOf,
-} from '../hooks/index.js';
+} from '../hooks/index.ts';
 import {
   describeReason,
   explain,
@@ -26,10 +26,10 @@ import {
   type RenderEvent,
   stateOf,
   type Warning,
-} from '../model/index.js';
-import { type ConfigFailure, configFailureOfHook, toldBy, withConfigFailure } from './config-failure.js';
-import { encodeExit, encodeProblem, encodeStatus, type RawProblem } from './encode.js';
-import type { WaitOptions } from './waits.js';
+} from '../model/index.ts';
+import { type ConfigFailure, configFailureOfHook, toldBy, withConfigFailure } from './config-failure.ts';
+import { encodeExit, encodeProblem, encodeStatus, type RawProblem } from './encode.ts';
+import type { WaitOptions } from './waits.ts';
 
 /**
  * Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. That

@@ -7,24 +7,24 @@
  * the table in `success/` grade them.
  */
 
-export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.js';
+export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.ts';
 export {
   DeclaredServices,
   type DrainQuery,
   type HostDrainState,
   observeDrain,
   whyServicesMayRun,
-} from './drain.js';
-export { encodeReason } from './encode.js';
-export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
-export { listProblems } from './problem-list.js';
-export { RenderProgress } from './progress.js';
-export { awaitServers, encodeAwaited } from './readiness.js';
-export { Reporter, type ReporterDeps } from './reporter.js';
-export { servedSubtrees } from './served.js';
-export { sumUp } from './sum-up.js';
-export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';
-export { terminal } from './terminal.js';
-export { readFileTexts } from './texts.js';
-export { problemsIn, questionOf, type WaitOptions, type WaitRequest } from './waits.js';
-export { why } from './why.js';
+} from './drain.ts';
+export { encodeReason } from './encode.ts';
+export { hookEvent, withHookOutcomes, withHooks } from './hooks.ts';
+export { listProblems } from './problem-list.ts';
+export { RenderProgress } from './progress.ts';
+export { awaitServers, encodeAwaited } from './readiness.ts';
+export { Reporter, type ReporterDeps } from './reporter.ts';
+export { servedSubtrees } from './served.ts';
+export { sumUp } from './sum-up.ts';
+export { awaitsReloads, type RenderSummary, summaryText } from './summary.ts';
+export { terminal } from './terminal.ts';
+export { readFileTexts } from './texts.ts';
+export { problemsIn, questionOf, type WaitOptions, type WaitRequest } from './waits.ts';
+export { why } from './why.ts';

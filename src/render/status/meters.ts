@@ -1,5 +1,5 @@
-import { Histogram } from '../../lib/index.js';
-import type { RenderHistogram } from '../../proto/generated/render.js';
+import { Histogram } from '../../lib/index.ts';
+import type { RenderHistogram } from '../../proto/generated/render.ts';
 
 /** In seconds. Most renders take less than 1 ms, most commands more than 10 ms. */
 const RENDERS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

@@ -1,6 +1,6 @@
-import type { ConfigError, FileSet, ManagedFile } from '../desired/index.js';
-import { type StateName, stateOf } from '../model/index.js';
-import type { Reporter } from './reporter.js';
+import type { ConfigError, FileSet, ManagedFile } from '../desired/index.ts';
+import { type StateName, stateOf } from '../model/index.ts';
+import type { Reporter } from './reporter.ts';
 
 type MilestoneReporter = Pick<Reporter, 'emit' | 'onStartDelayed' | 'onStartDelayedByError'>;
 

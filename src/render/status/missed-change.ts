@@ -1,9 +1,9 @@
-import { inSubtrees, type Mirror, type Pair, textPrefix } from '../../backends/index.js';
-import type { RenderCause } from '../../proto/generated/render.js';
-import type { Dependencies } from '../../templates/index.js';
-import type { Resource } from '../confdir/index.js';
-import { coveringPaths, UNKNOWN_ORIGIN } from '../desired/index.js';
-import type { FileRecord, Undo } from '../model/index.js';
+import { inSubtrees, type Mirror, type Pair, textPrefix } from '../../backends/index.ts';
+import type { RenderCause } from '../../proto/generated/render.ts';
+import type { Dependencies } from '../../templates/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import { coveringPaths, UNKNOWN_ORIGIN } from '../desired/index.ts';
+import type { FileRecord, Undo } from '../model/index.ts';
 
 /** Scanning more keys would block the thread for too long. */
 const MAX_KEYS = 10_000;

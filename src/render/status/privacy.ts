@@ -1,4 +1,4 @@
-import { type Observed, octal } from '../disk/index.js';
+import { type Observed, octal } from '../disk/index.ts';
 
 /** The mode of a file that a change has made private; undefined for any other change. */
 export function privateModeOf({ isMadePrivate, wanted }: Observed): number | undefined {

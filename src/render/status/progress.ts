@@ -1,15 +1,15 @@
-import type { RenderWaitResponse } from '../../proto/generated/render.js';
-import { keysMeantForUnloadable } from '../../success/index.js';
-import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js';
-import type { FilesVerdict, VerdictOptions } from '../hooks/index.js';
-import { isLeftover } from '../model/index.js';
-import type { FileReport } from '../reconcile/index.js';
-import type { StatusDeps } from './deps.js';
-import { Milestones } from './milestones.js';
-import { Statuses } from './statuses.js';
-import { sumUp } from './sum-up.js';
-import { responseOf } from './wait-response.js';
-import { problemsIn, type WaitRequest, Waits } from './waits.js';
+import type { RenderWaitResponse } from '../../proto/generated/render.ts';
+import { keysMeantForUnloadable } from '../../success/index.ts';
+import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.ts';
+import type { FilesVerdict, VerdictOptions } from '../hooks/index.ts';
+import { isLeftover } from '../model/index.ts';
+import type { FileReport } from '../reconcile/index.ts';
+import type { StatusDeps } from './deps.ts';
+import { Milestones } from './milestones.ts';
+import { Statuses } from './statuses.ts';
+import { sumUp } from './sum-up.ts';
+import { responseOf } from './wait-response.ts';
+import { problemsIn, type WaitRequest, Waits } from './waits.ts';
 
 /** After this, a hook that waits for files asks again, with its newer changes. */
 const VERDICT_TIMEOUT_MS = 5_000;

@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
-import { cleanKey, type Mirror } from '../../backends/index.js';
-import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
-import { addressesInValue } from '../../lib/text/index.js';
-import type { Problem, RenderWaitResponse } from '../../proto/generated/render.js';
-import type { ReadinessRequest, Services } from '../../services/index.js';
-import type { FileSet } from '../desired/index.js';
-import type { Awaited } from '../reconcile/index.js';
-import { readersOf } from './drain.js';
-import { encodeProblem } from './encode.js';
+import { cleanKey, type Mirror } from '../../backends/index.ts';
+import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.ts';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import { addressesInValue } from '../../lib/text/index.ts';
+import type { Problem, RenderWaitResponse } from '../../proto/generated/render.ts';
+import type { ReadinessRequest, Services } from '../../services/index.ts';
+import type { FileSet } from '../desired/index.ts';
+import type { Awaited } from '../reconcile/index.ts';
+import { readersOf } from './drain.ts';
+import { encodeProblem } from './encode.ts';
 
 /** The pause between two observations is at least this long, and at least as long as the last one took. */
 const POLL_MS = 100;

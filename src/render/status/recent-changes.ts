@@ -1,5 +1,5 @@
-import { cleanKey, textPrefix } from '../../backends/index.js';
-import type { AwaitedChange, KeysChanged, Mark, Range } from '../desired/index.js';
+import { cleanKey, textPrefix } from '../../backends/index.ts';
+import type { AwaitedChange, KeysChanged, Mark, Range } from '../desired/index.ts';
 
 /** Bounds on the entries that are remembered, and on the sum of their keys and marks. */
 const MAX_ENTRIES = 2_048;

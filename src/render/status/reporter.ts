@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Mirror } from '../../backends/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { Health } from '../../services/index.js';
-import { assumedConfigOf, type Resource } from '../confdir/index.js';
+import type { Mirror } from '../../backends/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import type { Health } from '../../services/index.ts';
+import { assumedConfigOf, type Resource } from '../confdir/index.ts';
 import {
   type ConfigError,
   combineUndos,
@@ -14,7 +14,7 @@ import {
   numberOfLines,
   type Sensitivity,
   undoOf,
-} from '../desired/index.js';
+} from '../desired/index.ts';
 import {
   type Activity,
   activationWarning,
@@ -36,18 +36,18 @@ import {
   stateOf,
   type Warning,
   withProbeDoubt,
-} from '../model/index.js';
+} from '../model/index.ts';
 import type {
   Change,
   FileReport,
   GroupReport,
   ReconcileListener,
   ReportedGroup,
-} from '../reconcile/index.js';
-import { unifiedDiff } from './diff.js';
-import { Meters } from './meters.js';
-import { missedChange } from './missed-change.js';
-import { describePrivacy, privateModeOf } from './privacy.js';
+} from '../reconcile/index.ts';
+import { unifiedDiff } from './diff.ts';
+import { Meters } from './meters.ts';
+import { missedChange } from './missed-change.ts';
+import { describePrivacy, privateModeOf } from './privacy.ts';
 
 /** A delay by old workers is logged again only after this long without one. */
 const DELAY_QUIET_MS = 600_000;

@@ -1,11 +1,11 @@
 // Which keys a host's services go on using after its confetd has stopped.
 
-import { inSubtrees } from '../../backends/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { ServiceSpec, Services } from '../../services/index.js';
-import type { Resource } from '../confdir/index.js';
-import { type ManagedFile, pathsOfReadSet } from '../desired/index.js';
-import type { ReloadGroup } from '../reconcile/index.js';
+import { inSubtrees } from '../../backends/index.ts';
+import { type Clock, withTimeout } from '../../lib/io/index.ts';
+import type { ServiceSpec, Services } from '../../services/index.ts';
+import type { Resource } from '../confdir/index.ts';
+import { type ManagedFile, pathsOfReadSet } from '../desired/index.ts';
+import type { ReloadGroup } from '../reconcile/index.ts';
 
 /** A service that doesn't answer must not delay the stop. Its previous answer then counts. */
 const LOOK_TIMEOUT_MS = 1_000;

@@ -3,10 +3,10 @@
 import {
   RenderWhyResponse_DiffOutcome as DiffOutcome,
   type ResourceStatus,
-} from '../../proto/generated/render.js';
-import { isProblem, stateName } from '../../proto/index.js';
-import type { ManagedFile, RecordedChange } from '../desired/index.js';
-import { unifiedDiff } from './diff.js';
+} from '../../proto/generated/render.ts';
+import { isProblem, stateName } from '../../proto/index.ts';
+import type { ManagedFile, RecordedChange } from '../desired/index.ts';
+import { unifiedDiff } from './diff.ts';
 
 /** Beside a problem, an earlier change would pass for its cause, or for what `resume` applies. So none is returned then. */
 export function shownChange(

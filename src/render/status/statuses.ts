@@ -1,10 +1,10 @@
-import { maskCredentials } from '../../lib/credentials/index.js';
-import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
-import { type BriefStatus, type FileSelection, MAX_LISTED_PENDING } from '../../proto/index.js';
-import type { Loader, ManagedFile } from '../desired/index.js';
-import { type ConfigFailure, configFailureOfFile, heldBack, toldBy } from './config-failure.js';
-import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.js';
-import { lastAppliedRevision, needsAttention, newsOf, statusOf } from './file-status.js';
+import { maskCredentials } from '../../lib/credentials/index.ts';
+import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.ts';
+import { type BriefStatus, type FileSelection, MAX_LISTED_PENDING } from '../../proto/index.ts';
+import type { Loader, ManagedFile } from '../desired/index.ts';
+import { type ConfigFailure, configFailureOfFile, heldBack, toldBy } from './config-failure.ts';
+import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.ts';
+import { lastAppliedRevision, needsAttention, newsOf, statusOf } from './file-status.ts';
 
 /** Enough to tell the versions of one template apart. */
 const TEMPLATE_DIGEST_LENGTH = 8;

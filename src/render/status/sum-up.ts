@@ -6,11 +6,11 @@ import {
   type RenderStatusResponse,
   type RenderWaitResponse,
   Status_State,
-} from '../../proto/generated/render.js';
-import { fails, findingOf, isWarning, type Question, sortedBySeverity } from '../../success/index.js';
-import { REASONS } from '../model/index.js';
-import type { RawProblem } from './encode.js';
-import type { WaitOptions } from './waits.js';
+} from '../../proto/generated/render.ts';
+import { fails, findingOf, isWarning, type Question, sortedBySeverity } from '../../success/index.ts';
+import { REASONS } from '../model/index.ts';
+import type { RawProblem } from './encode.ts';
+import type { WaitOptions } from './waits.ts';
 
 const MAX_NOTICES = 100;
 

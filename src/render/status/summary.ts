@@ -1,7 +1,7 @@
-import { Status_State } from '../../proto/generated/render.js';
-import { type BriefStatus, countFiles, STATES, stateText } from '../../proto/index.js';
-import type { ManagedFile } from '../desired/index.js';
-import { wasTried } from './milestones.js';
+import { Status_State } from '../../proto/generated/render.ts';
+import { type BriefStatus, countFiles, STATES, stateText } from '../../proto/index.ts';
+import type { ManagedFile } from '../desired/index.ts';
+import { wasTried } from './milestones.ts';
 
 /** A reload that takes this long may be waiting for confetd itself. Most are verified sooner. */
 const SLOW_RELOAD_MS = 2_000;

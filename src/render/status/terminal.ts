@@ -1,8 +1,8 @@
 import { relative } from 'node:path';
 import pc from 'picocolors';
-import { colored, printableData, truncatedList } from '../../lib/text/index.js';
-import type { RenderEvent, ServiceSummary } from '../model/index.js';
-import { describePrivacy } from './privacy.js';
+import { colored, printableData, truncatedList } from '../../lib/text/index.ts';
+import type { RenderEvent, ServiceSummary } from '../model/index.ts';
+import { describePrivacy } from './privacy.ts';
 
 export interface TerminalOptions {
   readonly write: (text: string) => void;

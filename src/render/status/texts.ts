@@ -1,11 +1,11 @@
-import { hasPrivateKey } from '../../lib/text/index.js';
+import { hasPrivateKey } from '../../lib/text/index.ts';
 import {
   FileText,
   FileText_Omission as Omission,
   type RenderWhyResponse,
-} from '../../proto/generated/render.js';
-import { isForeign, type ManagedFile } from '../desired/index.js';
-import { OTHERS_READ, type RenderFiles } from '../disk/index.js';
+} from '../../proto/generated/render.ts';
+import { isForeign, type ManagedFile } from '../desired/index.ts';
+import { OTHERS_READ, type RenderFiles } from '../disk/index.ts';
 
 /** Bounds for the size of a response: of the file, and of all its templates together. */
 const MAX_BYTES = 256 * 1024;

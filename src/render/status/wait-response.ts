@@ -2,9 +2,9 @@
 // `includesEarlier` of all files. The `notices` are the warnings of the same files, and what is wrong with others.
 // `sum-up.ts` grades them.
 
-import { groupsOf } from '../../lib/index.js';
-import type { Problem, RenderWaitResponse } from '../../proto/generated/render.js';
-import { fails, isWarning, type Question } from '../../success/index.js';
+import { groupsOf } from '../../lib/index.ts';
+import type { Problem, RenderWaitResponse } from '../../proto/generated/render.ts';
+import { fails, isWarning, type Question } from '../../success/index.ts';
 import {
   type ConfigError,
   isKeyWarning,
@@ -15,15 +15,15 @@ import {
   skippedOfChange,
   soughtPaths,
   warningOfChange,
-} from '../desired/index.js';
-import { isLeftover, REASONS, stateOf, type Warning } from '../model/index.js';
-import { type ConfigFailure, configFailureOfHook, heldBack, isLoadError, toldBy } from './config-failure.js';
-import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.js';
-import { encodeProblem, type RawProblem } from './encode.js';
-import { ErrorConcern } from './error-concern.js';
-import { lastAppliedRevision } from './file-status.js';
-import { columnOf, listNotices } from './sum-up.js';
-import { isExempt, problemsIn, type RevisionReport, type WaitRequest } from './waits.js';
+} from '../desired/index.ts';
+import { isLeftover, REASONS, stateOf, type Warning } from '../model/index.ts';
+import { type ConfigFailure, configFailureOfHook, heldBack, isLoadError, toldBy } from './config-failure.ts';
+import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.ts';
+import { encodeProblem, type RawProblem } from './encode.ts';
+import { ErrorConcern } from './error-concern.ts';
+import { lastAppliedRevision } from './file-status.ts';
+import { columnOf, listNotices } from './sum-up.ts';
+import { isExempt, problemsIn, type RevisionReport, type WaitRequest } from './waits.ts';
 
 interface Selection
   extends Partial<

@@ -1,12 +1,12 @@
-import type { Mirror } from '../../backends/index.js';
-import { ConfetdError } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import type { RenderWaitResponse } from '../../proto/generated/render.js';
-import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js';
-import { type Assessment, PRESENT, type Question, type Reason, stateOf } from '../model/index.js';
-import { changesetOf, type Schedule } from '../reconcile/index.js';
-import { Concern, type ConcernDeps } from './concern.js';
-import { type RecentChange, RecentChanges } from './recent-changes.js';
+import type { Mirror } from '../../backends/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import type { RenderWaitResponse } from '../../proto/generated/render.ts';
+import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.ts';
+import { type Assessment, PRESENT, type Question, type Reason, stateOf } from '../model/index.ts';
+import { changesetOf, type Schedule } from '../reconcile/index.ts';
+import { Concern, type ConcernDeps } from './concern.ts';
+import { type RecentChange, RecentChanges } from './recent-changes.ts';
 
 const MAX_WAITING = 1_024;
 

@@ -1,4 +1,4 @@
-import type { Mirror } from '../../backends/index.js';
+import type { Mirror } from '../../backends/index.ts';
 import {
   RenderWhyResponse_DiffOutcome as DiffOutcome,
   type DirectoryDependencies,
@@ -8,11 +8,11 @@ import {
   type OtherDependencies,
   type RenderWhyResponse,
   type ResourceStatus,
-} from '../../proto/generated/render.js';
-import { type Lookup, type RenderContext, serviceName } from '../../templates/index.js';
-import { type DesiredDeps, environmentOf, type ManagedFile, MirrorView } from '../desired/index.js';
-import { encodeCommand, encodeHistoryEntry } from './encode-records.js';
-import { diffOf, shownChange } from './shown-change.js';
+} from '../../proto/generated/render.ts';
+import { type Lookup, type RenderContext, serviceName } from '../../templates/index.ts';
+import { type DesiredDeps, environmentOf, type ManagedFile, MirrorView } from '../desired/index.ts';
+import { encodeCommand, encodeHistoryEntry } from './encode-records.ts';
+import { diffOf, shownChange } from './shown-change.ts';
 
 /** Maximum number of entries per list, whatever the request says. */
 const MAX_LISTED = 10_000;

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { Mutex, messageOf } from '../../lib/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { Account, ConnectionOwner } from '../../lib/linux/index.js';
-import { clientAddress, UNIX_CLIENT } from '../connection/unix-socket.js';
+import { Mutex, messageOf } from '../../lib/index.ts';
+import { type Clock, withTimeout } from '../../lib/io/index.ts';
+import type { Account, ConnectionOwner } from '../../lib/linux/index.ts';
+import { clientAddress, UNIX_CLIENT } from '../connection/unix-socket.ts';
 
 export interface AdminGroupDeps {
   readonly clock: Clock;

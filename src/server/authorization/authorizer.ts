@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError } from '../../lib/index.ts';
 import {
   type AccessPolicy,
   ANONYMOUS,
@@ -6,8 +6,8 @@ import {
   type Credentials,
   type Principal,
   requirePermission,
-} from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
+} from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
 
 type Member = Pick<MemberService, 'authRules' | 'authenticator' | 'linearizable'>;
 

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
-import { Mutex } from '../../lib/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
-import { type ConnectionOwner, importSocketOwner } from '../../lib/linux/index.js';
+import { Mutex } from '../../lib/index.ts';
+import { type Clock, withTimeout } from '../../lib/io/index.ts';
+import { type ConnectionOwner, importSocketOwner } from '../../lib/linux/index.ts';
 
 /** Added by confetd's proxy, by etcd's JSON gateway and by the usual reverse proxies. */
 export const FORWARDING_HEADERS = ['via', 'grpcgateway-accept', 'forwarded', 'x-forwarded-for'];

@@ -1,6 +1,6 @@
-import { etcdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.js';
-import type { AuthRules, Caller, KeyAccess, Principal } from '../../store/auth/index.js';
-import { UNIX_CLIENT } from '../connection/unix-socket.js';
+import { etcdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.ts';
+import type { AuthRules, Caller, KeyAccess, Principal } from '../../store/auth/index.ts';
+import { UNIX_CLIENT } from '../connection/unix-socket.ts';
 
 /** What a caller may do who has been identified. */
 export interface RenderRules {

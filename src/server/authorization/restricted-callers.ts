@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../lib/index.js';
-import type { Caller } from '../../store/auth/index.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Caller } from '../../store/auth/index.ts';
 
 // A restricted caller is a local Unix account outside --admin-group. It is served only while authentication is enabled.
 

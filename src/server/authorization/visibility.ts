@@ -1,7 +1,7 @@
-import { RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { Caller, Principal } from '../../store/auth/index.js';
-import { isPageToken } from './page-token.js';
-import { isRootOrOwnAccount, type RenderRules } from './render-rules.js';
+import { RESERVED_DIRECTORY } from '../../lib/index.ts';
+import type { Caller, Principal } from '../../store/auth/index.ts';
+import { isPageToken } from './page-token.ts';
+import { isRootOrOwnAccount, type RenderRules } from './render-rules.ts';
 
 /** Who asks about the renderer's files, for the duration of one request. */
 export interface Viewer {

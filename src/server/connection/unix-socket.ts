@@ -1,9 +1,9 @@
 import { lstat, unlink } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { dirname, resolve } from 'node:path';
-import { untrustedDirectoryWarning } from '../../lib/fs/index.js';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { connectionError, MAX_SOCKET_PATH_BYTES } from '../../lib/local-socket/index.js';
+import { untrustedDirectoryWarning } from '../../lib/fs/index.ts';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { connectionError, MAX_SOCKET_PATH_BYTES } from '../../lib/local-socket/index.ts';
 
 /**
  * Checks that a socket can be created at `path`, and removes one that a killed process has left there.

@@ -1,8 +1,8 @@
-import { Histogram } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Registry } from '../metrics-registry/registry.js';
-import type { Definition } from './call.js';
-import { codeName } from './status.js';
+import { Histogram } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
+import type { Definition } from './call.ts';
+import { codeName } from './status.ts';
 
 /** Upper bounds in seconds, as in etcd. */
 const BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

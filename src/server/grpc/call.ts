@@ -1,10 +1,10 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
-import type { Thenable } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { Caller } from '../../store/auth/index.js';
-import type { ApiLimits } from '../methods/limits.js';
-import type { ResponseHeaders } from '../methods/response-headers.js';
-import type { GrpcStatus } from './status.js';
+import type { Thenable } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import type { Caller } from '../../store/auth/index.ts';
+import type { ApiLimits } from '../methods/limits.ts';
+import type { ResponseHeaders } from '../methods/response-headers.ts';
+import type { GrpcStatus } from './status.ts';
 
 /** A streaming call as its handler sees it, whatever protocol the client uses. */
 export interface StreamCall<Response> {

@@ -1,17 +1,17 @@
 import { Socket } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
-import { MESSAGE_HEADER, USER_HEADER } from '../../lib/index.js';
-import type { Caller, Credentials } from '../../store/auth/index.js';
+import { MESSAGE_HEADER, USER_HEADER } from '../../lib/index.ts';
+import type { Caller, Credentials } from '../../store/auth/index.ts';
 import {
   accountNameOf,
   accountOf,
   FORWARDING_HEADERS,
   localRootConnections,
-} from '../authorization/connection-accounts.js';
-import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
-import { clientAddress } from '../connection/unix-socket.js';
-import { peerCommonName } from '../http/caller.js';
-import type { Http2Stream } from '../http2/stream.js';
+} from '../authorization/connection-accounts.ts';
+import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.ts';
+import { clientAddress } from '../connection/unix-socket.ts';
+import { peerCommonName } from '../http/caller.ts';
+import type { Http2Stream } from '../http2/stream.ts';
 
 /** The client of a gRPC call. */
 export class GrpcCaller implements Caller {

@@ -1,21 +1,21 @@
 import { unzip } from 'node:zlib';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import type { Clock, Log, Timer } from '../../lib/io/index.js';
-import { framedParts, MessageReader, tooLarge } from '../../proto/index.js';
-import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
-import type { RequestQueue } from '../listener/request-queue.js';
-import { deserializeRequest } from '../methods/nesting.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock, Log, Timer } from '../../lib/io/index.ts';
+import { framedParts, MessageReader, tooLarge } from '../../proto/index.ts';
+import type { Http2Stream, StreamReceiver } from '../http2/stream.ts';
+import type { RequestQueue } from '../listener/request-queue.ts';
+import { deserializeRequest } from '../methods/nesting.ts';
 import {
   type Definition,
   EncodedMessage,
   type OpenStream,
   type StreamCall,
   type StreamHandler,
-} from './call.js';
-import type { MethodCounts } from './call-counts.js';
-import { GrpcCaller } from './caller.js';
-import { endWithError, endWithOk, sendHeaders } from './response.js';
-import { type GrpcStatus, Status, toGrpcStatus } from './status.js';
+} from './call.ts';
+import type { MethodCounts } from './call-counts.ts';
+import { GrpcCaller } from './caller.ts';
+import { endWithError, endWithOk, sendHeaders } from './response.ts';
+import { type GrpcStatus, Status, toGrpcStatus } from './status.ts';
 
 /** The dependencies and limits that all calls of a server share. */
 export interface CallDeps {

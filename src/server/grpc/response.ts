@@ -1,7 +1,7 @@
 import type { OutgoingHttpHeaders } from 'node:http2';
-import { percentEncoded } from '../../proto/index.js';
-import type { Http2Stream } from '../http2/stream.js';
-import { type GrpcStatus, Status } from './status.js';
+import { percentEncoded } from '../../proto/index.ts';
+import type { Http2Stream } from '../http2/stream.ts';
+import { type GrpcStatus, Status } from './status.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' };
 const SUCCESS = { 'grpc-status': Status.OK };

@@ -1,8 +1,8 @@
-import { ConfetdError } from '../../lib/index.js';
-import { unlessAborted, withTimeout } from '../../lib/io/index.js';
-import type { ServerStreamHandler, StreamMethod } from '../methods/method.js';
-import type { OpenStream, StreamContext } from './call.js';
-import { toGrpcStatus } from './status.js';
+import { ConfetdError } from '../../lib/index.ts';
+import { unlessAborted, withTimeout } from '../../lib/io/index.ts';
+import type { ServerStreamHandler, StreamMethod } from '../methods/method.ts';
+import type { OpenStream, StreamContext } from './call.ts';
+import { toGrpcStatus } from './status.ts';
 
 /**
  * Creates the handler of a server-streaming method. The next message is produced only when the previous one has been

@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../lib/index.js';
-import type { Http2Stream, ServeStream } from '../http2/stream.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Http2Stream, ServeStream } from '../http2/stream.ts';
 import {
   type Definition,
   type GrpcService,
@@ -7,12 +7,12 @@ import {
   type OpenStream,
   type ResponseEncoder,
   type UnaryHandler,
-} from './call.js';
-import type { CallCounts } from './call-counts.js';
-import { type CallDeps, IncomingCall, type ServedMethod } from './incoming-call.js';
-import { endWithError, rejectNonGrpc } from './response.js';
-import { toGrpcStatus } from './status.js';
-import { unary } from './unary.js';
+} from './call.ts';
+import type { CallCounts } from './call-counts.ts';
+import { type CallDeps, IncomingCall, type ServedMethod } from './incoming-call.ts';
+import { endWithError, rejectNonGrpc } from './response.ts';
+import { toGrpcStatus } from './status.ts';
+import { unary } from './unary.ts';
 
 /** `grpc-timeout`: at most eight digits, and a unit. */
 const TIMEOUT = /^(\d{1,8})([HMSmun])$/;

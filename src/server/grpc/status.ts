@@ -1,5 +1,5 @@
-import { ConfetdError, GRPC_STATUS, messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
+import { ConfetdError, GRPC_STATUS, messageOf } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
 /** The status codes of gRPC. */
 export const Status = {
   OK: 0,

@@ -1,6 +1,6 @@
-import type { Log } from '../../lib/io/index.js';
-import type { OpenStream, StreamCall, StreamHandler, UnaryHandler } from './call.js';
-import { Status, toGrpcStatus } from './status.js';
+import type { Log } from '../../lib/io/index.ts';
+import type { OpenStream, StreamCall, StreamHandler, UnaryHandler } from './call.ts';
+import { Status, toGrpcStatus } from './status.ts';
 
 /** Adapts a unary method to the interface of streaming calls. */
 export function unary(method: UnaryHandler<unknown, unknown>, log: Log): OpenStream<unknown, unknown> {

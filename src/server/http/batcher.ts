@@ -1,4 +1,4 @@
-import type { Clock } from '../../lib/io/index.js';
+import type { Clock } from '../../lib/io/index.ts';
 
 /** How long responses are written in one iteration of the event loop. */
 const BATCH_MS = 2;

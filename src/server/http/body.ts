@@ -1,7 +1,7 @@
-import { ConfetdError, GRPC_STATUS } from '../../lib/index.js';
-import type { RequestBudget } from '../connection/request-budget.js';
-import type { IncomingRequest, OutgoingResponse } from './messages.js';
-import { addPresetHeaders, json, send } from './response.js';
+import { ConfetdError, GRPC_STATUS } from '../../lib/index.ts';
+import type { RequestBudget } from '../connection/request-budget.ts';
+import type { IncomingRequest, OutgoingResponse } from './messages.ts';
+import { addPresetHeaders, json, send } from './response.ts';
 
 /**
  * The memory overhead of a chunk. It is charged to the server's memory budget for requests, because the client decides

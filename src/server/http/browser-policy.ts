@@ -2,11 +2,11 @@ import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { TLSSocket } from 'node:tls';
-import { GRPC_STATUS } from '../../lib/index.js';
-import { hasBody } from './body.js';
-import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.js';
-import { isMonitoring } from './public-paths.js';
-import { addPresetHeaders, json, type Reply, send, text } from './response.js';
+import { GRPC_STATUS } from '../../lib/index.ts';
+import { hasBody } from './body.ts';
+import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.ts';
+import { isMonitoring } from './public-paths.ts';
+import { addPresetHeaders, json, type Reply, send, text } from './response.ts';
 
 /** Limits the requests that a browser may send on behalf of the web sites that its user visits. */
 export interface BrowserPolicy {

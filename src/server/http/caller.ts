@@ -1,13 +1,13 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { unescape as percentDecoded } from 'node:querystring';
 import { TLSSocket } from 'node:tls';
-import { MESSAGE_HEADER, USER_HEADER } from '../../lib/index.js';
-import type { Caller, Credentials } from '../../store/auth/index.js';
-import { accountNameOf, accountOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.js';
-import { presentedPageToken } from '../authorization/page-token.js';
-import { REQUIRE_AUTHENTICATION, requestRestriction } from '../authorization/restricted-callers.js';
-import { clientAddress } from '../connection/unix-socket.js';
-import type { HttpRequest } from './router.js';
+import { MESSAGE_HEADER, USER_HEADER } from '../../lib/index.ts';
+import type { Caller, Credentials } from '../../store/auth/index.ts';
+import { accountNameOf, accountOf, FORWARDING_HEADERS } from '../authorization/connection-accounts.ts';
+import { presentedPageToken } from '../authorization/page-token.ts';
+import { REQUIRE_AUTHENTICATION, requestRestriction } from '../authorization/restricted-callers.ts';
+import { clientAddress } from '../connection/unix-socket.ts';
+import type { HttpRequest } from './router.ts';
 
 /** The client of an HTTP request. */
 export class HttpCaller implements Caller {

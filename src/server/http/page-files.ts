@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { listPackageFiles, readPackageFile } from '../../lib/index.js';
-import type { PageFile, PageFiles } from './web-page.js';
+import { listPackageFiles, readPackageFile } from '../../lib/index.ts';
+import type { PageFile, PageFiles } from './web-page.ts';
 
 const DIRECTORY = 'dist/ui';
 

@@ -1,12 +1,12 @@
-import { SHARED_KEYS_HEADER } from '../../lib/index.js';
-import type { Member } from '../../proto/generated/etcd_rpc.js';
-import type { CheckResult } from '../methods/health.js';
-import type { PathMethods, PathResults } from '../methods/http-paths.js';
-import type { Method } from '../methods/method.js';
-import { RAFT_STATES } from './raft-states.js';
-import { formatRenderReadiness } from './render-readiness.js';
-import { json, type Reply, text } from './response.js';
-import type { Route } from './router.js';
+import { SHARED_KEYS_HEADER } from '../../lib/index.ts';
+import type { Member } from '../../proto/generated/etcd_rpc.ts';
+import type { CheckResult } from '../methods/health.ts';
+import type { PathMethods, PathResults } from '../methods/http-paths.ts';
+import type { Method } from '../methods/method.ts';
+import { RAFT_STATES } from './raft-states.ts';
+import { formatRenderReadiness } from './render-readiness.ts';
+import { json, type Reply, text } from './response.ts';
+import type { Route } from './router.ts';
 
 /** For each path, the function that formats the result of its method. */
 export type PathFormatters<Results> = {

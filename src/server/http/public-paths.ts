@@ -1,5 +1,5 @@
-import { hasBody } from './body.js';
-import type { IncomingRequest } from './messages.js';
+import { hasBody } from './body.ts';
+import type { IncomingRequest } from './messages.ts';
 
 // These patterns match the raw request target, so that no decoding or normalization, here or behind a proxy, can make a
 // matching request reach another path.

@@ -1,8 +1,8 @@
-import { printable } from '../../lib/text/index.js';
-import type { ResourceStatus } from '../../proto/generated/render.js';
-import { type BriefStatus, stateName } from '../../proto/index.js';
-import { fails } from '../../success/index.js';
-import { type Reply, text } from './response.js';
+import { printable } from '../../lib/text/index.ts';
+import type { ResourceStatus } from '../../proto/generated/render.ts';
+import { type BriefStatus, stateName } from '../../proto/index.ts';
+import { fails } from '../../success/index.ts';
+import { type Reply, text } from './response.ts';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
 const MAX_LINES = 1_000;

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { type ByteString, toBytes } from '../../lib/index.js';
+import { type ByteString, toBytes } from '../../lib/index.ts';
 
 /** The path and query of a request. */
 export interface RequestTarget {

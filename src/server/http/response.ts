@@ -1,6 +1,6 @@
-import type { Clock } from '../../lib/io/index.js';
-import { type GoJson, goJson } from '../../lib/text/index.js';
-import type { OutgoingResponse } from './messages.js';
+import type { Clock } from '../../lib/io/index.ts';
+import { type GoJson, goJson } from '../../lib/text/index.ts';
+import type { OutgoingResponse } from './messages.ts';
 
 /** A complete response, which {@link send} writes. */
 export interface Reply {

@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { type ByteString, ConfetdError } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import type { RequestBudget } from '../connection/request-budget.js';
-import { RequestBody } from './body.js';
-import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.js';
-import { cleanPath, escapePath, parseTarget } from './request-target.js';
-import { json, NOT_FOUND, type Reply, send, text } from './response.js';
+import { type ByteString, ConfetdError } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
+import type { RequestBudget } from '../connection/request-budget.ts';
+import { RequestBody } from './body.ts';
+import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.ts';
+import { cleanPath, escapePath, parseTarget } from './request-target.ts';
+import { json, NOT_FOUND, type Reply, send, text } from './response.ts';
 
 export type Verb = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 

@@ -1,8 +1,8 @@
-import { codeOf, messageOf } from '../../lib/index.js';
-import type { Method } from '../methods/method.js';
-import { GatewayCaller } from './caller.js';
-import { json } from './response.js';
-import type { Route } from './router.js';
+import { codeOf, messageOf } from '../../lib/index.ts';
+import type { Method } from '../methods/method.ts';
+import { GatewayCaller } from './caller.ts';
+import { json } from './response.ts';
+import type { Route } from './router.ts';
 
 /** etcd's API has no such method, so the web page has a path for it. A store proxy forwards that path to a member. */
 export const SIGN_OUT_PATH = '/ui/sign-out';

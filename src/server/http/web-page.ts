@@ -1,7 +1,7 @@
-import { isPageToken } from '../authorization/page-token.js';
-import { HttpCaller } from './caller.js';
-import { json, NOT_FOUND, type Reply, text } from './response.js';
-import type { HttpRequest, Route } from './router.js';
+import { isPageToken } from '../authorization/page-token.ts';
+import { HttpCaller } from './caller.ts';
+import { json, NOT_FOUND, type Reply, text } from './response.ts';
+import type { HttpRequest, Route } from './router.ts';
 
 export interface PageFile {
   readonly content: Buffer;

@@ -5,12 +5,12 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import { type Clock, KeepAlive, type Log, type Timer } from '../../lib/io/index.js';
-import type { RequestBudget } from '../connection/request-budget.js';
-import { Backlog } from './backlog.js';
-import { type Http2Limits, type MemoryBudget, type Rate, TokenBucket } from './limits.js';
-import { RequestHeaders } from './request-headers.js';
-import { Http2Stream, type ServeStream, type StreamOwner } from './stream.js';
+import { type Clock, KeepAlive, type Log, type Timer } from '../../lib/io/index.ts';
+import type { RequestBudget } from '../connection/request-budget.ts';
+import { Backlog } from './backlog.ts';
+import { type Http2Limits, type MemoryBudget, type Rate, TokenBucket } from './limits.ts';
+import { RequestHeaders } from './request-headers.ts';
+import { Http2Stream, type ServeStream, type StreamOwner } from './stream.ts';
 
 const CONNECTION_WINDOW = 4 * 1024 * 1024;
 /** The limit for a request's decoded headers, in which each field counts 32 bytes more (RFC 9113, section 6.5.2). */

@@ -2,10 +2,10 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { constants } from 'node:http2';
 import type { Socket } from 'node:net';
 import { Readable, Writable } from 'node:stream';
-import { CHUNK_OVERHEAD_BYTES } from '../http/body.js';
-import type { IncomingRequest, OutgoingResponse } from '../http/messages.js';
-import { toHeaderObject } from './request-headers.js';
-import type { Http2Stream } from './stream.js';
+import { CHUNK_OVERHEAD_BYTES } from '../http/body.ts';
+import type { IncomingRequest, OutgoingResponse } from '../http/messages.ts';
+import { toHeaderObject } from './request-headers.ts';
+import type { Http2Stream } from './stream.ts';
 
 /** Headers that belong to HTTP/1.1's connections (RFC 9113, section 8.2.2). */
 const CONNECTION_SPECIFIC = new Set([

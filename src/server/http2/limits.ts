@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os';
-import type { Clock } from '../../lib/io/index.js';
+import type { Clock } from '../../lib/io/index.ts';
 
 /** The limits of an HTTP/2 server. */
 export interface Http2Limits {

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { type ConnectionDeps, Http2Connection } from './connection.js';
-import { MemoryBudget } from './limits.js';
-import type { Http2Stream } from './stream.js';
+import { type ConnectionDeps, Http2Connection } from './connection.ts';
+import { MemoryBudget } from './limits.ts';
+import type { Http2Stream } from './stream.ts';
 
 /** Is offered each request first, and returns whether it serves it. */
 export type InterceptStream = (stream: Http2Stream) => boolean;

@@ -1,9 +1,9 @@
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import type { RequestBudget } from '../connection/request-budget.js';
-import { CHUNK_OVERHEAD_BYTES } from '../http/body.js';
-import type { Backlog, WaitingStream } from './backlog.js';
-import type { RequestHeaders } from './request-headers.js';
+import type { RequestBudget } from '../connection/request-budget.ts';
+import { CHUNK_OVERHEAD_BYTES } from '../http/body.ts';
+import type { Backlog, WaitingStream } from './backlog.ts';
+import type { RequestHeaders } from './request-headers.ts';
 
 const NO_BYTES = Buffer.alloc(0);
 /** The parts of a write are joined if they have less than this in all: a copy costs less than a write for each. */

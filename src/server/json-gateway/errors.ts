@@ -1,8 +1,8 @@
 import { STATUS_CODES } from 'node:http';
-import { goJson } from '../../lib/text/index.js';
-import { type GrpcStatus, Status } from '../grpc/status.js';
-import { json, type Reply, text } from '../http/response.js';
-import type { ApiVersions } from '../methods/versions.js';
+import { goJson } from '../../lib/text/index.ts';
+import { type GrpcStatus, Status } from '../grpc/status.ts';
+import { json, type Reply, text } from '../http/response.ts';
+import type { ApiVersions } from '../methods/versions.ts';
 
 /** The HTTP status of each gRPC status. */
 const HTTP_STATUS: Readonly<Record<Status, number>> = {

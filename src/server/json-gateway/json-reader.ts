@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../lib/index.js';
-import { findJsonSyntaxError } from '../../lib/text/index.js';
+import { ConfetdError } from '../../lib/index.ts';
+import { findJsonSyntaxError } from '../../lib/text/index.ts';
 
 /** A parsed JSON value. Numbers keep their text, because IDs have more digits than a JavaScript number. */
 export type Json = null | boolean | string | JsonNumber | readonly Json[] | ReadonlyMap<string, Json>;

@@ -1,11 +1,11 @@
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { Caller } from '../../store/auth/index.js';
-import type { OpenStream, StreamCall, StreamHandler } from '../grpc/call.js';
-import { type GrpcStatus, Status, toGrpcStatus } from '../grpc/status.js';
-import type { Batcher } from '../http/batcher.js';
-import type { OutgoingResponse } from '../http/messages.js';
-import { drained, writeHead } from '../http/response.js';
-import type { GatewayErrors } from './errors.js';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import type { Caller } from '../../store/auth/index.ts';
+import type { OpenStream, StreamCall, StreamHandler } from '../grpc/call.ts';
+import { type GrpcStatus, Status, toGrpcStatus } from '../grpc/status.ts';
+import type { Batcher } from '../http/batcher.ts';
+import type { OutgoingResponse } from '../http/messages.ts';
+import { drained, writeHead } from '../http/response.ts';
+import type { GatewayErrors } from './errors.ts';
 
 export interface JsonStreamOptions {
   readonly caller: Caller;

@@ -1,7 +1,7 @@
-import { findJsonSyntaxError, goQuote, jsonKind } from '../../lib/text/index.js';
-import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.js';
-import { type BinaryWriter, takeWriter, WireType } from '../../proto/index.js';
-import { invalidJson, type Json, JsonNumber } from './json-reader.js';
+import { findJsonSyntaxError, goQuote, jsonKind } from '../../lib/text/index.ts';
+import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.ts';
+import { type BinaryWriter, takeWriter, WireType } from '../../proto/index.ts';
+import { invalidJson, type Json, JsonNumber } from './json-reader.ts';
 
 /** Types whose values are numbers in JSON, or strings with a number, with the range of the integers. */
 const INTEGERS = {

@@ -1,5 +1,5 @@
-import type { ServiceName } from '../grpc/services/handlers.js';
-import type { MethodTable } from '../methods/table.js';
+import type { ServiceName } from '../grpc/services/handlers.ts';
+import type { MethodTable } from '../methods/table.ts';
 
 /** The paths of each method below the prefix. Health checks and streamed ranges exist only in gRPC. */
 type Paths = {

@@ -1,6 +1,6 @@
-import { goJsonString } from '../../lib/text/index.js';
-import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.js';
-import { BinaryReader, WireType } from '../../proto/index.js';
+import { goJsonString } from '../../lib/text/index.ts';
+import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.ts';
+import { BinaryReader, WireType } from '../../proto/index.ts';
 
 /** The length in characters of the chunks in which a long text is generated. */
 const CHUNK_LENGTH = 32 * 1024;

@@ -1,5 +1,5 @@
-import { METHODS } from '../../proto/generated/descriptors.js';
-import { tooLarge } from '../../proto/index.js';
+import { METHODS } from '../../proto/generated/descriptors.ts';
+import { tooLarge } from '../../proto/index.ts';
 import {
   type Definition,
   type GrpcService,
@@ -7,23 +7,23 @@ import {
   type OpenStream,
   type StreamContext,
   type UnaryHandler,
-} from '../grpc/call.js';
-import type { CallCounts, MethodCounts } from '../grpc/call-counts.js';
-import type { GrpcServices } from '../grpc/services/handlers.js';
-import { Status, toGrpcStatus } from '../grpc/status.js';
-import { Batcher } from '../http/batcher.js';
-import { GatewayCaller } from '../http/caller.js';
-import { type Reply, sendChunked } from '../http/response.js';
-import type { HttpRequest, Route, Verb } from '../http/router.js';
-import { maxReceiveBytes } from '../methods/limits.js';
-import { deserializeRequest } from '../methods/nesting.js';
-import type { ApiVersions } from '../methods/versions.js';
-import { GatewayErrors } from './errors.js';
-import { type Json, JsonReader } from './json-reader.js';
-import { JsonStream } from './json-stream.js';
-import { jsonToProtobuf } from './json-to-protobuf.js';
-import { PATHS, PREFIXES } from './paths.js';
-import { protobufToJson } from './protobuf-to-json.js';
+} from '../grpc/call.ts';
+import type { CallCounts, MethodCounts } from '../grpc/call-counts.ts';
+import type { GrpcServices } from '../grpc/services/handlers.ts';
+import { Status, toGrpcStatus } from '../grpc/status.ts';
+import { Batcher } from '../http/batcher.ts';
+import { GatewayCaller } from '../http/caller.ts';
+import { type Reply, sendChunked } from '../http/response.ts';
+import type { HttpRequest, Route, Verb } from '../http/router.ts';
+import { maxReceiveBytes } from '../methods/limits.ts';
+import { deserializeRequest } from '../methods/nesting.ts';
+import type { ApiVersions } from '../methods/versions.ts';
+import { GatewayErrors } from './errors.ts';
+import { type Json, JsonReader } from './json-reader.ts';
+import { JsonStream } from './json-stream.ts';
+import { jsonToProtobuf } from './json-to-protobuf.ts';
+import { PATHS, PREFIXES } from './paths.ts';
+import { protobufToJson } from './protobuf-to-json.ts';
 
 /** All verbs reach the routes, because etcd's gateway has its own responses to those that it doesn't serve. */
 const VERBS: readonly Verb[] = ['GET', 'PUT', 'POST', 'DELETE'];

@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { alternativeNames } from '../../lib/net/index.js';
-import { revokedSerial } from './revocation.js';
-import type { AllowedNames, ListenerTls } from './tls-files.js';
+import { alternativeNames } from '../../lib/net/index.ts';
+import { revokedSerial } from './revocation.ts';
+import type { AllowedNames, ListenerTls } from './tls-files.ts';
 
 /**
  * Checks a certificate that the trusted CA has signed against the revocation list and the allowed names. Returns why it

@@ -1,5 +1,5 @@
-import { formatServerAddress, isLoopback, isTlsUrl } from '../../lib/index.js';
-import type { BoundAddress } from './listen-url.js';
+import { formatServerAddress, isLoopback, isTlsUrl } from '../../lib/index.ts';
+import type { BoundAddress } from './listen-url.ts';
 
 /** For each service, what anyone who can connect without authentication is able to do. */
 const RISKS = {

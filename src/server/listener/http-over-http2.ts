@@ -1,12 +1,12 @@
 import { METHODS } from 'node:http';
 import { constants } from 'node:http2';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import type { HttpHandler } from '../http/messages.js';
-import { send, text } from '../http/response.js';
-import { Http2Request, Http2Response } from '../http2/http-messages.js';
-import type { RequestHeaders } from '../http2/request-headers.js';
-import type { InterceptStream } from '../http2/server.js';
-import type { Http2Stream } from '../http2/stream.js';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import type { HttpHandler } from '../http/messages.ts';
+import { send, text } from '../http/response.ts';
+import { Http2Request, Http2Response } from '../http2/http-messages.ts';
+import type { RequestHeaders } from '../http2/request-headers.ts';
+import type { InterceptStream } from '../http2/server.ts';
+import type { Http2Stream } from '../http2/stream.ts';
 
 interface HttpLimits {
   /** Time for the complete request. */

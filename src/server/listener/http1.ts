@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Clock } from '../../lib/io/index.js';
+import type { Clock } from '../../lib/io/index.ts';
 
 /** A connection with more queued requests than this is closed. */
 const MAX_PIPELINED = 10_000;

@@ -1,4 +1,4 @@
-import { ConfetdError, parseUnixUrl, withoutBrackets } from '../../lib/index.js';
+import { ConfetdError, parseUnixUrl, withoutBrackets } from '../../lib/index.ts';
 
 export interface BoundAddress {
   /** As Node's `listen` expects it: no brackets around IPv6. */

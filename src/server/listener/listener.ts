@@ -3,24 +3,24 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket, type Server as TlsServer } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { assert, ConfetdError, codeOf, formatServerAddress, messageOf, systemCode } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { markAsUnix, prepareSocketFile } from '../connection/unix-socket.js';
-import type { HttpHandler } from '../http/messages.js';
-import type { InterceptStream } from '../http2/server.js';
-import { httpOverHttp2 } from './http-over-http2.js';
-import { lingerIfIncomplete, serializePipelined } from './http1.js';
+import { assert, ConfetdError, codeOf, formatServerAddress, messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { markAsUnix, prepareSocketFile } from '../connection/unix-socket.ts';
+import type { HttpHandler } from '../http/messages.ts';
+import type { InterceptStream } from '../http2/server.ts';
+import { httpOverHttp2 } from './http-over-http2.ts';
+import { lingerIfIncomplete, serializePipelined } from './http1.ts';
 import {
   type BoundAddress,
   isLocalhostUrl,
   type ListenAddress,
   parseListenUrl,
   unavailableAddressReason,
-} from './listen-url.js';
-import { queueHttp, type RequestQueue } from './request-queue.js';
-import { sniff, sniffTls } from './sniff.js';
-import type { ListenerTls } from './tls-files.js';
-import { createHandshaker, HandshakeErrorLog } from './tls-server.js';
+} from './listen-url.ts';
+import { queueHttp, type RequestQueue } from './request-queue.ts';
+import { sniff, sniffTls } from './sniff.ts';
+import type { ListenerTls } from './tls-files.ts';
+import { createHandshaker, HandshakeErrorLog } from './tls-server.ts';
 
 /** Timeouts and size limits for clients. */
 export interface ListenerLimits {

@@ -1,5 +1,5 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { HttpHandler } from '../http/messages.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { HttpHandler } from '../http/messages.ts';
 
 /** The most requests that are started in one iteration of the event loop. */
 export const MAX_BATCH = 128;

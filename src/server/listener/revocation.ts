@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
-import type { Clock } from '../../lib/io/index.js';
-import { readRevocationList } from '../../lib/net/index.js';
+import type { Clock } from '../../lib/io/index.ts';
+import { readRevocationList } from '../../lib/net/index.ts';
 
 /** Normalized serial numbers of revoked certificates. */
 export type RevokedSerials = ReadonlySet<string>;

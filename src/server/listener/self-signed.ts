@@ -1,16 +1,16 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
 import {
   createCertificate,
   DAY_MS,
   EXPIRES_SOON_MS,
   generatePrivateKey,
   privateKeyPem,
-} from '../../lib/net/index.js';
-import type { TlsFiles } from './tls-files.js';
+} from '../../lib/net/index.ts';
+import type { TlsFiles } from './tls-files.ts';
 
 /**
  * Returns the files of a self-signed certificate for clients or peers, named as in etcd: clients that know this

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../lib/io/index.js';
+import type { Clock } from '../../lib/io/index.ts';
 
 /** The first bytes of an HTTP/2 connection, and the length of a frame's header (RFC 9113, sections 3.4 and 4.1). */
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');

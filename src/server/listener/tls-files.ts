@@ -1,7 +1,7 @@
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import { readSmallFile } from '../../lib/fs/index.js';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
+import { readSmallFile } from '../../lib/fs/index.ts';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
 import {
   bundleValidity,
   certificateIn,
@@ -14,8 +14,8 @@ import {
   repeatDaily,
   type Validity,
   warnAboutValidity,
-} from '../../lib/net/index.js';
-import { parseRevocationList, type RevokedSerials } from './revocation.js';
+} from '../../lib/net/index.ts';
+import { parseRevocationList, type RevokedSerials } from './revocation.ts';
 
 /** The TLS flags; an empty string means that a flag isn't set. */
 export interface TlsFiles {

@@ -8,10 +8,10 @@ import {
   type TLSSocket,
   type TlsOptions,
 } from 'node:tls';
-import { messageOf, systemCode } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { certificateRejection } from './certificate-policy.js';
-import type { ListenerTls } from './tls-files.js';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { certificateRejection } from './certificate-policy.ts';
+import type { ListenerTls } from './tls-files.ts';
 
 type SocketListener = (socket: Socket) => void;
 

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
-import { ConfetdError, formatServerAddress, systemCode } from '../../lib/index.js';
-import { type Clock, type Log, sleep } from '../../lib/io/index.js';
-import { type ConfiguredAddress, unavailableAddressReason } from './listen-url.js';
+import { ConfetdError, formatServerAddress, systemCode } from '../../lib/index.ts';
+import { type Clock, type Log, sleep } from '../../lib/io/index.ts';
+import { type ConfiguredAddress, unavailableAddressReason } from './listen-url.ts';
 
 const POLL_MS = 500;
 /** The wait is bounded, so that a wrong address shows as a failure. systemd then restarts the daemon. */

@@ -1,7 +1,7 @@
-import type { AuthService } from '../../proto/generated/etcd_rpc.js';
-import { requirePermission } from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
-import type { MemberGate, ServiceMethods } from './method.js';
+import type { AuthService } from '../../proto/generated/etcd_rpc.ts';
+import { requirePermission } from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
+import type { MemberGate, ServiceMethods } from './method.ts';
 
 export type AuthMethods = ServiceMethods<typeof AuthService>;
 

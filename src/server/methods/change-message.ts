@@ -1,7 +1,7 @@
-import { parseChangeMessage, type Thenable } from '../../lib/index.js';
-import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import type { Caller, Principal } from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
+import { parseChangeMessage, type Thenable } from '../../lib/index.ts';
+import type { ResponseHeader } from '../../proto/generated/etcd_rpc.ts';
+import type { Caller, Principal } from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
 
 /**
  * Makes the handler of a method that changes keys. It passes the caller's message to `write` if the cluster can keep

@@ -1,9 +1,9 @@
-import type { ClusterViewResponse, ClusterViewService } from '../../proto/generated/cluster_view.js';
-import type { MemberService } from '../../store/index.js';
-import type { OwnProblems } from '../problems/list.js';
-import { viewCluster } from '../problems/member.js';
-import { publicProblems } from '../problems/reasons.js';
-import { type MemberGate, type ServiceMethods, withExceptions } from './method.js';
+import type { ClusterViewResponse, ClusterViewService } from '../../proto/generated/cluster_view.ts';
+import type { MemberService } from '../../store/index.ts';
+import type { OwnProblems } from '../problems/list.ts';
+import { viewCluster } from '../problems/member.ts';
+import { publicProblems } from '../problems/reasons.ts';
+import { type MemberGate, type ServiceMethods, withExceptions } from './method.ts';
 
 /**
  * Like the list of members, the view needs a user. There are two exceptions:

@@ -1,4 +1,4 @@
-import type { Registry } from '../metrics-registry/registry.js';
+import type { Registry } from '../metrics-registry/registry.ts';
 
 type CountAnswer = (healthy: boolean) => void;
 

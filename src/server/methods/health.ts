@@ -1,23 +1,23 @@
-import { ConfetdError, etcdError, messageOf } from '../../lib/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
-import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { ConfetdError, etcdError, messageOf } from '../../lib/index.ts';
+import { type Clock, withTimeout } from '../../lib/io/index.ts';
+import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.ts';
 import {
   type HealthCheckRequest,
   type HealthCheckResponse,
   HealthCheckResponse_ServingStatus as Status,
-} from '../../proto/generated/grpc_health.js';
-import { alarmName } from '../../proto/index.js';
-import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
-import type { Registry } from '../metrics-registry/registry.js';
-import { healthCounter } from './health-counter.js';
+} from '../../proto/generated/grpc_health.ts';
+import { alarmName } from '../../proto/index.ts';
+import { INTERNAL_PRINCIPAL } from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
+import { healthCounter } from './health-counter.ts';
 import {
   type MemberGate,
   type Method,
   method,
   type ServerStreamHandler,
   type StreamMethod,
-} from './method.js';
+} from './method.ts';
 
 /** How long a check waits for a linearizable read. */
 const READ_INDEX_TIMEOUT_MS = 1_000;

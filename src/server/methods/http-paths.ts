@@ -1,17 +1,17 @@
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import type { BriefStatus, FileSelection } from '../../proto/index.js';
-import type { MemberService, MemberStatistics, MemberStatus } from '../../store/index.js';
-import { fileDescriptorLimit } from '../metrics-registry/file-descriptors.js';
-import type { Registry } from '../metrics-registry/registry.js';
-import { type CheckResult, checkPaths, type Health, memberHealth } from './health.js';
-import { type Method, method } from './method.js';
-import type { RenderControl } from './render-control.js';
-import { redactStatus } from './render-redaction.js';
-import { StatusPoller } from './render-status.js';
-import type { ApiVersions } from './versions.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { MemberListResponse } from '../../proto/generated/etcd_rpc.ts';
+import type { RenderStatusResponse } from '../../proto/generated/render.ts';
+import type { BriefStatus, FileSelection } from '../../proto/index.ts';
+import type { MemberService, MemberStatistics, MemberStatus } from '../../store/index.ts';
+import { fileDescriptorLimit } from '../metrics-registry/file-descriptors.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
+import { type CheckResult, checkPaths, type Health, memberHealth } from './health.ts';
+import { type Method, method } from './method.ts';
+import type { RenderControl } from './render-control.ts';
+import { redactStatus } from './render-redaction.ts';
+import { StatusPoller } from './render-status.ts';
+import type { ApiVersions } from './versions.ts';
 
 /** The result of each HTTP path; http/path-routes.ts formats it. */
 export interface PathResults {

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../lib/io/index.js';
-import type { MemberService } from '../../store/index.js';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import type { MemberService } from '../../store/index.ts';
 
 /** Number of election timeouts without a leader after which a stream that requires a leader ends. */
 const LEADERLESS_ELECTIONS = 3;

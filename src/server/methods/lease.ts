@@ -1,16 +1,16 @@
-import { codeOf, runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import { codeOf, runInSlices, SliceBudget, type Sliced } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
 import type {
   LeaseService,
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
-} from '../../proto/generated/etcd_rpc.js';
-import { type Accesses, type AccessPolicy, requirePermission } from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
-import { withMessage } from './change-message.js';
-import type { MemberGate, ServiceMethods } from './method.js';
-import type { ResponseHeaders } from './response-headers.js';
-import { checkLeaseGrant } from './validation.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import { type Accesses, type AccessPolicy, requirePermission } from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
+import { withMessage } from './change-message.ts';
+import type { MemberGate, ServiceMethods } from './method.ts';
+import type { ResponseHeaders } from './response-headers.ts';
+import { checkLeaseGrant } from './validation.ts';
 
 /**
  * Checking the permission for a lease reads some of its keys, which takes several microseconds. After this many checks

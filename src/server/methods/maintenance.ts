@@ -1,15 +1,15 @@
-import { ConfetdError, etcdMessage } from '../../lib/index.js';
+import { ConfetdError, etcdMessage } from '../../lib/index.ts';
 import {
   AlarmRequest_AlarmAction,
   type MaintenanceService,
   type SnapshotResponse,
   type StatusResponse,
-} from '../../proto/generated/etcd_rpc.js';
-import type { MemberService } from '../../store/index.js';
-import type { Snapshots } from '../../store/snapshot/index.js';
-import type { MemberGate, ServiceMethods } from './method.js';
-import type { ResponseHeaders } from './response-headers.js';
-import type { ApiVersions } from './versions.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import type { MemberService } from '../../store/index.ts';
+import type { Snapshots } from '../../store/snapshot/index.ts';
+import type { MemberGate, ServiceMethods } from './method.ts';
+import type { ResponseHeaders } from './response-headers.ts';
+import type { ApiVersions } from './versions.ts';
 
 /** Size of one message of a snapshot: smaller ones are less efficient, and many clients accept at most 4 MiB. */
 const BLOB_BYTES = 128 * 1024;

@@ -1,6 +1,6 @@
-import { ConfetdError, etcdError, type SliceBudget, type Sliced, type Thenable } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { LeaderRequest, LeaderResponse } from '../../proto/generated/etcd_election.js';
+import { ConfetdError, etcdError, type SliceBudget, type Sliced, type Thenable } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { LeaderRequest, LeaderResponse } from '../../proto/generated/etcd_election.ts';
 import type {
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
@@ -8,7 +8,7 @@ import type {
   RangeStreamResponse,
   SnapshotRequest,
   SnapshotResponse,
-} from '../../proto/generated/etcd_rpc.js';
+} from '../../proto/generated/etcd_rpc.ts';
 import {
   type AccessPolicy,
   ANONYMOUS,
@@ -16,13 +16,13 @@ import {
   type Caller,
   type Principal,
   requirePermission,
-} from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
-import type { Watcher, WatchSink, WatchSpec } from '../../store/mvcc/index.js';
-import { Authorizer } from '../authorization/authorizer.js';
-import { denyIfRestricted } from '../authorization/restricted-callers.js';
-import { LeaderLossMonitor } from './leader-loss.js';
-import { OpenStreams } from './open-streams.js';
+} from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
+import type { Watcher, WatchSink, WatchSpec } from '../../store/mvcc/index.ts';
+import { Authorizer } from '../authorization/authorizer.ts';
+import { denyIfRestricted } from '../authorization/restricted-callers.ts';
+import { LeaderLossMonitor } from './leader-loss.ts';
+import { OpenStreams } from './open-streams.ts';
 
 /** The common part of every entry in the method table. */
 interface MethodSpec<Request, Run> {

@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
 
 /**
  * The generated decoders stop at 100 levels of messages, and each level of transactions takes two. The limit leaves space

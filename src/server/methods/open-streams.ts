@@ -1,5 +1,5 @@
-import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
 
 /**
  * Number of watchers that are checked before yielding to the event loop (one slice of work). Each takes about a

@@ -1,14 +1,14 @@
-import { ConfetdError } from '../../lib/index.js';
-import { ANONYMOUS, type Caller, type Principal, ROOT } from '../../store/auth/index.js';
-import type { MemberService } from '../../store/index.js';
+import { ConfetdError } from '../../lib/index.ts';
+import { ANONYMOUS, type Caller, type Principal, ROOT } from '../../store/auth/index.ts';
+import type { MemberService } from '../../store/index.ts';
 import {
   isOverLoopback,
   isRootOrOwnAccount,
   type RenderRules,
   userRules,
-} from '../authorization/render-rules.js';
-import { denyIfRestricted } from '../authorization/restricted-callers.js';
-import { type MemberGate, type Method, method, type UnarySpec, withExceptions } from './method.js';
+} from '../authorization/render-rules.ts';
+import { denyIfRestricted } from '../authorization/restricted-callers.ts';
+import { type MemberGate, type Method, method, type UnarySpec, withExceptions } from './method.ts';
 
 /** Decides who may inspect and control the renderer. */
 export interface RenderAuthorizer extends RenderRules {

@@ -10,9 +10,9 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
   RenderWhyResponse,
-} from '../../proto/generated/render.js';
-import type { BriefStatus, FileSelection, StatusForCaller } from '../../proto/index.js';
-import type { ContentOrigin } from '../authorization/visibility.js';
+} from '../../proto/generated/render.ts';
+import type { BriefStatus, FileSelection, StatusForCaller } from '../../proto/index.ts';
+import type { ContentOrigin } from '../authorization/visibility.ts';
 
 export interface Explanation extends RenderWhyResponse {
   /** The diff has lines that weren't rendered from the file's keys, such as those of a manual edit. */

@@ -1,5 +1,5 @@
 // Removes from the renderer's responses what `maySee` denies to their caller.
-import { REPORTS_PERMISSION } from '../../lib/index.js';
+import { REPORTS_PERMISSION } from '../../lib/index.ts';
 import {
   type CommandStatus,
   FileText,
@@ -17,11 +17,11 @@ import {
   type ServiceStatus,
   ServiceStatus_Result,
   type Status,
-} from '../../proto/generated/render.js';
-import { isHalt, problemsOfStatus } from '../../proto/index.js';
-import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.js';
-import { type ContentOrigin, maySee, REPORTS, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
-import type { Explanation, FileOrigins } from './render-control.js';
+} from '../../proto/generated/render.ts';
+import { isHalt, problemsOfStatus } from '../../proto/index.ts';
+import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.ts';
+import { type ContentOrigin, maySee, REPORTS, type Viewer, WHOLE_HOST } from '../authorization/visibility.ts';
+import type { Explanation, FileOrigins } from './render-control.ts';
 
 // A reason may quote keys, files and the output of commands in any of its fields. So for a caller who may not see those,
 // it is replaced as a whole, and a field or a code that is added later is hidden too.

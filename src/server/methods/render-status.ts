@@ -1,9 +1,9 @@
-import { messageOf } from '../../lib/index.js';
-import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { RenderStatusResponse } from '../../proto/generated/render.js';
-import type { BriefStatus, FileSelection } from '../../proto/index.js';
-import type { RendererProblems } from '../problems/list.js';
-import type { RenderControl } from './render-control.js';
+import { messageOf } from '../../lib/index.ts';
+import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import { RenderStatusResponse } from '../../proto/generated/render.ts';
+import type { BriefStatus, FileSelection } from '../../proto/index.ts';
+import type { RendererProblems } from '../problems/list.ts';
+import type { RenderControl } from './render-control.ts';
 
 /** A renderer that is busy with a template responds late, so callers wait at most this long. */
 const STATUS_TIMEOUT_MS = 1_000;

@@ -5,18 +5,18 @@ import {
   groupsOf,
   MAX_NAME_LENGTH,
   REPORTS_PERMISSION,
-} from '../../lib/index.js';
-import { accountName } from '../../lib/linux/index.js';
-import { byteText } from '../../lib/text/index.js';
+} from '../../lib/index.ts';
+import { accountName } from '../../lib/linux/index.ts';
+import { byteText } from '../../lib/text/index.ts';
 import {
   type Controllable,
   type RenderPreviewRequest,
   type RenderService,
   RenderStatusResponse,
   type RenderWaitRequest,
-} from '../../proto/generated/render.js';
-import { type BriefStatus, fitsInWait, WAIT_LIMITS } from '../../proto/index.js';
-import type { Caller, Principal } from '../../store/auth/index.js';
+} from '../../proto/generated/render.ts';
+import { type BriefStatus, fitsInWait, WAIT_LIMITS } from '../../proto/index.ts';
+import type { Caller, Principal } from '../../store/auth/index.ts';
 import {
   isOperatorOnPage,
   maySee,
@@ -24,13 +24,13 @@ import {
   type Viewer,
   viewerOf,
   WHOLE_HOST,
-} from '../authorization/visibility.js';
-import { joinProblems, type OwnProblems } from '../problems/list.js';
-import { publicProblems } from '../problems/reasons.js';
-import type { ServiceMethods } from './method.js';
-import type { RenderAuthorizer } from './render-authorizer.js';
-import type { CheckRequest, RenderControl } from './render-control.js';
-import { Redactor, redactPreview } from './render-redaction.js';
+} from '../authorization/visibility.ts';
+import { joinProblems, type OwnProblems } from '../problems/list.ts';
+import { publicProblems } from '../problems/reasons.ts';
+import type { ServiceMethods } from './method.ts';
+import type { RenderAuthorizer } from './render-authorizer.ts';
+import type { CheckRequest, RenderControl } from './render-control.ts';
+import { Redactor, redactPreview } from './render-redaction.ts';
 
 /** As many keys as etcd allows in a transaction by default. */
 const MAX_PREVIEW_KEYS = 128;

@@ -1,5 +1,5 @@
-import { type ResponseHeader, WatchResponse } from '../../proto/generated/etcd_rpc.js';
-import type { MemberService } from '../../store/index.js';
+import { type ResponseHeader, WatchResponse } from '../../proto/generated/etcd_rpc.ts';
+import type { MemberService } from '../../store/index.ts';
 
 type HeaderSource = Pick<MemberService, 'identity' | 'revision' | 'term' | 'appliedIndex'>;
 

@@ -1,7 +1,7 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { ClusterViewService } from '../../proto/generated/cluster_view.js';
-import type { ElectionService } from '../../proto/generated/etcd_election.js';
-import type { LockService } from '../../proto/generated/etcd_lock.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { ClusterViewService } from '../../proto/generated/cluster_view.ts';
+import type { ElectionService } from '../../proto/generated/etcd_election.ts';
+import type { LockService } from '../../proto/generated/etcd_lock.ts';
 import type {
   ClusterService,
   KVService,
@@ -9,29 +9,29 @@ import type {
   MaintenanceService,
   ResponseHeader,
   WatchService,
-} from '../../proto/generated/etcd_rpc.js';
-import type { HistoryService } from '../../proto/generated/history.js';
-import { Accesses, recheckPermission } from '../../store/auth/index.js';
-import { type MemberService, parsePeerUrls } from '../../store/index.js';
-import type { Snapshots } from '../../store/snapshot/index.js';
-import type { Registry } from '../metrics-registry/registry.js';
-import type { OwnProblems } from '../problems/list.js';
-import { type AuthMethods, authMethods } from './auth.js';
-import { withMessage } from './change-message.js';
-import { clusterViewMethods } from './cluster-view.js';
-import { electionMethods } from './concurrency/election.js';
-import { lockMethods } from './concurrency/lock.js';
-import { type HealthMethods, healthMethods } from './health.js';
-import { memberPaths, type PathMethods } from './http-paths.js';
-import { leaseMethods } from './lease.js';
-import { type ApiLimits, DEFAULT_API_LIMITS } from './limits.js';
-import { maintenanceMethods } from './maintenance.js';
-import { MemberGate, type Method, type ServiceMethods } from './method.js';
-import { type RenderMethods, renderMethods } from './render.js';
-import { memberRenderAuthorizer } from './render-authorizer.js';
-import type { RenderControl } from './render-control.js';
-import { ResponseHeaders } from './response-headers.js';
-import { type V2Methods, v2Methods } from './v2.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import type { HistoryService } from '../../proto/generated/history.ts';
+import { Accesses, recheckPermission } from '../../store/auth/index.ts';
+import { type MemberService, parsePeerUrls } from '../../store/index.ts';
+import type { Snapshots } from '../../store/snapshot/index.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
+import type { OwnProblems } from '../problems/list.ts';
+import { type AuthMethods, authMethods } from './auth.ts';
+import { withMessage } from './change-message.ts';
+import { clusterViewMethods } from './cluster-view.ts';
+import { electionMethods } from './concurrency/election.ts';
+import { lockMethods } from './concurrency/lock.ts';
+import { type HealthMethods, healthMethods } from './health.ts';
+import { memberPaths, type PathMethods } from './http-paths.ts';
+import { leaseMethods } from './lease.ts';
+import { type ApiLimits, DEFAULT_API_LIMITS } from './limits.ts';
+import { maintenanceMethods } from './maintenance.ts';
+import { MemberGate, type Method, type ServiceMethods } from './method.ts';
+import { type RenderMethods, renderMethods } from './render.ts';
+import { memberRenderAuthorizer } from './render-authorizer.ts';
+import type { RenderControl } from './render-control.ts';
+import { ResponseHeaders } from './response-headers.ts';
+import { type V2Methods, v2Methods } from './v2.ts';
 import {
   checkChanges,
   checkDeleteRange,
@@ -39,8 +39,8 @@ import {
   checkRange,
   checkRangeStream,
   checkTxn,
-} from './validation.js';
-import type { ApiVersions } from './versions.js';
+} from './validation.ts';
+import type { ApiVersions } from './versions.ts';
 
 /**
  * All methods that clients can call on a member. Protocols use this table, never the member or the renderer directly,

@@ -5,8 +5,8 @@ import {
   type Interval,
   intervalOf,
   toByteString,
-} from '../../lib/index.js';
-import type { RequestOp } from '../../proto/generated/etcd_rpc.js';
+} from '../../lib/index.ts';
+import type { RequestOp } from '../../proto/generated/etcd_rpc.ts';
 
 /**
  * A half-open range that is deleted. `owner` is the index of the nested transaction that deletes it, or OWN_DELETES.

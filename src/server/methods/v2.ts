@@ -1,9 +1,9 @@
-import { toByteString } from '../../lib/index.js';
-import type { Member } from '../../proto/generated/etcd_rpc.js';
-import type { V2Request } from '../../proto/generated/member.js';
-import { requirePermission } from '../../store/auth/index.js';
-import type { MemberService, MemberStatistics } from '../../store/index.js';
-import { checkKey, type Watcher } from '../../store/mvcc/index.js';
+import { toByteString } from '../../lib/index.ts';
+import type { Member } from '../../proto/generated/etcd_rpc.ts';
+import type { V2Request } from '../../proto/generated/member.ts';
+import { requirePermission } from '../../store/auth/index.ts';
+import type { MemberService, MemberStatistics } from '../../store/index.ts';
+import { checkKey, type Watcher } from '../../store/mvcc/index.ts';
 import {
   changeAccesses,
   nodeAccesses,
@@ -14,8 +14,8 @@ import {
   type V2Query,
   type V2WatchSink,
   type V2WatchSpec,
-} from '../../store/v2/index.js';
-import type { MemberGate, Method, StreamMethod } from './method.js';
+} from '../../store/v2/index.ts';
+import type { MemberGate, Method, StreamMethod } from './method.ts';
 
 /** In etcd, the role with this name applies to callers without credentials; here it is the user with this name. */
 const GUEST = 'guest';

@@ -2,7 +2,7 @@
  * Checks that need no state and run before a request has any effect, with etcd's error texts in etcd's order. All fail
  * with invalid_argument unless documented otherwise.
  */
-import { ConfetdError, etcdError, toByteString } from '../../lib/index.js';
+import { ConfetdError, etcdError, toByteString } from '../../lib/index.ts';
 import {
   DeleteRangeRequest,
   type LeaseGrantRequest,
@@ -12,13 +12,13 @@ import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
   TxnRequest,
-} from '../../proto/generated/etcd_rpc.js';
-import type { ChangesRequest } from '../../proto/generated/history.js';
-import { enumName } from '../../proto/index.js';
-import { checkKey, MAX_ENCODED_KEY_BYTES } from '../../store/mvcc/index.js';
-import type { ApiLimits } from './limits.js';
-import { MAX_TXN_DEPTH, nestedTooDeeply } from './nesting.js';
-import { checkWriteConflicts } from './txn-conflicts.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import type { ChangesRequest } from '../../proto/generated/history.ts';
+import { enumName } from '../../proto/index.ts';
+import { checkKey, MAX_ENCODED_KEY_BYTES } from '../../store/mvcc/index.ts';
+import type { ApiLimits } from './limits.ts';
+import { MAX_TXN_DEPTH, nestedTooDeeply } from './nesting.ts';
+import { checkWriteConflicts } from './txn-conflicts.ts';
 
 type RequestLimits = Pick<ApiLimits, 'maxTxnOps' | 'maxRequestBytes'>;
 

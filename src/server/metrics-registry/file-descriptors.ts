@@ -1,4 +1,4 @@
-import type { Registry } from './registry.js';
+import type { Registry } from './registry.ts';
 
 /** Registers etcd's names for two of the process's default metrics, which exist only on Linux. */
 export function registerFileDescriptorMetrics(registry: Registry): void {
@@ -19,5 +19,5 @@ export function fileDescriptorLimit(): Promise<number | undefined> {
 }
 
 async function readGauge(name: string): Promise<number | undefined> {
-  return await (await import('./prometheus.js')).readProcessGauge(name);
+  return await (await import('./prometheus.ts')).readProcessGauge(name);
 }

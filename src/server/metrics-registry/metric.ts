@@ -1,4 +1,4 @@
-import type { Histogram } from '../../lib/index.js';
+import type { Histogram } from '../../lib/index.ts';
 
 export interface Description {
   readonly name: string;

@@ -6,7 +6,7 @@ import {
   type PrometheusContentType,
   Registry,
 } from 'prom-client';
-import type { Buckets, Metric, Sample } from './metric.js';
+import type { Buckets, Metric, Sample } from './metric.ts';
 
 /** prom-client's sampling of the event loop would wake an idle daemon. It can't be turned off, but can get this interval. */
 const NEVER_MS = 2 ** 31 - 1;

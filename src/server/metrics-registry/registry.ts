@@ -1,4 +1,4 @@
-import type { Buckets, Description, Metric, Read } from './metric.js';
+import type { Buckets, Description, Metric, Read } from './metric.ts';
 
 /**
  * The metrics of a daemon. Their values are kept elsewhere, possibly in another thread, and are read at each scrape. So
@@ -26,7 +26,7 @@ export class Registry {
 
   /** These metrics and those of the process, in Prometheus's text format. */
   async scrape(): Promise<{ readonly contentType: string; readonly body: string }> {
-    const { scrape } = await import('./prometheus.js');
+    const { scrape } = await import('./prometheus.ts');
     return await scrape(this.#metrics);
   }
 }

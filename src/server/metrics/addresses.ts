@@ -1,5 +1,5 @@
-import { ConfetdError, isTlsUrl, parseUnixUrl } from '../../lib/index.js';
-import { type ConfiguredAddress, type ListenAddress, parseListenUrl } from '../listener/listen-url.js';
+import { ConfetdError, isTlsUrl, parseUnixUrl } from '../../lib/index.ts';
+import { type ConfiguredAddress, type ListenAddress, parseListenUrl } from '../listener/listen-url.ts';
 
 /** The addresses that `openMetricsListeners` listens on. Fails with `usage`. */
 export function metricsAddresses(address: string, urls: readonly string[]): ConfiguredAddress[] {

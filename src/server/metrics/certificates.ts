@@ -1,5 +1,5 @@
-import { lookAtListeners, type RenewableTls } from '../listener/tls-files.js';
-import type { Registry } from '../metrics-registry/registry.js';
+import { lookAtListeners, type RenewableTls } from '../listener/tls-files.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
 
 /** Registers the expiry times of the client and peer certificates, labeled with the flag that names each file. */
 export function registerCertificateMetrics(

@@ -1,8 +1,8 @@
-import { isStarted } from '../../store/cluster/index.js';
-import type { Member } from '../../store/index.js';
-import type { Transport } from '../../store/transport/index.js';
-import type { ApiVersions } from '../methods/versions.js';
-import type { Registry } from '../metrics-registry/registry.js';
+import { isStarted } from '../../store/cluster/index.ts';
+import type { Member } from '../../store/index.ts';
+import type { Transport } from '../../store/transport/index.ts';
+import type { ApiVersions } from '../methods/versions.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
 
 /** Registers who this member is, and which others it knows and reaches. As in etcd, the labels carry the information. */
 export function registerClusterMetrics(

@@ -1,6 +1,6 @@
-import type { HookStatus } from '../../proto/generated/render.js';
-import type { StatusPoller } from '../methods/render-status.js';
-import type { Registry } from '../metrics-registry/registry.js';
+import type { HookStatus } from '../../proto/generated/render.ts';
+import type { StatusPoller } from '../methods/render-status.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
 
 /** Registers the metrics of each hook. Counters restart with the renderer. */
 export function registerHookMetrics(registry: Registry, poller: StatusPoller): void {

@@ -1,13 +1,13 @@
-import { ConfetdError, formatServerAddress, messageOf, systemCode } from '../../lib/index.js';
-import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
-import type { MemberService } from '../../store/index.js';
-import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.js';
-import { json, text } from '../http/response.js';
-import { httpRouter, type Route } from '../http/router.js';
-import { type ListenAddress, unavailableAddressReason } from '../listener/listen-url.js';
-import { Listener } from '../listener/listener.js';
-import type { ListenerTls } from '../listener/tls-files.js';
-import { checkPaths, memberHealth } from '../methods/health.js';
+import { ConfetdError, formatServerAddress, messageOf, systemCode } from '../../lib/index.ts';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.ts';
+import type { MemberService } from '../../store/index.ts';
+import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.ts';
+import { json, text } from '../http/response.ts';
+import { httpRouter, type Route } from '../http/router.ts';
+import { type ListenAddress, unavailableAddressReason } from '../listener/listen-url.ts';
+import { Listener } from '../listener/listener.ts';
+import type { ListenerTls } from '../listener/tls-files.ts';
+import { checkPaths, memberHealth } from '../methods/health.ts';
 import {
   livez,
   metrics,
@@ -16,14 +16,14 @@ import {
   renderReadiness,
   type SourceStatus,
   sourceStatus,
-} from '../methods/http-paths.js';
-import { method } from '../methods/method.js';
-import type { RenderControl } from '../methods/render-control.js';
-import { Registry } from '../metrics-registry/registry.js';
-import type { OwnProblems } from '../problems/list.js';
-import { parseMetricsAddress, parseMetricsUrl } from './addresses.js';
-import { registerProblemMetric } from './problems.js';
-import { registerRenderMetrics } from './render.js';
+} from '../methods/http-paths.ts';
+import { method } from '../methods/method.ts';
+import type { RenderControl } from '../methods/render-control.ts';
+import { Registry } from '../metrics-registry/registry.ts';
+import type { OwnProblems } from '../problems/list.ts';
+import { parseMetricsAddress, parseMetricsUrl } from './addresses.ts';
+import { registerProblemMetric } from './problems.ts';
+import { registerRenderMetrics } from './render.ts';
 
 /** The components whose health and metrics the listener serves. */
 export interface MetricsListenerOptions {

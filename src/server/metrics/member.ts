@@ -1,7 +1,7 @@
-import { Histogram } from '../../lib/index.js';
-import type { MemberCounts, MemberService } from '../../store/index.js';
-import { registerFileDescriptorMetrics } from '../metrics-registry/file-descriptors.js';
-import type { Registry } from '../metrics-registry/registry.js';
+import { Histogram } from '../../lib/index.ts';
+import type { MemberCounts, MemberService } from '../../store/index.ts';
+import { registerFileDescriptorMetrics } from '../metrics-registry/file-descriptors.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
 
 /** Callbacks through which the member reports the durations of its disk operations. */
 export interface MemberMeters {

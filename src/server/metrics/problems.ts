@@ -1,7 +1,7 @@
-import type { StatusPoller } from '../methods/render-status.js';
-import type { Sample } from '../metrics-registry/metric.js';
-import type { Registry } from '../metrics-registry/registry.js';
-import { joinProblems, type OwnProblems } from '../problems/list.js';
+import type { StatusPoller } from '../methods/render-status.ts';
+import type { Sample } from '../metrics-registry/metric.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
+import { joinProblems, type OwnProblems } from '../problems/list.ts';
 
 const OTHERS = '(others)';
 

@@ -1,4 +1,4 @@
-import type { Registry } from '../metrics-registry/registry.js';
+import type { Registry } from '../metrics-registry/registry.ts';
 
 /** Registers the metrics of a proxy. Returns the counts of dropped requests, for the caller to increase. */
 export function registerProxyMetrics(

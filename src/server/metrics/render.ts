@@ -1,10 +1,10 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { ResourceStatus } from '../../proto/generated/render.js';
-import { type BriefStatus, countFiles, type ResourceCounters, STATES, stateName } from '../../proto/index.js';
-import type { RenderControl } from '../methods/render-control.js';
-import { StatusPoller } from '../methods/render-status.js';
-import type { Registry } from '../metrics-registry/registry.js';
-import { registerHookMetrics } from './hooks.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { ResourceStatus } from '../../proto/generated/render.ts';
+import { type BriefStatus, countFiles, type ResourceCounters, STATES, stateName } from '../../proto/index.ts';
+import type { RenderControl } from '../methods/render-control.ts';
+import { StatusPoller } from '../methods/render-status.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
+import { registerHookMetrics } from './hooks.ts';
 
 /**
  * Registers metrics of the renderer and its source (the backend that the keys come from). They are requested from the

@@ -1,5 +1,5 @@
-import type { PeerStats } from '../../store/transport/index.js';
-import type { Registry } from '../metrics-registry/registry.js';
+import type { PeerStats } from '../../store/transport/index.ts';
+import type { Registry } from '../metrics-registry/registry.ts';
 
 /** Registers the traffic of gRPC clients, including HTTP/2 framing. */
 export function registerClientTraffic(

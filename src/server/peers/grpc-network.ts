@@ -1,6 +1,6 @@
-import { assert, ConfetdError } from '../../lib/index.js';
-import { type Clock, type Log, type Random, rateLimitedLog } from '../../lib/io/index.js';
-import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
+import { assert, ConfetdError } from '../../lib/index.ts';
+import { type Clock, type Log, type Random, rateLimitedLog } from '../../lib/io/index.ts';
+import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.ts';
 import {
   DEFAULT_PEER_LIMITS,
   dial,
@@ -13,8 +13,8 @@ import {
   PeerTransport,
   type Transport,
   unaryCall,
-} from '../../store/transport/index.js';
-import { PeerServer } from './peer-server.js';
+} from '../../store/transport/index.ts';
+import { PeerServer } from './peer-server.ts';
 
 export interface GrpcNetworkOptions {
   readonly clock: Clock;

@@ -1,18 +1,18 @@
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { HandshakeResult, type Hello, MessageBatch, type Welcome } from '../../proto/generated/peer.js';
-import { type Message, MessageType } from '../../proto/generated/raft.js';
-import { MessageReader } from '../../proto/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { HandshakeResult, type Hello, MessageBatch, type Welcome } from '../../proto/generated/peer.ts';
+import { type Message, MessageType } from '../../proto/generated/raft.ts';
+import { MessageReader } from '../../proto/index.ts';
 import {
   type PeerHandler,
   type PeerLimits,
   type PeerTraffic,
   respondToPing,
-} from '../../store/transport/index.js';
-import type { StreamCall, StreamHandler } from '../grpc/call.js';
-import { type GrpcStatus, Status } from '../grpc/status.js';
+} from '../../store/transport/index.ts';
+import type { StreamCall, StreamHandler } from '../grpc/call.ts';
+import { type GrpcStatus, Status } from '../grpc/status.ts';
 
 /**
  * Size limit of the first batch, which contains only a hello: the handshake message that identifies the peer and its

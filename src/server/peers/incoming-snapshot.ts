@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import type { Timer } from '../../lib/io/index.js';
-import { HandshakeResult, type SnapshotChunk, type SnapshotResponse } from '../../proto/generated/peer.js';
-import { MessageType } from '../../proto/generated/raft.js';
-import { type PeerStats, snapshotChunks } from '../../store/transport/index.js';
-import type { StreamCall, StreamHandler } from '../grpc/call.js';
-import { Status } from '../grpc/status.js';
-import type { Admit, PeerServerDeps } from './incoming-messages.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import type { Timer } from '../../lib/io/index.ts';
+import { HandshakeResult, type SnapshotChunk, type SnapshotResponse } from '../../proto/generated/peer.ts';
+import { MessageType } from '../../proto/generated/raft.ts';
+import { type PeerStats, snapshotChunks } from '../../store/transport/index.ts';
+import type { StreamCall, StreamHandler } from '../grpc/call.ts';
+import { Status } from '../grpc/status.ts';
+import type { Admit, PeerServerDeps } from './incoming-messages.ts';
 
 /** Receives a snapshot from the leader. */
 export class IncomingSnapshot implements StreamHandler<SnapshotChunk> {

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { isTlsUrl } from '../../lib/index.js';
-import type { MemberOptions } from '../../store/index.js';
-import { certificateRejection } from '../listener/certificate-policy.js';
-import type { ListenerTls } from '../listener/tls-files.js';
+import { isTlsUrl } from '../../lib/index.ts';
+import type { MemberOptions } from '../../store/index.ts';
+import { certificateRejection } from '../listener/certificate-policy.ts';
+import type { ListenerTls } from '../listener/tls-files.ts';
 
 /** Who can connect to a member that listens for peers on `urls`, given the TLS settings of both of its ports. */
 export function peerListenerAccess(

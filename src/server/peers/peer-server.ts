@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { withTimeout } from '../../lib/io/index.js';
+import { withTimeout } from '../../lib/io/index.ts';
 import {
   HandshakeResult,
   type Hello,
@@ -9,7 +9,7 @@ import {
   PeerService,
   type SnapshotResponse,
   type Welcome,
-} from '../../proto/generated/peer.js';
+} from '../../proto/generated/peer.ts';
 import {
   acceptUpgrade,
   type IncomingPeerListener,
@@ -17,19 +17,19 @@ import {
   type PeerHandler,
   rejectionName,
   requestedTicket,
-} from '../../store/transport/index.js';
-import type { StreamCall } from '../grpc/call.js';
-import { grpcServer } from '../grpc/server.js';
-import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
-import { Http2Server, type InterceptStream } from '../http2/server.js';
-import type { Http2Service } from '../listener/listener.js';
+} from '../../store/transport/index.ts';
+import type { StreamCall } from '../grpc/call.ts';
+import { grpcServer } from '../grpc/server.ts';
+import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.ts';
+import { Http2Server, type InterceptStream } from '../http2/server.ts';
+import type { Http2Service } from '../listener/listener.ts';
 import {
   type Admit,
   IncomingMessages,
   type PeerServerDeps,
   type StreamTracker,
-} from './incoming-messages.js';
-import { IncomingSnapshot } from './incoming-snapshot.js';
+} from './incoming-messages.ts';
+import { IncomingSnapshot } from './incoming-snapshot.ts';
 
 const MAX_STREAMS = 256;
 /** Large enough for one chunk of a snapshot, which then needs less copying than with frames of 16 KiB. */

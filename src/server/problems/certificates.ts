@@ -1,6 +1,6 @@
-import { DAY_MS, EXPIRES_SOON_MS } from '../../lib/net/index.js';
-import type { Problem } from '../../proto/generated/render.js';
-import { problemOf } from './reasons.js';
+import { DAY_MS, EXPIRES_SOON_MS } from '../../lib/net/index.ts';
+import type { Problem } from '../../proto/generated/render.ts';
+import { problemOf } from './reasons.ts';
 
 /** The latest look at a certificate of the daemon itself. */
 export interface CertificateLook {

@@ -1,6 +1,6 @@
-import type { Problem } from '../../proto/generated/render.js';
-import { abridgeProblems } from '../../proto/index.js';
-import { problemOf } from './reasons.js';
+import type { Problem } from '../../proto/generated/render.ts';
+import { abridgeProblems } from '../../proto/index.ts';
+import { problemOf } from './reasons.ts';
 
 /** Looks for the problems that don't come from the renderer: those of the member, and of the daemon's certificates. */
 export type OwnProblems = () => Promise<readonly Problem[]>;

@@ -1,18 +1,18 @@
 // Derives a member's present problems from a look at it. Nothing here needs a majority.
 
-import type { Clock } from '../../lib/io/index.js';
-import { AlarmRequest, AlarmType, type Member } from '../../proto/generated/etcd_rpc.js';
-import type { Problem } from '../../proto/generated/render.js';
+import type { Clock } from '../../lib/io/index.ts';
+import { AlarmRequest, AlarmType, type Member } from '../../proto/generated/etcd_rpc.ts';
+import type { Problem } from '../../proto/generated/render.ts';
 import {
   abridgeProblems,
   type ClusterView,
   describeDown,
   describeLostMajority,
   downMembers,
-} from '../../proto/index.js';
-import type { MemberService } from '../../store/index.js';
-import type { OwnProblems } from './list.js';
-import { problemOf } from './reasons.js';
+} from '../../proto/index.ts';
+import type { MemberService } from '../../store/index.ts';
+import type { OwnProblems } from './list.ts';
+import { problemOf } from './reasons.ts';
 
 const NEARLY_FULL = 0.8;
 /** An election is no problem until it has lasted for this many election timeouts, and for `MIN_ELECTION_MS`. */

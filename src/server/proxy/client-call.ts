@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http2';
 import { Readable } from 'node:stream';
-import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
-import { endWithError } from '../grpc/response.js';
-import type { GrpcStatus } from '../grpc/status.js';
-import { toHeaderObject } from '../http2/request-headers.js';
-import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
+import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.ts';
+import { endWithError } from '../grpc/response.ts';
+import type { GrpcStatus } from '../grpc/status.ts';
+import { toHeaderObject } from '../http2/request-headers.ts';
+import type { Http2Stream, StreamReceiver } from '../http2/stream.ts';
 
 /** The size of unsent responses above which no more is read from the member. */
 const MAX_UNSENT_BYTES = 64 * 1024;

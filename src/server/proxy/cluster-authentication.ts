@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import { etcdMessage, messageOf } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { ANONYMOUS_CALLER } from '../../store/auth/index.js';
-import type { Authentication } from '../admin-group-gate.js';
-import type { MemberCalls } from './member-calls.js';
+import { etcdMessage, messageOf } from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.ts';
+import { ANONYMOUS_CALLER } from '../../store/auth/index.ts';
+import type { Authentication } from '../admin-group-gate.ts';
+import type { MemberCalls } from './member-calls.ts';
 
 const POLL_MS = 1_000;
 const PROBE_TIMEOUT_MS = 1_000;

@@ -1,4 +1,4 @@
-import type { Clock, Log, Random, Timer } from '../../lib/io/index.js';
+import type { Clock, Log, Random, Timer } from '../../lib/io/index.ts';
 
 /** A member that has sent nothing for this long when a client cancels or times out is deprioritized. */
 export const UNRESPONSIVE_MS = 1_000;

@@ -2,11 +2,11 @@
 // with authentication it rejects every client whose certificate has a name.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import { ConfetdError, codeOf } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import { ClusterViewService } from '../../proto/generated/cluster_view.js';
-import { ElectionService } from '../../proto/generated/etcd_election.js';
-import { LockService } from '../../proto/generated/etcd_lock.js';
+import { ConfetdError, codeOf } from '../../lib/index.ts';
+import type { Clock, Log } from '../../lib/io/index.ts';
+import { ClusterViewService } from '../../proto/generated/cluster_view.ts';
+import { ElectionService } from '../../proto/generated/etcd_election.ts';
+import { LockService } from '../../proto/generated/etcd_lock.ts';
 import {
   AuthService,
   ClusterService,
@@ -17,16 +17,16 @@ import {
   WatchCreateRequest,
   type WatchRequest,
   WatchService,
-} from '../../proto/generated/etcd_rpc.js';
-import { type ChangesRequest, type ChangesResponse, HistoryService } from '../../proto/generated/history.js';
-import { RenderService } from '../../proto/generated/render.js';
-import { type EtcdReader, searchChanges } from '../../proto/index.js';
-import type { Caller } from '../../store/auth/index.js';
-import { type GrpcService, isStreaming, type OpenStream, type UnaryHandler } from '../grpc/call.js';
-import type { GrpcServices } from '../grpc/services/handlers.js';
-import { toGrpcStatus } from '../grpc/status.js';
-import type { MemberCalls } from './member-calls.js';
-import { methodEffect, READ_ONLY } from './read-only.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import { type ChangesRequest, type ChangesResponse, HistoryService } from '../../proto/generated/history.ts';
+import { RenderService } from '../../proto/generated/render.ts';
+import { type EtcdReader, searchChanges } from '../../proto/index.ts';
+import type { Caller } from '../../store/auth/index.ts';
+import { type GrpcService, isStreaming, type OpenStream, type UnaryHandler } from '../grpc/call.ts';
+import type { GrpcServices } from '../grpc/services/handlers.ts';
+import { toGrpcStatus } from '../grpc/status.ts';
+import type { MemberCalls } from './member-calls.ts';
+import { methodEffect, READ_ONLY } from './read-only.ts';
 
 export interface GatewayDeps {
   readonly calls: MemberCalls;

@@ -4,17 +4,17 @@ import {
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
 } from 'node:http2';
-import { messageOf } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import { MessageReader } from '../../proto/index.js';
-import { type GrpcStatus, Status } from '../grpc/status.js';
-import type { Http2Stream } from '../http2/stream.js';
-import { ClientCall } from './client-call.js';
-import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
-import { forwardedToken, LOOP_DETECTED, type LoopDetector, statusForCaller } from './headers.js';
-import { STOPPING } from './member-calls.js';
-import type { ConnectionPool, MemberConnection } from './member-connections.js';
-import { methodEffect, READ_ONLY } from './read-only.js';
+import { messageOf } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import { MessageReader } from '../../proto/index.ts';
+import { type GrpcStatus, Status } from '../grpc/status.ts';
+import type { Http2Stream } from '../http2/stream.ts';
+import { ClientCall } from './client-call.ts';
+import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.ts';
+import { forwardedToken, LOOP_DETECTED, type LoopDetector, statusForCaller } from './headers.ts';
+import { STOPPING } from './member-calls.ts';
+import type { ConnectionPool, MemberConnection } from './member-connections.ts';
+import { methodEffect, READ_ONLY } from './read-only.ts';
 
 export interface GrpcForwarderOptions {
   readonly connections: ConnectionPool;

@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http2';
-import { etcdMessage } from '../../lib/index.js';
-import type { Random } from '../../lib/io/index.js';
-import { REQUIRE_AUTHENTICATION, requestRestriction } from '../authorization/restricted-callers.js';
-import { clientAddress } from '../connection/unix-socket.js';
-import { Status } from '../grpc/status.js';
-import type { IncomingRequest } from '../http/messages.js';
+import { etcdMessage } from '../../lib/index.ts';
+import type { Random } from '../../lib/io/index.ts';
+import { REQUIRE_AUTHENTICATION, requestRestriction } from '../authorization/restricted-callers.ts';
+import { clientAddress } from '../connection/unix-socket.ts';
+import { Status } from '../grpc/status.ts';
+import type { IncomingRequest } from '../http/messages.ts';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1), and those that Node handles itself. */
 const HOP_BY_HOP = new Set([

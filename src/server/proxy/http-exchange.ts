@@ -2,11 +2,11 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Readable, Transform, type Writable } from 'node:stream';
 import { callbackify } from 'node:util';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { hasBody } from '../http/body.js';
-import type { IncomingRequest, OutgoingResponse } from '../http/messages.js';
-import { presetHeaders } from '../http/response.js';
-import { responseHeaders } from './headers.js';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import { hasBody } from '../http/body.ts';
+import type { IncomingRequest, OutgoingResponse } from '../http/messages.ts';
+import { presetHeaders } from '../http/response.ts';
+import { responseHeaders } from './headers.ts';
 
 /** Limits for the requests to members, in milliseconds; 0: none. */
 export interface HttpTimeouts {

@@ -1,16 +1,16 @@
 import http, { type ClientRequest } from 'node:http';
 import https from 'node:https';
-import { messageOf, systemCode } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import { serverName } from '../../lib/net/index.js';
-import { connectError, type PeerTls, parsePeerUrl } from '../../store/transport/index.js';
-import { hasBody } from '../http/body.js';
-import type { IncomingRequest, OutgoingResponse } from '../http/messages.js';
-import { json, send } from '../http/response.js';
-import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
-import { LOOP_DETECTED, type LoopDetector, requestHeaders } from './headers.js';
-import { HttpExchange, type HttpTimeouts } from './http-exchange.js';
-import { READ_ONLY } from './read-only.js';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import { serverName } from '../../lib/net/index.ts';
+import { connectError, type PeerTls, parsePeerUrl } from '../../store/transport/index.ts';
+import { hasBody } from '../http/body.ts';
+import type { IncomingRequest, OutgoingResponse } from '../http/messages.ts';
+import { json, send } from '../http/response.ts';
+import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.ts';
+import { LOOP_DETECTED, type LoopDetector, requestHeaders } from './headers.ts';
+import { HttpExchange, type HttpTimeouts } from './http-exchange.ts';
+import { READ_ONLY } from './read-only.ts';
 
 export interface HttpForwarderOptions {
   readonly endpoints: Endpoints;

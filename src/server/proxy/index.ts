@@ -11,7 +11,7 @@
  * Start with `proxy.ts`, then `grpc-forwarder.ts` and `http-forwarder.ts`. `membership.ts` keeps `endpoints.ts` current.
  */
 
-export { isHttpUrl } from './member-urls.js';
-export { ClusterProxy, type ProxyDeps, type ProxyOptions } from './proxy.js';
-export type { ListKeys } from './render-authorizer.js';
-export { SavedPeers } from './saved-peers.js';
+export { isHttpUrl } from './member-urls.ts';
+export { ClusterProxy, type ProxyDeps, type ProxyOptions } from './proxy.ts';
+export type { ListKeys } from './render-authorizer.ts';
+export { SavedPeers } from './saved-peers.ts';

@@ -5,15 +5,15 @@ import {
   MESSAGE_HEADER,
   messageOf,
   USER_HEADER,
-} from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Caller } from '../../store/auth/index.js';
-import { type CalledMethod, type CallFailure, OutgoingCall } from '../../store/transport/index.js';
-import { REQUIRE_AUTHENTICATION } from '../authorization/restricted-callers.js';
-import { Status } from '../grpc/status.js';
-import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
-import { forwardedToken, type LoopDetector, rejectsEmptyToken } from './headers.js';
-import type { ConnectionPool, MemberConnection } from './member-connections.js';
+} from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Caller } from '../../store/auth/index.ts';
+import { type CalledMethod, type CallFailure, OutgoingCall } from '../../store/transport/index.ts';
+import { REQUIRE_AUTHENTICATION } from '../authorization/restricted-callers.ts';
+import { Status } from '../grpc/status.ts';
+import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.ts';
+import { forwardedToken, type LoopDetector, rejectsEmptyToken } from './headers.ts';
+import type { ConnectionPool, MemberConnection } from './member-connections.ts';
 
 export interface MemberCallsDeps {
   readonly connections: Pick<ConnectionPool, 'ready'>;

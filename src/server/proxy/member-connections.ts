@@ -1,8 +1,8 @@
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { type Clock, KeepAlive } from '../../lib/io/index.js';
-import { connectError, connectHttp2, type PeerTls, parsePeerUrl } from '../../store/transport/index.js';
-import type { Endpoints } from './endpoints.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { type Clock, KeepAlive } from '../../lib/io/index.ts';
+import { connectError, connectHttp2, type PeerTls, parsePeerUrl } from '../../store/transport/index.ts';
+import type { Endpoints } from './endpoints.ts';
 
 export interface ConnectionPoolDeps {
   readonly clock: Clock;

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { ConfetdError, messageOf, parseUnixUrl } from '../../lib/index.js';
-import type { SendHttp } from '../../lib/io/index.js';
-import { parseJson } from '../../lib/text/index.js';
-import { connectError } from '../../store/transport/index.js';
-import { CLIENT_URLS_HEADER } from '../peer-api.js';
+import { ConfetdError, messageOf, parseUnixUrl } from '../../lib/index.ts';
+import type { SendHttp } from '../../lib/io/index.ts';
+import { parseJson } from '../../lib/text/index.ts';
+import { connectError } from '../../store/transport/index.ts';
+import { CLIENT_URLS_HEADER } from '../peer-api.ts';
 
 /** The URLs of a cluster's members. */
 export interface MemberUrls {

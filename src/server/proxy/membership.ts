@@ -1,8 +1,8 @@
-import { messageOf } from '../../lib/index.js';
-import type { Clock, Log, Timer } from '../../lib/io/index.js';
-import type { Endpoints } from './endpoints.js';
-import { fetchMembers, type HttpSenders } from './member-urls.js';
-import type { SavedCluster, SavedPeers } from './saved-peers.js';
+import { messageOf } from '../../lib/index.ts';
+import type { Clock, Log, Timer } from '../../lib/io/index.ts';
+import type { Endpoints } from './endpoints.ts';
+import { fetchMembers, type HttpSenders } from './member-urls.ts';
+import type { SavedCluster, SavedPeers } from './saved-peers.ts';
 
 /** The refresh interval while no member is available. */
 const URGENT_REFRESH_MS = 1_000;

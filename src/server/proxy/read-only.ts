@@ -1,5 +1,5 @@
-import { ClusterViewService as ClusterView } from '../../proto/generated/cluster_view.js';
-import { ElectionService as Election } from '../../proto/generated/etcd_election.js';
+import { ClusterViewService as ClusterView } from '../../proto/generated/cluster_view.ts';
+import { ElectionService as Election } from '../../proto/generated/etcd_election.ts';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequest,
@@ -11,11 +11,11 @@ import {
   type RequestOp,
   type TxnRequest,
   WatchService as Watch,
-} from '../../proto/generated/etcd_rpc.js';
-import { HealthService as Health } from '../../proto/generated/grpc_health.js';
-import { HistoryService as History } from '../../proto/generated/history.js';
-import { RenderService as Render } from '../../proto/generated/render.js';
-import { deserializeRequest } from '../methods/nesting.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import { HealthService as Health } from '../../proto/generated/grpc_health.ts';
+import { HistoryService as History } from '../../proto/generated/history.ts';
+import { RenderService as Render } from '../../proto/generated/render.ts';
+import { deserializeRequest } from '../methods/nesting.ts';
 
 export const READ_ONLY =
   'confetd: this proxy is read-only (--proxy readonly): send changes to a member, or to a proxy with --proxy on';

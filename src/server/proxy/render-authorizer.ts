@@ -9,22 +9,22 @@ import {
   mapConcurrently,
   toByteString,
   USER_HEADER,
-} from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Permission } from '../../proto/generated/etcd_auth.js';
-import { AuthService } from '../../proto/generated/etcd_rpc.js';
-import { ANONYMOUS, type Caller, KeyPermissions, type Principal, ROOT } from '../../store/auth/index.js';
+} from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Permission } from '../../proto/generated/etcd_auth.ts';
+import { AuthService } from '../../proto/generated/etcd_rpc.ts';
+import { ANONYMOUS, type Caller, KeyPermissions, type Principal, ROOT } from '../../store/auth/index.ts';
 import {
   isOverLoopback,
   isRootOrOwnAccount,
   type RenderRules,
   userRules,
-} from '../authorization/render-rules.js';
-import { denyIfRestricted } from '../authorization/restricted-callers.js';
-import { method } from '../methods/method.js';
-import { localRenderAuthorizer, type RenderAuthorizer } from '../methods/render-authorizer.js';
-import { probeAuthentication } from './cluster-authentication.js';
-import type { MemberCalls } from './member-calls.js';
+} from '../authorization/render-rules.ts';
+import { denyIfRestricted } from '../authorization/restricted-callers.ts';
+import { method } from '../methods/method.ts';
+import { localRenderAuthorizer, type RenderAuthorizer } from '../methods/render-authorizer.ts';
+import { probeAuthentication } from './cluster-authentication.ts';
+import type { MemberCalls } from './member-calls.ts';
 
 /** Lists up to `limit` keys of a range, with this host's own credentials. No caller gets the result. */
 export type ListKeys = (range: KeyRange, limit: number) => Promise<readonly Buffer[]>;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { type Disk, readFile, writeFile } from '../../lib/io/index.js';
-import { isHttpUrl } from './member-urls.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { type Disk, readFile, writeFile } from '../../lib/io/index.ts';
+import { isHttpUrl } from './member-urls.ts';
 
 const MAX_BYTES = 1 << 20;
 

@@ -1,7 +1,7 @@
-import { ConfetdError, ETCD_V2_UNAUTHORIZED, isEtcdError } from '../../lib/index.js';
-import { goJson } from '../../lib/text/index.js';
-import { V2Error } from '../../store/v2/index.js';
-import { jsonLine, type Reply } from '../http/response.js';
+import { ConfetdError, ETCD_V2_UNAUTHORIZED, isEtcdError } from '../../lib/index.ts';
+import { goJson } from '../../lib/text/index.ts';
+import { V2Error } from '../../store/v2/index.ts';
+import { jsonLine, type Reply } from '../http/response.ts';
 
 /** etcd's codes and messages for requests that can be rejected without reading any keys. */
 const MESSAGES = {

@@ -1,6 +1,6 @@
-import { toBytes } from '../../lib/index.js';
-import { goJsonString } from '../../lib/text/index.js';
-import type { V2Event, V2Node } from '../../store/v2/index.js';
+import { toBytes } from '../../lib/index.ts';
+import { goJsonString } from '../../lib/text/index.ts';
+import type { V2Event, V2Node } from '../../store/v2/index.ts';
 
 /** The characters of JSON that are generated and sent in one iteration of the event loop. */
 const CHUNK_LENGTH = 64 * 1024;

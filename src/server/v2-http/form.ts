@@ -1,6 +1,6 @@
-import { goQuote } from '../../lib/text/index.js';
-import type { HttpRequest } from '../http/router.js';
-import { KeyRequestError } from './errors.js';
+import { goQuote } from '../../lib/text/index.ts';
+import type { HttpRequest } from '../http/router.ts';
+import { KeyRequestError } from './errors.ts';
 
 /** The fields of a request. If one is given several times, the first one counts. */
 export type Form = ReadonlyMap<string, Buffer>;

@@ -1,10 +1,10 @@
-import type { ByteString } from '../../lib/index.js';
-import { parseBool } from '../../lib/text/index.js';
-import { type V2Request, V2Request_Kind, type V2Ttl } from '../../proto/generated/member.js';
-import type { V2Query, V2WatchSpec } from '../../store/v2/index.js';
-import type { Verb } from '../http/router.js';
-import { KeyRequestError, type KeyRequestErrorCode } from './errors.js';
-import type { Form } from './form.js';
+import type { ByteString } from '../../lib/index.ts';
+import { parseBool } from '../../lib/text/index.ts';
+import { type V2Request, V2Request_Kind, type V2Ttl } from '../../proto/generated/member.ts';
+import type { V2Query, V2WatchSpec } from '../../store/v2/index.ts';
+import type { Verb } from '../http/router.ts';
+import { KeyRequestError, type KeyRequestErrorCode } from './errors.ts';
+import type { Form } from './form.ts';
 
 /** A request for `/v2/keys`. */
 export type KeyRequest =

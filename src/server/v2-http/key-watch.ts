@@ -1,14 +1,14 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { Watcher } from '../../store/mvcc/index.js';
-import type { V2Event, V2WatchSink } from '../../store/v2/index.js';
-import { Batcher, type Flushable } from '../http/batcher.js';
-import type { HttpCaller } from '../http/caller.js';
-import type { OutgoingResponse } from '../http/messages.js';
-import { writeHead } from '../http/response.js';
-import type { ResponseHeaders } from '../methods/response-headers.js';
-import type { V2Methods } from '../methods/v2.js';
-import { eventJson } from './event-json.js';
-import type { KeyRequest } from './key-request.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Watcher } from '../../store/mvcc/index.ts';
+import type { V2Event, V2WatchSink } from '../../store/v2/index.ts';
+import { Batcher, type Flushable } from '../http/batcher.ts';
+import type { HttpCaller } from '../http/caller.ts';
+import type { OutgoingResponse } from '../http/messages.ts';
+import { writeHead } from '../http/response.ts';
+import type { ResponseHeaders } from '../methods/response-headers.ts';
+import type { V2Methods } from '../methods/v2.ts';
+import { eventJson } from './event-json.ts';
+import type { KeyRequest } from './key-request.ts';
 
 /** The characters that may be buffered for one client. */
 const MAX_PENDING_LENGTH = 64 * 1024;

@@ -1,15 +1,15 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { V2Event } from '../../store/v2/index.js';
-import { HttpCaller } from '../http/caller.js';
-import { cleanPath } from '../http/request-target.js';
-import { addPresetHeaders, type Reply, sendChunked } from '../http/response.js';
-import type { HttpRequest, Route } from '../http/router.js';
-import type { V2Methods } from '../methods/v2.js';
-import { catchAsReply, keyErrorReply } from './errors.js';
-import { eventJson } from './event-json.js';
-import { readForm } from './form.js';
-import { parseKeyRequest } from './key-request.js';
-import { KeyWatch, type KeyWatchDeps } from './key-watch.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { V2Event } from '../../store/v2/index.ts';
+import { HttpCaller } from '../http/caller.ts';
+import { cleanPath } from '../http/request-target.ts';
+import { addPresetHeaders, type Reply, sendChunked } from '../http/response.ts';
+import type { HttpRequest, Route } from '../http/router.ts';
+import type { V2Methods } from '../methods/v2.ts';
+import { catchAsReply, keyErrorReply } from './errors.ts';
+import { eventJson } from './event-json.ts';
+import { readForm } from './form.ts';
+import { parseKeyRequest } from './key-request.ts';
+import { KeyWatch, type KeyWatchDeps } from './key-watch.ts';
 
 const PREFIX = '/v2/keys';
 /** A form encodes each byte with at most three characters. */

@@ -1,13 +1,13 @@
 import * as v from 'valibot';
-import { ConfetdError, codeOf, parseUnixUrl } from '../../lib/index.js';
-import { findJsonSyntaxError, type GoJson, isRecord, jsonKind, parseJson } from '../../lib/text/index.js';
-import type { Member } from '../../proto/generated/etcd_rpc.js';
-import { HttpCaller } from '../http/caller.js';
-import { addPresetHeaders, jsonLine, type Reply, text } from '../http/response.js';
-import type { HttpRequest, Route } from '../http/router.js';
-import type { MethodTable } from '../methods/table.js';
-import type { V2Methods } from '../methods/v2.js';
-import { catchAsReply, isUnauthorized, messageReply, unauthorizedReply } from './errors.js';
+import { ConfetdError, codeOf, parseUnixUrl } from '../../lib/index.ts';
+import { findJsonSyntaxError, type GoJson, isRecord, jsonKind, parseJson } from '../../lib/text/index.ts';
+import type { Member } from '../../proto/generated/etcd_rpc.ts';
+import { HttpCaller } from '../http/caller.ts';
+import { addPresetHeaders, jsonLine, type Reply, text } from '../http/response.ts';
+import type { HttpRequest, Route } from '../http/router.ts';
+import type { MethodTable } from '../methods/table.ts';
+import type { V2Methods } from '../methods/v2.ts';
+import { catchAsReply, isUnauthorized, messageReply, unauthorizedReply } from './errors.ts';
 
 const PREFIX = '/v2/members';
 const MAX_BODY_BYTES = 64 * 1024;

@@ -1,11 +1,11 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { Route } from '../http/router.js';
-import type { MethodTable } from '../methods/table.js';
-import { messageReply } from './errors.js';
-import { EventBatcher } from './key-watch.js';
-import { keysRoute } from './keys.js';
-import { machinesRoute, membersRoute } from './members.js';
-import { statsRoutes } from './stats.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Route } from '../http/router.ts';
+import type { MethodTable } from '../methods/table.ts';
+import { messageReply } from './errors.ts';
+import { EventBatcher } from './key-watch.ts';
+import { keysRoute } from './keys.ts';
+import { machinesRoute, membersRoute } from './members.ts';
+import { statsRoutes } from './stats.ts';
 
 /** Rejects the administration of users. With status 501, etcd's clients would hide the message. */
 const AUTH_ROUTE: Route = {

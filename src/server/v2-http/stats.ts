@@ -1,14 +1,14 @@
-import { formatDuration } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { GoJsonObject } from '../../lib/text/index.js';
-import type { FollowerStatistics, MemberStatistics } from '../../store/index.js';
-import type { V2ActionCounts } from '../../store/v2/index.js';
-import { RAFT_STATES } from '../http/raft-states.js';
-import { json, type Reply } from '../http/response.js';
-import type { Route } from '../http/router.js';
-import type { V2Methods } from '../methods/v2.js';
-import { messageReply } from './errors.js';
-import { goTime } from './event-json.js';
+import { formatDuration } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { GoJsonObject } from '../../lib/text/index.ts';
+import type { FollowerStatistics, MemberStatistics } from '../../store/index.ts';
+import type { V2ActionCounts } from '../../store/v2/index.ts';
+import { RAFT_STATES } from '../http/raft-states.ts';
+import { json, type Reply } from '../http/response.ts';
+import type { Route } from '../http/router.ts';
+import type { V2Methods } from '../methods/v2.ts';
+import { messageReply } from './errors.ts';
+import { goTime } from './event-json.ts';
 
 /** `/v2/stats`: this member's statistics since its start. */
 export function statsRoutes(

@@ -4,19 +4,19 @@
  * restore the previous files, and activate those in the same way.
  */
 
-import { assert } from '../../lib/index.js';
-import { isNotRunning, isRunning } from '../observation/state.js';
-import { type Action, decideWithoutProcess, timeOfCheck } from '../plan/decide.js';
-import type { ProcessLookup } from '../process/find.js';
-import { isInStop } from '../process/transition.js';
-import type { Load } from '../recipe/roles.js';
-import type { ServiceResult } from '../types.js';
-import { judgeBackends } from './backends.js';
-import { changedFiles, compare, hasDifference, judgeByComparison, shouldRestart } from './compare.js';
-import { getReady } from './get-ready.js';
-import { confirmByProbe, monitorHealth } from './health.js';
-import { mayHaveLoaded, proveLoaded } from './prove.js';
-import { reloadOrStart } from './reload.js';
+import { assert } from '../../lib/index.ts';
+import { isNotRunning, isRunning } from '../observation/state.ts';
+import { type Action, decideWithoutProcess, timeOfCheck } from '../plan/decide.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import { isInStop } from '../process/transition.ts';
+import type { Load } from '../recipe/roles.ts';
+import type { ServiceResult } from '../types.ts';
+import { judgeBackends } from './backends.ts';
+import { changedFiles, compare, hasDifference, judgeByComparison, shouldRestart } from './compare.ts';
+import { getReady } from './get-ready.ts';
+import { confirmByProbe, monitorHealth } from './health.ts';
+import { mayHaveLoaded, proveLoaded } from './prove.ts';
+import { reloadOrStart } from './reload.ts';
 import {
   addLoad,
   describeAttempt,
@@ -25,8 +25,8 @@ import {
   isExpectedRejection,
   merged,
   withLog,
-} from './result.js';
-import { findStartAfterRollback } from './start.js';
+} from './result.ts';
+import { findStartAfterRollback } from './start.ts';
 import {
   type Activation,
   type Attempt,
@@ -43,8 +43,8 @@ import {
   restartOf,
   resultOf,
   type Sent,
-} from './task.js';
-import { update } from './update.js';
+} from './task.ts';
+import { update } from './update.ts';
 
 /** Has the service load the files, and finds out whether it runs with them. Rejects if the service can't be observed. */
 export async function activate(task: Activation): Promise<ServiceResult> {

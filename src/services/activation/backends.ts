@@ -1,10 +1,10 @@
-import { sleep } from '../../lib/io/index.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import { ifAlive } from '../process/tree.js';
-import { STOPPING } from '../proof/prove.js';
-import type { BackendAtRisk } from '../readiness.js';
-import type { ServiceResult, UnprovenBackend } from '../types.js';
-import { type Activation, healthTaskOf } from './task.js';
+import { sleep } from '../../lib/io/index.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import { ifAlive } from '../process/tree.ts';
+import { STOPPING } from '../proof/prove.ts';
+import type { BackendAtRisk } from '../readiness.ts';
+import type { ServiceResult, UnprovenBackend } from '../types.ts';
+import { type Activation, healthTaskOf } from './task.ts';
 
 const POLL_MS = 100;
 

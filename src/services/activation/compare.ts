@@ -1,21 +1,21 @@
 /** Finds out, file by file, whether a service that has been reloaded runs with all that the files say. */
 
-import { truncated } from '../../lib/text/index.js';
-import { canRestart } from '../control/reload.js';
-import type { StartupSettings } from '../drivers/driver.js';
-import { describeHolders } from '../observation/handover.js';
-import { isRunning } from '../observation/state.js';
-import type { Plan } from '../plan/plan.js';
-import { findStaleMounts, STALE_MOUNT } from '../process/copies.js';
-import { isInTransition } from '../process/transition.js';
-import { processKey } from '../process/tree.js';
-import { type Comparison, compareFiles } from '../proof/compare.js';
-import { STOPPING } from '../proof/prove.js';
-import { contentDigest } from '../proof/replaced-versions.js';
-import { loadingOf } from '../recipe/roles.js';
-import { quoted } from '../report/quotes.js';
-import type { FileChange, NotInEffect, ServiceResult } from '../types.js';
-import type { Activation, Loaded } from './task.js';
+import { truncated } from '../../lib/text/index.ts';
+import { canRestart } from '../control/reload.ts';
+import type { StartupSettings } from '../drivers/driver.ts';
+import { describeHolders } from '../observation/handover.ts';
+import { isRunning } from '../observation/state.ts';
+import type { Plan } from '../plan/plan.ts';
+import { findStaleMounts, STALE_MOUNT } from '../process/copies.ts';
+import { isInTransition } from '../process/transition.ts';
+import { processKey } from '../process/tree.ts';
+import { type Comparison, compareFiles } from '../proof/compare.ts';
+import { STOPPING } from '../proof/prove.ts';
+import { contentDigest } from '../proof/replaced-versions.ts';
+import { loadingOf } from '../recipe/roles.ts';
+import { quoted } from '../report/quotes.ts';
+import type { FileChange, NotInEffect, ServiceResult } from '../types.ts';
+import type { Activation, Loaded } from './task.ts';
 
 const MAX_QUOTE_LENGTH = 100;
 const OTHER_SETTINGS = 'the file changes a setting that it reads only when it starts';

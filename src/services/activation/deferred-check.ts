@@ -1,7 +1,7 @@
-import { messageOf } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { ActivationContext } from '../service.js';
-import type { ServiceResult } from '../types.js';
+import { messageOf } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { ActivationContext } from '../service.ts';
+import type { ServiceResult } from '../types.ts';
 
 /** The result for files that have failed their check before the service has seen them. */
 export const REFUSED: ServiceResult = {

@@ -1,9 +1,9 @@
-import { formatSeconds } from '../../lib/index.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import { pollUntil } from '../os/poll.js';
-import { STOPPING } from '../proof/prove.js';
-import { quoted } from '../report/quotes.js';
-import { type Attempt, endsCrashLoop, type Outcome, proofTimeoutMs, resultOf } from './task.js';
+import { formatSeconds } from '../../lib/index.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import { pollUntil } from '../os/poll.ts';
+import { STOPPING } from '../proof/prove.ts';
+import { quoted } from '../report/quotes.ts';
+import { type Attempt, endsCrashLoop, type Outcome, proofTimeoutMs, resultOf } from './task.ts';
 
 /**
  * Waits until a running service can be changed, and records how it is before the change. Returns an outcome only if the

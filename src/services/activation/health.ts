@@ -1,8 +1,8 @@
 /** Finds out whether a service that has loaded new files is healthy: at once by its probe, and then for a while. */
-import { formatSeconds } from '../../lib/index.js';
-import { sleep } from '../../lib/io/index.js';
-import type { Driver } from '../drivers/driver.js';
-import type { ServiceObserver } from '../observation/observer.js';
+import { formatSeconds } from '../../lib/index.ts';
+import { sleep } from '../../lib/io/index.ts';
+import type { Driver } from '../drivers/driver.ts';
+import type { ServiceObserver } from '../observation/observer.ts';
 import {
   findAgain,
   findCurrent,
@@ -10,9 +10,9 @@ import {
   isRunning,
   rejectedOrStopped,
   type TrackedService,
-} from '../observation/state.js';
-import { describeStop } from '../process/transition.js';
-import { ifAlive } from '../process/tree.js';
+} from '../observation/state.ts';
+import { describeStop } from '../process/transition.ts';
+import { ifAlive } from '../process/tree.ts';
 import {
   BASELINE_ATTEMPTS,
   judgeByProbe,
@@ -20,10 +20,10 @@ import {
   type ProbeOutcome,
   recordProbes,
   runProbes,
-} from '../proof/change-probes.js';
-import { STOPPING } from '../proof/prove.js';
-import type { StepRecorder } from '../report/steps.js';
-import type { ServiceChange, ServiceResult } from '../types.js';
+} from '../proof/change-probes.ts';
+import { STOPPING } from '../proof/prove.ts';
+import type { StepRecorder } from '../report/steps.ts';
+import type { ServiceChange, ServiceResult } from '../types.ts';
 
 const HEALTH_CHECK_INTERVAL_MS = 1_000;
 

@@ -1,13 +1,13 @@
-import type { Driver } from '../drivers/driver.js';
-import type { ServiceObserver } from '../observation/observer.js';
-import type { TrackedService } from '../observation/state.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import { appearsStopped } from '../plan/decide.js';
-import type { ProcessLookup } from '../process/find.js';
-import { findUnit } from '../process/systemd.js';
-import { isInTransition } from '../process/transition.js';
-import { processKey } from '../process/tree.js';
-import type { ServiceResult } from '../types.js';
+import type { Driver } from '../drivers/driver.ts';
+import type { ServiceObserver } from '../observation/observer.ts';
+import type { TrackedService } from '../observation/state.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import { appearsStopped } from '../plan/decide.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import { findUnit } from '../process/systemd.ts';
+import { isInTransition } from '../process/transition.ts';
+import { processKey } from '../process/tree.ts';
+import type { ServiceResult } from '../types.ts';
 
 /** How often an attempt is repeated because the main process was replaced. After that, the files are the likelier cause. */
 const MAX_REPETITIONS = 4;

@@ -1,14 +1,14 @@
-import { findAgain, findCurrent, mainProcess, rejectedOrStopped } from '../observation/state.js';
-import { isShortage } from '../os/errors.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import { processKey } from '../process/tree.js';
-import { describeObservationError, type ProofResult, prove } from '../proof/prove.js';
-import type { ProofPoll } from '../proof/strategy.js';
-import { addedAddresses } from '../recipe/addresses.js';
-import { slowProofTimeoutMs } from '../recipe/roles.js';
-import type { ServiceResult } from '../types.js';
-import { type Attempt, type Outcome, proofTimeoutMs, resultOf, type Unproved, withTimeout } from './task.js';
-import { correct, recordHandover } from './update.js';
+import { findAgain, findCurrent, mainProcess, rejectedOrStopped } from '../observation/state.ts';
+import { isShortage } from '../os/errors.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import { processKey } from '../process/tree.ts';
+import { describeObservationError, type ProofResult, prove } from '../proof/prove.ts';
+import type { ProofPoll } from '../proof/strategy.ts';
+import { addedAddresses } from '../recipe/addresses.ts';
+import { slowProofTimeoutMs } from '../recipe/roles.ts';
+import type { ServiceResult } from '../types.ts';
+import { type Attempt, type Outcome, proofTimeoutMs, resultOf, type Unproved, withTimeout } from './task.ts';
+import { correct, recordHandover } from './update.ts';
 
 /** Waits for the proof that the service has loaded the files, and then until its old workers accept no more connections. */
 export async function proveLoaded(task: Attempt, sent: Unproved): Promise<Outcome> {

@@ -1,9 +1,9 @@
-import { assert, formatSeconds } from '../../lib/index.js';
-import { withDeadline } from '../../lib/io/index.js';
-import { type ReloadResult, reload, reloadByCommand } from '../control/reload.js';
-import { findUnitReload } from '../control/unit-reload.js';
-import type { WorkerSlots } from '../drivers/driver.js';
-import { rollbackReserve } from '../observation/old-workers.js';
+import { assert, formatSeconds } from '../../lib/index.ts';
+import { withDeadline } from '../../lib/io/index.ts';
+import { type ReloadResult, reload, reloadByCommand } from '../control/reload.ts';
+import { findUnitReload } from '../control/unit-reload.ts';
+import type { WorkerSlots } from '../drivers/driver.ts';
+import { rollbackReserve } from '../observation/old-workers.ts';
 import {
   findAgain,
   findCurrent,
@@ -11,18 +11,18 @@ import {
   isRunning,
   mainProcess,
   rejectedOrStopped,
-} from '../observation/state.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import { pollUntil } from '../os/poll.js';
-import { decideWithoutProcess, isMeantToRun } from '../plan/decide.js';
-import { findUnitProcess } from '../process/find.js';
-import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from '../process/systemd.js';
-import { describeStop } from '../process/transition.js';
-import { processKey } from '../process/tree.js';
-import { STOPPING } from '../proof/prove.js';
-import type { ReloadCommand, ServiceResult, ServiceSpec } from '../types.js';
-import { captureBaseline, captureStartBaseline, proveLoaded } from './prove.js';
-import { start, startUnlessStopped } from './start.js';
+} from '../observation/state.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import { pollUntil } from '../os/poll.ts';
+import { decideWithoutProcess, isMeantToRun } from '../plan/decide.ts';
+import { findUnitProcess } from '../process/find.ts';
+import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from '../process/systemd.ts';
+import { describeStop } from '../process/transition.ts';
+import { processKey } from '../process/tree.ts';
+import { STOPPING } from '../proof/prove.ts';
+import type { ReloadCommand, ServiceResult, ServiceSpec } from '../types.ts';
+import { captureBaseline, captureStartBaseline, proveLoaded } from './prove.ts';
+import { start, startUnlessStopped } from './start.ts';
 import {
   type Attempt,
   endsCrashLoop,
@@ -33,7 +33,7 @@ import {
   resultOf,
   type Sent,
   withTimeout,
-} from './task.js';
+} from './task.ts';
 
 /** A start that is older than this is assumed not to count toward systemd's start limit, whose default period is 10 s. */
 const START_LIMIT_PERIOD_MS = 3_600_000;

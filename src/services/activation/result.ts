@@ -1,16 +1,16 @@
 /** Puts together what an activation reports. */
 
-import { isRunning, type ServiceState } from '../observation/state.js';
-import { errorLines, reportsHostError } from '../os/errors.js';
-import { withIgnoredPorts } from '../plan/socket-activation.js';
-import { findUnit } from '../process/systemd.js';
-import { isInStop } from '../process/transition.js';
-import { describeObservationError } from '../proof/prove.js';
-import type { Load } from '../recipe/roles.js';
-import type { StepRecorder } from '../report/steps.js';
-import type { ServiceResult } from '../types.js';
-import { type ChangedFile, currentProcess, explainIncompatible, findNotInEffect } from './compare.js';
-import { type Activation, type Attempt, endsCrashLoop, isPartial, type Loaded, type Sent } from './task.js';
+import { isRunning, type ServiceState } from '../observation/state.ts';
+import { errorLines, reportsHostError } from '../os/errors.ts';
+import { withIgnoredPorts } from '../plan/socket-activation.ts';
+import { findUnit } from '../process/systemd.ts';
+import { isInStop } from '../process/transition.ts';
+import { describeObservationError } from '../proof/prove.ts';
+import type { Load } from '../recipe/roles.ts';
+import type { StepRecorder } from '../report/steps.ts';
+import type { ServiceResult } from '../types.ts';
+import { type ChangedFile, currentProcess, explainIncompatible, findNotInEffect } from './compare.ts';
+import { type Activation, type Attempt, endsCrashLoop, isPartial, type Loaded, type Sent } from './task.ts';
 
 /** Completes the result of an attempt with what has led to it. */
 export async function describeAttempt(

@@ -1,12 +1,12 @@
-import { formatSeconds } from '../../lib/index.js';
-import { type StartTask, startService } from '../control/start.js';
-import { describeStopped, findCurrent, mainProcess } from '../observation/state.js';
-import { type Action, appearsStopped, isDisabledByOperator } from '../plan/decide.js';
-import { STOPPING } from '../proof/prove.js';
-import type { ProofPoll } from '../proof/strategy.js';
-import type { ServiceResult } from '../types.js';
-import { captureStartBaseline } from './prove.js';
-import { type Attempt, endsCrashLoop, refused, resultOf, type Sent } from './task.js';
+import { formatSeconds } from '../../lib/index.ts';
+import { type StartTask, startService } from '../control/start.ts';
+import { describeStopped, findCurrent, mainProcess } from '../observation/state.ts';
+import { type Action, appearsStopped, isDisabledByOperator } from '../plan/decide.ts';
+import { STOPPING } from '../proof/prove.ts';
+import type { ProofPoll } from '../proof/strategy.ts';
+import type { ServiceResult } from '../types.ts';
+import { captureStartBaseline } from './prove.ts';
+import { type Attempt, endsCrashLoop, refused, resultOf, type Sent } from './task.ts';
 
 /** Handles a service without a process. One that has crashed is started, unless the operator has disabled its unit. */
 export async function startUnlessStopped(

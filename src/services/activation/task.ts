@@ -1,28 +1,28 @@
 /** What the steps of `activate.ts` are given, and what they return. */
 
-import { unlessAborted, withDeadline } from '../../lib/io/index.js';
-import type { StartInspector } from '../check/inspector.js';
-import type { Analysis, Driver } from '../drivers/driver.js';
-import type { ServiceObserver } from '../observation/observer.js';
-import type { TrackedService } from '../observation/state.js';
-import type { LogTail } from '../os/log-tail.js';
-import type { LaunchedCommand, ProcessInfo } from '../os/operating-system.js';
-import { type Action, timeOfCheck } from '../plan/decide.js';
-import type { Plan } from '../plan/plan.js';
-import type { ProcessLookup } from '../process/find.js';
-import type { StaleHolders } from '../process/holders.js';
-import type { SocketUnit } from '../process/systemd.js';
-import { planProbes } from '../proof/change-probes.js';
-import type { ReplacedVersions } from '../proof/replaced-versions.js';
-import type { ProofPoll, ProofStrategy } from '../proof/strategy.js';
-import type { FileAddress } from '../recipe/addresses.js';
-import { type Load, loadKey, planLoads, planStart } from '../recipe/roles.js';
-import type { StepRecorder } from '../report/steps.js';
-import type { ActivationContext, Baseline } from '../service.js';
-import type { ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
-import { type DeferredCheck, REFUSED } from './deferred-check.js';
-import type { HealthTask } from './health.js';
-import type { Interference } from './interference.js';
+import { unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import type { StartInspector } from '../check/inspector.ts';
+import type { Analysis, Driver } from '../drivers/driver.ts';
+import type { ServiceObserver } from '../observation/observer.ts';
+import type { TrackedService } from '../observation/state.ts';
+import type { LogTail } from '../os/log-tail.ts';
+import type { LaunchedCommand, ProcessInfo } from '../os/operating-system.ts';
+import { type Action, timeOfCheck } from '../plan/decide.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import type { StaleHolders } from '../process/holders.ts';
+import type { SocketUnit } from '../process/systemd.ts';
+import { planProbes } from '../proof/change-probes.ts';
+import type { ReplacedVersions } from '../proof/replaced-versions.ts';
+import type { ProofPoll, ProofStrategy } from '../proof/strategy.ts';
+import type { FileAddress } from '../recipe/addresses.ts';
+import { type Load, loadKey, planLoads, planStart } from '../recipe/roles.ts';
+import type { StepRecorder } from '../report/steps.ts';
+import type { ActivationContext, Baseline } from '../service.ts';
+import type { ServiceChange, ServiceResult, ServiceSpec } from '../types.ts';
+import { type DeferredCheck, REFUSED } from './deferred-check.ts';
+import type { HealthTask } from './health.ts';
+import type { Interference } from './interference.ts';
 
 /**
  * The proof verifies that a service has loaded its new files. Its timeout is at least BASE_PROOF_MS plus

@@ -1,14 +1,14 @@
-import { assert, formatSeconds } from '../../lib/index.js';
-import type { RuntimeUpdate } from '../drivers/driver.js';
-import { awaitHandover } from '../observation/handover.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import type { StaleHolders } from '../process/holders.js';
-import { workersOf } from '../process/tree.js';
-import { STOPPING } from '../proof/prove.js';
-import { quoted } from '../report/quotes.js';
-import type { StepResult } from '../report/steps.js';
-import type { ServiceResult } from '../types.js';
-import { type Attempt, type Outcome, proofTimeoutMs, resultOf, withTimeout } from './task.js';
+import { assert, formatSeconds } from '../../lib/index.ts';
+import type { RuntimeUpdate } from '../drivers/driver.ts';
+import { awaitHandover } from '../observation/handover.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import type { StaleHolders } from '../process/holders.ts';
+import { workersOf } from '../process/tree.ts';
+import { STOPPING } from '../proof/prove.ts';
+import { quoted } from '../report/quotes.ts';
+import type { StepResult } from '../report/steps.ts';
+import type { ServiceResult } from '../types.ts';
+import { type Attempt, type Outcome, proofTimeoutMs, resultOf, withTimeout } from './task.ts';
 
 /** Changes the running process through its own interface. Returns undefined if that has failed. */
 export async function update(task: Attempt, planned: RuntimeUpdate): Promise<Outcome | undefined> {

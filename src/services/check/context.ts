@@ -1,11 +1,11 @@
 // A check has to see what the service sees: see docs/decisions/0026-checks-run-as-the-service.md.
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import { type Credentials, dropPrivileges } from '../../lib/subprocess/index.js';
-import type { OperatingSystem, ProcessStart, User } from '../os/operating-system.js';
-import type { CheckContext, ServiceSpec } from '../types.js';
-import { expandCommandLine, selectArguments } from './arguments.js';
-import { parseAssignments, parseEnvironmentFile } from './environment-file.js';
-import type { UnitSettings } from './unit-settings.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
+import { type Credentials, dropPrivileges } from '../../lib/subprocess/index.ts';
+import type { OperatingSystem, ProcessStart, User } from '../os/operating-system.ts';
+import type { CheckContext, ServiceSpec } from '../types.ts';
+import { expandCommandLine, selectArguments } from './arguments.ts';
+import { parseAssignments, parseEnvironmentFile } from './environment-file.ts';
+import type { UnitSettings } from './unit-settings.ts';
 
 /** The `check_user` that stands for the account with which the service is started. */
 export const UNIT_USER = 'unit';

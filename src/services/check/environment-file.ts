@@ -1,4 +1,4 @@
-import { isVariableName } from '../../lib/subprocess/index.js';
+import { isVariableName } from '../../lib/subprocess/index.ts';
 
 /** A comment, or `NAME=` followed by quoted parts and then by text in which quotes mean nothing. */
 const LINE =

@@ -1,8 +1,8 @@
-import type { OperatingSystem, ProcessInfo, ProcessStart } from '../os/operating-system.js';
-import { isSamePidFile } from '../process/systemd.js';
-import type { CheckContext, ServiceSpec } from '../types.js';
-import { contextOfProcess, contextOfUnit, isTrusted, privilegedContext, UNIT_USER } from './context.js';
-import { readUnitSettings, type UnitSettings } from './unit-settings.js';
+import type { OperatingSystem, ProcessInfo, ProcessStart } from '../os/operating-system.ts';
+import { isSamePidFile } from '../process/systemd.ts';
+import type { CheckContext, ServiceSpec } from '../types.ts';
+import { contextOfProcess, contextOfUnit, isTrusted, privilegedContext, UNIT_USER } from './context.ts';
+import { readUnitSettings, type UnitSettings } from './unit-settings.ts';
 
 /** The checks of one change share a query to systemd, but a unit that was changed counts for the next change. */
 const UNIT_SETTINGS_TTL_MS = 250;

@@ -1,4 +1,4 @@
-import { maskCredentials } from '../../lib/credentials/index.js';
+import { maskCredentials } from '../../lib/credentials/index.ts';
 import {
   type CommandOptions,
   type CommandResult,
@@ -7,9 +7,9 @@ import {
   fitsEnvironmentVariable,
   type RunCommand,
   substitute,
-} from '../../lib/subprocess/index.js';
-import type { CheckContext } from '../types.js';
-import { hideSecrets } from './secrets.js';
+} from '../../lib/subprocess/index.ts';
+import type { CheckContext } from '../types.ts';
+import { hideSecrets } from './secrets.ts';
 
 /** The files that a check, verify or reload command is run for. */
 export interface CommandFiles {

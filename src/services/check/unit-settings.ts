@@ -1,7 +1,7 @@
-import { ConfetdError } from '../../lib/index.js';
-import { describeExit } from '../../lib/subprocess/index.js';
-import type { OperatingSystem } from '../os/operating-system.js';
-import { parseAssignments } from './environment-file.js';
+import { ConfetdError } from '../../lib/index.ts';
+import { describeExit } from '../../lib/subprocess/index.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import { parseAssignments } from './environment-file.ts';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
 export const SETTINGS_PROPERTIES =

@@ -1,5 +1,5 @@
-import type { CommandOptions, CommandSpec } from '../../lib/subprocess/index.js';
-import type { OperatingSystem } from '../os/operating-system.js';
+import type { CommandOptions, CommandSpec } from '../../lib/subprocess/index.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
 
 /** The seconds may come from a key, and the service gets no other change while its reload runs. */
 const MAX_EXTRA_MS = 24 * 3_600_000;

@@ -1,4 +1,4 @@
-import { messageOf, systemCode } from '../../lib/index.js';
+import { messageOf, systemCode } from '../../lib/index.ts';
 import {
   type CommandOptions,
   type CommandSpec,
@@ -7,18 +7,18 @@ import {
   describeExit,
   hasPlaceholder,
   substituteDest,
-} from '../../lib/subprocess/index.js';
-import type { StartInspector } from '../check/inspector.js';
-import { hideSecrets } from '../check/secrets.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { pollUntil } from '../os/poll.js';
-import { findMainProcess } from '../process/find.js';
-import { findUnit } from '../process/systemd.js';
-import { terminateProcesses } from '../process/terminate.js';
-import type { CheckContext, ReloadCommand, ServiceChange, ServiceSpec } from '../types.js';
-import { runBeforeReload } from './before-reload.js';
-import { describeDenial } from './denial.js';
-import { findStartCommand, hasSupervisor, type Restarter } from './start.js';
+} from '../../lib/subprocess/index.ts';
+import type { StartInspector } from '../check/inspector.ts';
+import { hideSecrets } from '../check/secrets.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { pollUntil } from '../os/poll.ts';
+import { findMainProcess } from '../process/find.ts';
+import { findUnit } from '../process/systemd.ts';
+import { terminateProcesses } from '../process/terminate.ts';
+import type { CheckContext, ReloadCommand, ServiceChange, ServiceSpec } from '../types.ts';
+import { runBeforeReload } from './before-reload.ts';
+import { describeDenial } from './denial.ts';
+import { findStartCommand, hasSupervisor, type Restarter } from './start.ts';
 
 /** Time for a new process to install its signal handlers. nginx first spends 2.5 s retrying a port that is in use. */
 const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;

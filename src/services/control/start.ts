@@ -1,17 +1,17 @@
-import { formatSeconds } from '../../lib/index.js';
-import { type CommandSpec, commandText, commandTitle, describeExit } from '../../lib/subprocess/index.js';
-import { UNIT_USER } from '../check/context.js';
-import type { StartInspector } from '../check/inspector.js';
-import { hideSecrets } from '../check/secrets.js';
-import type { LaunchedCommand, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { pollUntil } from '../os/poll.js';
-import type { SupervisedProgram } from '../os/supervised-program.js';
-import { isWorker, runsProgram } from '../process/search.js';
-import { findUnit, resetStartLimit, type Unit, unitsToStart } from '../process/systemd.js';
-import { terminateProcesses } from '../process/terminate.js';
-import type { Address } from '../recipe/addresses.js';
-import type { CheckContext, ServiceSpec } from '../types.js';
-import { describeDenial } from './denial.js';
+import { formatSeconds } from '../../lib/index.ts';
+import { type CommandSpec, commandText, commandTitle, describeExit } from '../../lib/subprocess/index.ts';
+import { UNIT_USER } from '../check/context.ts';
+import type { StartInspector } from '../check/inspector.ts';
+import { hideSecrets } from '../check/secrets.ts';
+import type { LaunchedCommand, OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { pollUntil } from '../os/poll.ts';
+import type { SupervisedProgram } from '../os/supervised-program.ts';
+import { isWorker, runsProgram } from '../process/search.ts';
+import { findUnit, resetStartLimit, type Unit, unitsToStart } from '../process/systemd.ts';
+import { terminateProcesses } from '../process/terminate.ts';
+import type { Address } from '../recipe/addresses.ts';
+import type { CheckContext, ServiceSpec } from '../types.ts';
+import { describeDenial } from './denial.ts';
 
 /** Time for orphaned workers to finish their requests. */
 const ORPHAN_GRACE_MS = 1_000;

@@ -1,11 +1,11 @@
 // A recipe knows what the reload of a packaged unit does. Steps that an operator has added run only if systemd reloads.
 import { basename } from 'node:path';
-import { commandText } from '../../lib/subprocess/index.js';
-import type { StartInspector } from '../check/inspector.js';
-import type { UnitSettings } from '../check/unit-settings.js';
-import type { OperatingSystem, OsFiles, ProcessInfo } from '../os/operating-system.js';
-import { findUnit, isRunByUnit } from '../process/systemd.js';
-import type { ReloadCommand, ServiceSpec } from '../types.js';
+import { commandText } from '../../lib/subprocess/index.ts';
+import type { StartInspector } from '../check/inspector.ts';
+import type { UnitSettings } from '../check/unit-settings.ts';
+import type { OperatingSystem, OsFiles, ProcessInfo } from '../os/operating-system.ts';
+import { findUnit, isRunByUnit } from '../process/systemd.ts';
+import type { ReloadCommand, ServiceSpec } from '../types.ts';
 
 const PACKAGE_DIRECTORIES = ['/usr/lib/systemd/system/', '/lib/systemd/system/'];
 const MAX_UNIT_BYTES = 1 << 20;

@@ -1,13 +1,13 @@
-import { formatServerAddress } from '../../lib/index.js';
-import { plural } from '../../lib/text/index.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { unlessDenied } from '../process/holders.js';
-import { workersOf } from '../process/tree.js';
-import type { FileChange, NewContent } from '../types.js';
-import { WorkerHistory } from './history.js';
-import type { Targets } from './targets.js';
-import type { Accepted, DrainState, WorkerReports, Workers } from './types.js';
-import { ACTIVE_MS, countUnpaired, type Reading } from './unpaired.js';
+import { formatServerAddress } from '../../lib/index.ts';
+import { plural } from '../../lib/text/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { unlessDenied } from '../process/holders.ts';
+import { workersOf } from '../process/tree.ts';
+import type { FileChange, NewContent } from '../types.ts';
+import { WorkerHistory } from './history.ts';
+import type { Targets } from './targets.ts';
+import type { Accepted, DrainState, WorkerReports, Workers } from './types.ts';
+import { ACTIVE_MS, countUnpaired, type Reading } from './unpaired.ts';
 
 /** Bounds the drains for which it is remembered whether some workers route to their servers. */
 const MAX_DRAINS = 256;

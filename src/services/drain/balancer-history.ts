@@ -1,7 +1,7 @@
-import { ownedBytes } from '../../lib/index.js';
-import type { FileVersions } from '../readiness.js';
-import type { FileChange, ServiceChange } from '../types.js';
-import type { ListedServer } from './types.js';
+import { ownedBytes } from '../../lib/index.ts';
+import type { FileVersions } from '../readiness.ts';
+import type { FileChange, ServiceChange } from '../types.ts';
+import type { ListedServer } from './types.ts';
 
 /** A drain looks at its change right after it was applied, so few others come in between. */
 const MAX_CHANGES = 64;

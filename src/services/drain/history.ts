@@ -1,6 +1,6 @@
-import type { ProcessInfo } from '../os/operating-system.js';
-import { processKey } from '../process/tree.js';
-import type { FileChange, NewContent } from '../types.js';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import { processKey } from '../process/tree.ts';
+import type { FileChange, NewContent } from '../types.ts';
 
 /** Bounds the previous versions of files. Beyond it, those of the oldest workers are forgotten. */
 const MAX_BYTES = 32 << 20;

@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
-import { formatServerAddress, type ServerAddress, SliceBudget } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import { type Lookups, type Resolver, Targets } from './targets.js';
-import type { Identification, ListedServer, ServerList } from './types.js';
-import { Unobservable } from './unobservable.js';
+import { formatServerAddress, type ServerAddress, SliceBudget } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import { type Lookups, type Resolver, Targets } from './targets.ts';
+import type { Identification, ListedServer, ServerList } from './types.ts';
+import { Unobservable } from './unobservable.ts';
 
 const SERVERS_PER_SLICE = 1_000;
 

@@ -1,6 +1,6 @@
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { matchesStartOptions, runsProgram } from '../process/search.js';
-import type { ServiceSpec } from '../types.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { matchesStartOptions, runsProgram } from '../process/search.ts';
+import type { ServiceSpec } from '../types.ts';
 
 /**
  * The processes that may hold connections of a service: the relatives of its main process, which include old workers

@@ -1,16 +1,16 @@
-import { messageOf } from '../../lib/index.js';
-import { plural, truncatedList } from '../../lib/text/index.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { ProcessLookup } from '../process/find.js';
-import { type SocketHolders, unlessDenied } from '../process/holders.js';
-import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.js';
-import type { ServiceSpec } from '../types.js';
-import { AcceptedRequests } from './accepted.js';
-import { BalancerHistory } from './balancer-history.js';
-import { hasHostName, identify, UnresolvedNames } from './identify.js';
-import { processesOfInstance } from './instance.js';
-import { SocketCounter } from './socket-counter.js';
-import { Resolver, Targets } from './targets.js';
+import { messageOf } from '../../lib/index.ts';
+import { plural, truncatedList } from '../../lib/text/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import { type SocketHolders, unlessDenied } from '../process/holders.ts';
+import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.ts';
+import type { ServiceSpec } from '../types.ts';
+import { AcceptedRequests } from './accepted.ts';
+import { BalancerHistory } from './balancer-history.ts';
+import { hasHostName, identify, UnresolvedNames } from './identify.ts';
+import { processesOfInstance } from './instance.ts';
+import { SocketCounter } from './socket-counter.ts';
+import { Resolver, Targets } from './targets.ts';
 import type {
   DrainObservation,
   DrainRequest,
@@ -19,9 +19,9 @@ import type {
   LoadBalancer,
   RoutingQuery,
   Workers,
-} from './types.js';
-import { findUnidentified } from './unidentified.js';
-import { Unobservable } from './unobservable.js';
+} from './types.ts';
+import { findUnidentified } from './unidentified.ts';
+import { Unobservable } from './unobservable.ts';
 
 const MAX_NAMED_ROUTES = 3;
 

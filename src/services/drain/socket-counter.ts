@@ -1,8 +1,8 @@
-import { formatServerAddress, type ServerAddress } from '../../lib/index.js';
-import type { OperatingSystem, ProcessInfo, TcpConnection } from '../os/operating-system.js';
-import { unlessDenied } from '../process/holders.js';
-import { processKey } from '../process/tree.js';
-import type { WorkerReports } from './types.js';
+import { formatServerAddress, type ServerAddress } from '../../lib/index.ts';
+import type { OperatingSystem, ProcessInfo, TcpConnection } from '../os/operating-system.ts';
+import { unlessDenied } from '../process/holders.ts';
+import { processKey } from '../process/tree.ts';
+import type { WorkerReports } from './types.ts';
 
 /** Bounds the sockets of one process whose holder is remembered. */
 const MAX_KNOWN = 200_000;

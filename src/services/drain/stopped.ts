@@ -1,10 +1,10 @@
 // Whether a service has stopped completely, so that no drain needs this host any more.
 
-import type { OperatingSystem } from '../os/operating-system.js';
-import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.js';
-import { processesOfInstance } from './instance.js';
-import type { DrainedService } from './observer.js';
-import { findUnidentified } from './unidentified.js';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.ts';
+import { processesOfInstance } from './instance.ts';
+import type { DrainedService } from './observer.ts';
+import { findUnidentified } from './unidentified.ts';
 
 /**
  * Says why a service doesn't count as stopped, or resolves with undefined if it does. The absence of its main process

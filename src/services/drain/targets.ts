@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import { canonicalHost, Mutex, type ServerAddress } from '../../lib/index.js';
-import { unlessAborted, withDeadline } from '../../lib/io/index.js';
-import type { OperatingSystem } from '../os/operating-system.js';
+import { canonicalHost, Mutex, type ServerAddress } from '../../lib/index.ts';
+import { unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
 
 /** The IP addresses of host names. The list is empty for a name that can't be resolved. */
 export type Lookups = ReadonlyMap<string, readonly string[]>;

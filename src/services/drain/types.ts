@@ -1,7 +1,7 @@
-import type { ServerAddress } from '../../lib/index.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import type { FileChange, NewContent, ServiceSpec } from '../types.js';
-import type { Lookups, Targets } from './targets.js';
+import type { ServerAddress } from '../../lib/index.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import type { FileChange, NewContent, ServiceSpec } from '../types.ts';
+import type { Lookups, Targets } from './targets.ts';
 
 /** What load balancers still have to do with some servers. A reason quotes nothing but names of backends and files. */
 export type DrainState =

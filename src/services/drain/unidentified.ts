@@ -1,11 +1,11 @@
 // A load balancer that confetd can't find, such as one in a container with a PID file of its own, looks stopped.
 import { basename, dirname, join, resolve } from 'node:path';
-import { isWithin, type ServerAddress } from '../../lib/index.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { readMounts } from '../process/copies.js';
-import { matchesStartOptions, runsProgram } from '../process/search.js';
-import type { ServiceSpec } from '../types.js';
-import type { DrainState } from './types.js';
+import { isWithin, type ServerAddress } from '../../lib/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { readMounts } from '../process/copies.ts';
+import { matchesStartOptions, runsProgram } from '../process/search.ts';
+import type { ServiceSpec } from '../types.ts';
+import type { DrainState } from './types.ts';
 
 const MAX_LINKS = 40;
 

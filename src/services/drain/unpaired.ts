@@ -1,6 +1,6 @@
 // Tells from the sockets of an old worker which of its clients wait for a server: see docs/decisions/0033-draining.md.
 
-import type { Traffic } from '../os/operating-system.js';
+import type { Traffic } from '../os/operating-system.ts';
 
 /** A worker passes data on within this time. */
 const FORWARD_MS = 100;

@@ -1,9 +1,9 @@
-import type { Syntax } from '../../lib/syntax/index.js';
-import type { Restarter } from '../control/start.js';
-import type { ListedServer, LoadBalancer } from '../drain/types.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import type { Running } from '../process/find.js';
-import type { ProofStrategy } from '../proof/strategy.js';
+import type { Syntax } from '../../lib/syntax/index.ts';
+import type { Restarter } from '../control/start.ts';
+import type { ListedServer, LoadBalancer } from '../drain/types.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import type { Running } from '../process/find.ts';
+import type { ProofStrategy } from '../proof/strategy.ts';
 import type {
   BackendAtRisk,
   BackendQuery,
@@ -11,9 +11,9 @@ import type {
   DownBackend,
   Readiness,
   ReadinessQuery,
-} from '../readiness.js';
-import type { Address, FileAddress } from '../recipe/addresses.js';
-import type { StepResult } from '../report/steps.js';
+} from '../readiness.ts';
+import type { Address, FileAddress } from '../recipe/addresses.ts';
+import type { StepResult } from '../report/steps.ts';
 import type {
   FileChange,
   KeyPair,
@@ -21,7 +21,7 @@ import type {
   ServiceWarning,
   SettingOrigin,
   ShadowedFiles,
-} from '../types.js';
+} from '../types.ts';
 
 /**
  * What confetd knows about one kind of service: how to read its configuration, and how to verify a reload. `nginx/` and

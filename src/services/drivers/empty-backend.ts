@@ -1,4 +1,4 @@
-import type { ServiceWarning } from '../types.js';
+import type { ServiceWarning } from '../types.ts';
 
 /** `place` is such as `upstream web`. `cause` is set if a change of the file `dest` has left it in use without a server. */
 export function emptyBackendWarning(

@@ -1,5 +1,5 @@
-import { SliceBudget } from '../../lib/index.js';
-import type { OperatingSystem } from '../os/operating-system.js';
+import { SliceBudget } from '../../lib/index.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
 
 const PATHS_PER_SLICE = 250;
 

@@ -1,10 +1,10 @@
 // Whether the paths in a configuration lead to the files whose instance confetd has only assumed.
 import { basename, dirname, normalize } from 'node:path';
-import { messageOf, SliceBudget } from '../../lib/index.js';
-import type { Syntax } from '../../lib/syntax/index.js';
-import type { OperatingSystem } from '../os/operating-system.js';
-import type { FileChange } from '../types.js';
-import type { FileRole, FileUses } from './driver.js';
+import { messageOf, SliceBudget } from '../../lib/index.ts';
+import type { Syntax } from '../../lib/syntax/index.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import type { FileChange } from '../types.ts';
+import type { FileRole, FileUses } from './driver.ts';
 
 const VARIABLES = /\$(?:\{[^{}]*\}|\w+)/g;
 const STEPS_PER_SLICE = 250;

@@ -1,10 +1,10 @@
-import type { StartInspector } from '../check/inspector.js';
-import type { OperatingSystem } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
-import type { Driver } from './driver.js';
-import { haproxyDriver } from './haproxy/driver.js';
-import { nginxDriver } from './nginx/driver.js';
-import { recipeDriver } from './recipe/driver.js';
+import type { StartInspector } from '../check/inspector.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
+import type { Driver } from './driver.ts';
+import { haproxyDriver } from './haproxy/driver.ts';
+import { nginxDriver } from './nginx/driver.ts';
+import { recipeDriver } from './recipe/driver.ts';
 
 export type CreateDriver = (spec: ServiceSpec, os: OperatingSystem, inspector: StartInspector) => Driver;
 

@@ -1,10 +1,10 @@
 // Compares the host names that a service serves over TLS with those of the certificates that it presents for them.
 import { X509Certificate } from 'node:crypto';
-import { SliceBudget } from '../../lib/index.js';
-import { coversHost, hostNamesOf } from '../../lib/net/index.js';
-import type { OperatingSystem } from '../os/operating-system.js';
-import type { FileChange, ServiceWarning } from '../types.js';
-import type { Analysis } from './driver.js';
+import { SliceBudget } from '../../lib/index.ts';
+import { coversHost, hostNamesOf } from '../../lib/net/index.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import type { FileChange, ServiceWarning } from '../types.ts';
+import type { Analysis } from './driver.ts';
 
 export const MAX_PEM_BYTES = 1 << 20;
 const MAX_REMEMBERED = 10_000;

@@ -1,5 +1,5 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { ProcessInfo } from '../os/operating-system.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
 
 /** A crash loop has ended when a main process has run for this long. */
 const STABLE_MS = 10_000;

@@ -1,12 +1,12 @@
 /** Waits until all that accepts connections for a service has a change. */
-import { backoffMs, formatSeconds } from '../../lib/index.js';
-import { sleep } from '../../lib/io/index.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import { type StaleHolders, unlessDenied } from '../process/holders.js';
-import { describeObservationError } from '../proof/prove.js';
-import type { StepResult } from '../report/steps.js';
-import type { NotInEffect } from '../types.js';
-import type { TrackedService } from './state.js';
+import { backoffMs, formatSeconds } from '../../lib/index.ts';
+import { sleep } from '../../lib/io/index.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import { type StaleHolders, unlessDenied } from '../process/holders.ts';
+import { describeObservationError } from '../proof/prove.ts';
+import type { StepResult } from '../report/steps.ts';
+import type { NotInEffect } from '../types.ts';
+import type { TrackedService } from './state.ts';
 
 /** Time for a process to stop accepting connections. Debian's upgrade of nginx ends the old workers after about 1 s. */
 const HANDOVER_MS = 10_000;

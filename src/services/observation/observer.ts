@@ -1,24 +1,24 @@
 import { isIPv6 } from 'node:net';
-import type { StartInspector } from '../check/inspector.js';
-import type { Driver } from '../drivers/driver.js';
-import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { StartInspector } from '../check/inspector.ts';
+import type { Driver } from '../drivers/driver.ts';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
 import {
   findMainProcess,
   type NotRunning,
   type ProcessLookup,
   pidFileHint,
   type Running,
-} from '../process/find.js';
-import { describeHolder, findOldMaster, type SocketHolders } from '../process/holders.js';
-import { SHARE_PROCESSES } from '../process/other-container.js';
-import { isWorker } from '../process/search.js';
-import { isSupervised } from '../process/supervised.js';
-import { findOwningUnit, findUnit } from '../process/systemd.js';
-import { byUnitState, describeStop, inTransition, isInitializing } from '../process/transition.js';
-import { ifAlive, processKey, workersOf } from '../process/tree.js';
-import { conflicts } from '../recipe/addresses.js';
-import type { Health, Master, ServiceSpec } from '../types.js';
-import { CrashLoopDetector } from './crash-loop.js';
+} from '../process/find.ts';
+import { describeHolder, findOldMaster, type SocketHolders } from '../process/holders.ts';
+import { SHARE_PROCESSES } from '../process/other-container.ts';
+import { isWorker } from '../process/search.ts';
+import { isSupervised } from '../process/supervised.ts';
+import { findOwningUnit, findUnit } from '../process/systemd.ts';
+import { byUnitState, describeStop, inTransition, isInitializing } from '../process/transition.ts';
+import { ifAlive, processKey, workersOf } from '../process/tree.ts';
+import { conflicts } from '../recipe/addresses.ts';
+import type { Health, Master, ServiceSpec } from '../types.ts';
+import { CrashLoopDetector } from './crash-loop.ts';
 
 /** What to look for. */
 export interface Subject {

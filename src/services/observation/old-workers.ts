@@ -1,7 +1,7 @@
-import type { WorkerSlots } from '../drivers/driver.js';
-import type { Processes, ProcessInfo } from '../os/operating-system.js';
-import { processKey, workersOf } from '../process/tree.js';
-import type { Pressure } from '../types.js';
+import type { WorkerSlots } from '../drivers/driver.ts';
+import type { Processes, ProcessInfo } from '../os/operating-system.ts';
+import { processKey, workersOf } from '../process/tree.ts';
+import type { Pressure } from '../types.ts';
 
 /** The level of the pressure is 1 when old workers take this share of the memory, or of the slots that they could take. */
 const MEMORY_SHARE = 0.25;

@@ -1,11 +1,11 @@
-import { findStaleMounts, STALE_MOUNT } from '../process/copies.js';
-import { type SocketHolders, unlessDenied } from '../process/holders.js';
-import { processKey } from '../process/tree.js';
-import { type ComparedService, compareFiles } from '../proof/compare.js';
-import type { ReplacedVersions } from '../proof/replaced-versions.js';
-import { quoted } from '../report/quotes.js';
-import type { NotInEffect, RecheckRequest } from '../types.js';
-import { describeHolders } from './handover.js';
+import { findStaleMounts, STALE_MOUNT } from '../process/copies.ts';
+import { type SocketHolders, unlessDenied } from '../process/holders.ts';
+import { processKey } from '../process/tree.ts';
+import { type ComparedService, compareFiles } from '../proof/compare.ts';
+import type { ReplacedVersions } from '../proof/replaced-versions.ts';
+import { quoted } from '../report/quotes.ts';
+import type { NotInEffect, RecheckRequest } from '../types.ts';
+import { describeHolders } from './handover.ts';
 
 interface RecheckTask extends RecheckRequest, ComparedService {
   readonly replaced: ReplacedVersions;

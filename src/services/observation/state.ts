@@ -1,11 +1,11 @@
 /** What confetd remembers of a service from one change to the next, and the lookups of its process that use that. */
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { findMainProcess, type NotRunning, type ProcessLookup } from '../process/find.js';
-import type { SocketHolders } from '../process/holders.js';
-import { ifAlive } from '../process/tree.js';
-import type { ServiceResult, ServiceSpec } from '../types.js';
-import type { OldWorkers } from './old-workers.js';
-import type { UnprovenBackends } from './unproven-backends.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { findMainProcess, type NotRunning, type ProcessLookup } from '../process/find.ts';
+import type { SocketHolders } from '../process/holders.ts';
+import { ifAlive } from '../process/tree.ts';
+import type { ServiceResult, ServiceSpec } from '../types.ts';
+import type { OldWorkers } from './old-workers.ts';
+import type { UnprovenBackends } from './unproven-backends.ts';
 
 export interface ServiceState {
   /** The main process when it was last seen. */

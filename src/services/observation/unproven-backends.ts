@@ -1,9 +1,9 @@
-import { formatSeconds, groupBy } from '../../lib/index.js';
-import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import type { Driver } from '../drivers/driver.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import type { BackendAtRisk } from '../readiness.js';
-import type { BackendCause, ServiceChange, ServiceSpec, UnprovenBackend } from '../types.js';
+import { formatSeconds, groupBy } from '../../lib/index.ts';
+import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import type { Driver } from '../drivers/driver.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import type { BackendAtRisk } from '../readiness.ts';
+import type { BackendCause, ServiceChange, ServiceSpec, UnprovenBackend } from '../types.ts';
 
 /** A worker that doesn't answer must not delay the answer to whether the service runs. */
 const LOOK_TIMEOUT_MS = 2_000;

@@ -1,5 +1,5 @@
 // Tells failures that lie in the state of the host, and may end by themselves, from those that lie in a file.
-import { systemCode } from '../../lib/index.js';
+import { systemCode } from '../../lib/index.ts';
 
 const SHORTAGES = ['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS', 'EAGAIN', 'EIO'];
 

@@ -1,6 +1,6 @@
-import { lastLinesOf } from '../../lib/text/index.js';
-import type { ServiceSpec } from '../types.js';
-import type { OperatingSystem } from './operating-system.js';
+import { lastLinesOf } from '../../lib/text/index.ts';
+import type { ServiceSpec } from '../types.ts';
+import type { OperatingSystem } from './operating-system.ts';
 
 const MAX_LINES = 20;
 /** More are read than kept, because each line of a stack trace is an entry of the journal. */

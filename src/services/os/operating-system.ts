@@ -1,7 +1,7 @@
-import type { ServerAddress } from '../../lib/index.js';
-import type { Clock, SendHttp } from '../../lib/io/index.js';
-import type { CommandContext, CommandSpec, Credentials, RunCommand } from '../../lib/subprocess/index.js';
-import type { SupervisedProgram } from './supervised-program.js';
+import type { ServerAddress } from '../../lib/index.ts';
+import type { Clock, SendHttp } from '../../lib/io/index.ts';
+import type { CommandContext, CommandSpec, Credentials, RunCommand } from '../../lib/subprocess/index.ts';
+import type { SupervisedProgram } from './supervised-program.ts';
 
 /**
  * The operating system as services need it: processes, sockets, files and commands. Tests substitute a simulated host.

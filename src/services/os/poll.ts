@@ -1,4 +1,4 @@
-import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
+import { type Clock, sleep, withDeadline } from '../../lib/io/index.ts';
 
 const POLL_INTERVAL_MS = 50;
 

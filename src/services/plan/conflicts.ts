@@ -1,16 +1,16 @@
 // Problems of new files that the service's own check doesn't detect, and that would show only at a reload or a start.
 import { isIP } from 'node:net';
-import { truncated } from '../../lib/text/index.js';
-import type { StartInspector } from '../check/inspector.js';
-import type { Analysis } from '../drivers/driver.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { ProcessLookup } from '../process/find.js';
-import { isSamePidFile } from '../process/systemd.js';
-import type { FileAddress } from '../recipe/addresses.js';
-import { quoted, quotedSetting } from '../report/quotes.js';
-import type { ServiceSpec } from '../types.js';
-import type { Plan } from './plan.js';
-import { findPortConflicts } from './port-conflict.js';
+import { truncated } from '../../lib/text/index.ts';
+import type { StartInspector } from '../check/inspector.ts';
+import type { Analysis } from '../drivers/driver.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import { isSamePidFile } from '../process/systemd.ts';
+import type { FileAddress } from '../recipe/addresses.ts';
+import { quoted, quotedSetting } from '../report/quotes.ts';
+import type { ServiceSpec } from '../types.ts';
+import type { Plan } from './plan.ts';
+import { findPortConflicts } from './port-conflict.ts';
 
 /** Maximum number of different new IP addresses that are tried for one change. */
 const MAX_TRIED_ADDRESSES = 1_024;

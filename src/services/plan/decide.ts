@@ -1,8 +1,8 @@
 /** Decides whether a change takes a runtime update, a reload, a restart or a start of its service. */
-import type { RuntimeUpdate, StartupSettings } from '../drivers/driver.js';
-import type { NotRunning, ProcessLookup } from '../process/find.js';
-import type { Unit } from '../process/systemd.js';
-import type { ServiceChange } from '../types.js';
+import type { RuntimeUpdate, StartupSettings } from '../drivers/driver.ts';
+import type { NotRunning, ProcessLookup } from '../process/find.ts';
+import type { Unit } from '../process/systemd.ts';
+import type { ServiceChange } from '../types.ts';
 
 export interface ServiceFacts {
   readonly lookup: ProcessLookup;

@@ -1,10 +1,10 @@
-import type { Analysis, Driver, StartupSettings } from '../drivers/driver.js';
-import { compareCredential } from '../drivers/recipe/startup-settings.js';
-import type { ProcessLookup } from '../process/find.js';
-import { processKey } from '../process/tree.js';
-import { loadKey, planLoads } from '../recipe/roles.js';
-import type { FileChange, ServiceChange, ServiceSpec } from '../types.js';
-import { type Action, decide, isMeantToRun } from './decide.js';
+import type { Analysis, Driver, StartupSettings } from '../drivers/driver.ts';
+import { compareCredential } from '../drivers/recipe/startup-settings.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import { processKey } from '../process/tree.ts';
+import { loadKey, planLoads } from '../recipe/roles.ts';
+import type { FileChange, ServiceChange, ServiceSpec } from '../types.ts';
+import { type Action, decide, isMeantToRun } from './decide.ts';
 
 /** What is to be done about one change. `prepare` makes a plan, and `begin` reuses it unless the facts have changed. */
 export interface Plan {

@@ -1,12 +1,12 @@
 import { isIPv4 } from 'node:net';
-import type { Analysis } from '../drivers/driver.js';
-import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { ProcessLookup } from '../process/find.js';
-import { runsProgram } from '../process/search.js';
-import { socketsOfTree } from '../process/tree.js';
-import { type Address, addedAddresses, conflicts } from '../recipe/addresses.js';
-import { quotedSetting } from '../report/quotes.js';
-import type { ServiceSpec } from '../types.js';
+import type { Analysis } from '../drivers/driver.ts';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import { runsProgram } from '../process/search.ts';
+import { socketsOfTree } from '../process/tree.ts';
+import { type Address, addedAddresses, conflicts } from '../recipe/addresses.ts';
+import { quotedSetting } from '../report/quotes.ts';
+import type { ServiceSpec } from '../types.ts';
 
 /**
  * Describes, by destination, new listen addresses that another process is already bound to. A service's own check

@@ -1,10 +1,10 @@
 // Services whose listening sockets belong to systemd, such as sshd with ssh.socket.
 
-import type { OperatingSystem } from '../os/operating-system.js';
-import type { ProcessLookup } from '../process/find.js';
-import { findUnit, type SocketUnit } from '../process/systemd.js';
-import { listenAddresses } from '../recipe/addresses.js';
-import type { FileChange, ServiceResult, ServiceSpec } from '../types.js';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import type { ProcessLookup } from '../process/find.ts';
+import { findUnit, type SocketUnit } from '../process/systemd.ts';
+import { listenAddresses } from '../recipe/addresses.ts';
+import type { FileChange, ServiceResult, ServiceSpec } from '../types.ts';
 
 /** The socket units of a service, where they affect how it is changed. Other running services cost no query. */
 export async function findSocketUnits(

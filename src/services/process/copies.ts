@@ -1,10 +1,10 @@
 /** Finds the files of which a service reads a copy that confetd doesn't write. */
 import { basename, dirname } from 'node:path';
-import { type Mount, parseMountInfo } from '../../lib/fs/index.js';
-import { isWithin, mapConcurrently } from '../../lib/index.js';
-import { isShortage } from '../os/errors.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
+import { type Mount, parseMountInfo } from '../../lib/fs/index.ts';
+import { isWithin, mapConcurrently } from '../../lib/index.ts';
+import { isShortage } from '../os/errors.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
 
 const MAX_CONCURRENT = 8;
 const MAX_FILE_BYTES = 64 << 20;

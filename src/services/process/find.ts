@@ -1,15 +1,15 @@
-import { messageOf } from '../../lib/index.js';
-import { isShortage } from '../os/errors.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
+import { messageOf } from '../../lib/index.ts';
+import { isShortage } from '../os/errors.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
 import {
   isOlderThanFile,
   SHARE_PROCESSES,
   signOfOtherContainer,
   type UnmatchedPid,
-} from './other-container.js';
-import { runsProgram, searchByProgram } from './search.js';
-import { describeUnit, describeUnresponsiveSystemd, findUnit, type Unit } from './systemd.js';
+} from './other-container.ts';
+import { runsProgram, searchByProgram } from './search.ts';
+import { describeUnit, describeUnresponsiveSystemd, findUnit, type Unit } from './systemd.ts';
 
 const MAX_UNIT_QUERIES = 3;
 

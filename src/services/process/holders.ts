@@ -6,11 +6,11 @@
  * open QUIC connections.
  */
 import { isIPv6 } from 'node:net';
-import { groupBy, systemCode } from '../../lib/index.js';
-import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
-import { isWorker, runsProgram } from './search.js';
-import { ifAlive, type ProcessId, processKey, workersOf } from './tree.js';
+import { groupBy, systemCode } from '../../lib/index.ts';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
+import { isWorker, runsProgram } from './search.ts';
+import { ifAlive, type ProcessId, processKey, workersOf } from './tree.ts';
 
 /** Processes that accept connections for a service, and aren't known to have its files. */
 export interface StaleHolders {

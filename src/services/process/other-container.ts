@@ -1,4 +1,4 @@
-import type { OperatingSystem } from '../os/operating-system.js';
+import type { OperatingSystem } from '../os/operating-system.ts';
 
 /** Docker's name server listens in the network namespace of each container, but runs outside of it. */
 const DOCKER_DNS = '127.0.0.11';

@@ -1,4 +1,4 @@
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
 
 const MAX_BYTES = 1 << 20;
 

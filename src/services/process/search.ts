@@ -1,8 +1,8 @@
 import { basename, resolve } from 'node:path';
-import { isWithin } from '../../lib/index.js';
-import { commandText, commandTitle } from '../../lib/subprocess/index.js';
-import type { OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
+import { isWithin } from '../../lib/index.ts';
+import { commandText, commandTitle } from '../../lib/subprocess/index.ts';
+import type { OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
 
 /** The kernel truncates program names to this length (TASK_COMM_LEN - 1). */
 const MAX_NAME_BYTES = 15;

@@ -1,5 +1,5 @@
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { processTree } from './tree.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { processTree } from './tree.ts';
 
 /** The child of the supervised command and its descendants, parents first. */
 export async function supervisedProcesses(os: OperatingSystem): Promise<readonly ProcessInfo[]> {

@@ -1,5 +1,5 @@
-import type { OperatingSystem, OsFiles } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
+import type { OperatingSystem, OsFiles } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
 

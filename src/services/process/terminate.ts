@@ -1,6 +1,6 @@
-import { systemCode } from '../../lib/index.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { pollUntil } from '../os/poll.js';
+import { systemCode } from '../../lib/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { pollUntil } from '../os/poll.ts';
 
 /**
  * Sends `stopSignal` to the processes, and SIGKILL to those that remain after `timeoutMs`. Rejects with a system error such

@@ -1,8 +1,8 @@
 /** Recognizes a service that somebody is starting, stopping or upgrading. Until it has settled, it gives no verdict on a file. */
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
-import type { ProcessLookup, Running } from './find.js';
-import { describeUnit, isRunByUnit, type Unit } from './systemd.js';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
+import type { ProcessLookup, Running } from './find.ts';
+import { describeUnit, isRunByUnit, type Unit } from './systemd.ts';
 
 /** An `ExecStartPre=` that has run for this long may be waiting for confetd, as `confetctl wait` does. */
 const MAX_START_PRE_MS = 10_000;

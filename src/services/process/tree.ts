@@ -1,4 +1,4 @@
-import type { ListeningSocket, OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.js';
+import type { ListeningSocket, OperatingSystem, Processes, ProcessInfo } from '../os/operating-system.ts';
 
 /** Identifies a process even after its PID is reused. */
 export type ProcessId = Pick<ProcessInfo, 'pid' | 'started'>;

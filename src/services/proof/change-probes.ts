@@ -1,10 +1,10 @@
 /** Runs the probes of a change before and after its swap, and says what their results mean, for every kind of service. */
-import { mapConcurrently } from '../../lib/index.js';
-import { withDeadline } from '../../lib/io/index.js';
-import { longestTimeoutMs, PROBE_CONCURRENCY, probeKey } from '../recipe/probe-settings.js';
-import type { StepRecorder } from '../report/steps.js';
-import type { Probe, ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
-import { type ProbeDeps, type ProbeResult, probe } from './probe.js';
+import { mapConcurrently } from '../../lib/index.ts';
+import { withDeadline } from '../../lib/io/index.ts';
+import { longestTimeoutMs, PROBE_CONCURRENCY, probeKey } from '../recipe/probe-settings.ts';
+import type { StepRecorder } from '../report/steps.ts';
+import type { Probe, ServiceChange, ServiceResult, ServiceSpec } from '../types.ts';
+import { type ProbeDeps, type ProbeResult, probe } from './probe.ts';
 
 /**
  * Attempts of a probe before a change, which take about a second. If all of them fail, a failure after the change isn't

@@ -1,17 +1,17 @@
-import { backoffMs, mapConcurrently, messageOf } from '../../lib/index.js';
-import { sleep, withDeadline } from '../../lib/io/index.js';
+import { backoffMs, mapConcurrently, messageOf } from '../../lib/index.ts';
+import { sleep, withDeadline } from '../../lib/io/index.ts';
 import {
   type CommandResult,
   type CommandSpec,
   describeExit,
   hasPreviousPlaceholder,
   substitutePrevious,
-} from '../../lib/subprocess/index.js';
-import { truncated } from '../../lib/text/index.js';
-import type { CommandAccount, StartInspector } from '../check/inspector.js';
-import { runForFiles } from '../check/run.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { CheckContext, ServiceSpec } from '../types.js';
+} from '../../lib/subprocess/index.ts';
+import { truncated } from '../../lib/text/index.ts';
+import type { CommandAccount, StartInspector } from '../check/inspector.ts';
+import { runForFiles } from '../check/run.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { CheckContext, ServiceSpec } from '../types.ts';
 
 const MAX_CONCURRENT = 8;
 const RETRY = { initialMs: 50, maxMs: 1_000 };

@@ -1,9 +1,9 @@
-import { withoutVolatile } from '../../lib/text/index.js';
-import { readJournal } from '../os/log-tail.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { findMatches } from '../recipe/regex-search.js';
-import type { Proof, ServiceSpec } from '../types.js';
-import type { PollResult, ProofStrategy } from './strategy.js';
+import { withoutVolatile } from '../../lib/text/index.ts';
+import { readJournal } from '../os/log-tail.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { findMatches } from '../recipe/regex-search.ts';
+import type { Proof, ServiceSpec } from '../types.ts';
+import type { PollResult, ProofStrategy } from './strategy.ts';
 
 const MAX_JOURNAL_LINES = 1_000;
 const RECENT_BYTES = 1 << 20;

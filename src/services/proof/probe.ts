@@ -1,9 +1,9 @@
-import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../lib/index.js';
-import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { type CommandSpec, commandTitle, describeExit } from '../../lib/subprocess/index.js';
-import type { OperatingSystem } from '../os/operating-system.js';
-import { quoted } from '../report/quotes.js';
-import type { Probe } from '../types.js';
+import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../lib/index.ts';
+import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import { type CommandSpec, commandTitle, describeExit } from '../../lib/subprocess/index.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import { quoted } from '../report/quotes.ts';
+import type { Probe } from '../types.ts';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 const MAX_LOCATION_LENGTH = 500;

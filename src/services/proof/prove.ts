@@ -1,11 +1,11 @@
-import { formatSeconds, messageOf, systemCode } from '../../lib/index.js';
-import { type Clock, sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { isShortage } from '../os/errors.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { FileAddress } from '../recipe/addresses.js';
-import { quoted, quotedSetting } from '../report/quotes.js';
-import type { ServiceResult, TimeoutSetting } from '../types.js';
-import type { PollResult, ProofPoll } from './strategy.js';
+import { formatSeconds, messageOf, systemCode } from '../../lib/index.ts';
+import { type Clock, sleep, unlessAborted, withDeadline } from '../../lib/io/index.ts';
+import { isShortage } from '../os/errors.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { FileAddress } from '../recipe/addresses.ts';
+import { quoted, quotedSetting } from '../report/quotes.ts';
+import type { ServiceResult, TimeoutSetting } from '../types.ts';
+import type { PollResult, ProofPoll } from './strategy.ts';
 
 const MIN_POLL_INTERVAL_MS = 10;
 const MAX_POLL_INTERVAL_MS = 200;

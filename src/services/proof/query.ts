@@ -1,10 +1,10 @@
-import { messageOf } from '../../lib/index.js';
-import { commandTitle, describeExit } from '../../lib/subprocess/index.js';
-import { truncated } from '../../lib/text/index.js';
-import { hideSecrets } from '../check/secrets.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import type { CheckContext, Proof, ProofQuery } from '../types.js';
-import type { ProofStrategy } from './strategy.js';
+import { messageOf } from '../../lib/index.ts';
+import { commandTitle, describeExit } from '../../lib/subprocess/index.ts';
+import { truncated } from '../../lib/text/index.ts';
+import { hideSecrets } from '../check/secrets.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import type { CheckContext, Proof, ProofQuery } from '../types.ts';
+import type { ProofStrategy } from './strategy.ts';
 
 /** An upper bound only: the caller's deadline normally expires first. */
 const BASELINE_TIMEOUT_MS = 60_000;

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
-import { ownedBytes } from '../../lib/index.js';
-import { hasPreviousPlaceholder } from '../../lib/subprocess/index.js';
-import { loadingOf } from '../recipe/roles.js';
-import type { FileChange, ServiceSpec } from '../types.js';
-import type { ComparisonRequest } from './compare.js';
+import { ownedBytes } from '../../lib/index.ts';
+import { hasPreviousPlaceholder } from '../../lib/subprocess/index.ts';
+import { loadingOf } from '../recipe/roles.ts';
+import type { FileChange, ServiceSpec } from '../types.ts';
+import type { ComparisonRequest } from './compare.ts';
 
 const MAX_VERSIONS = 8;
 

@@ -1,11 +1,11 @@
-import type { StartInspector } from '../check/inspector.js';
-import type { OperatingSystem } from '../os/operating-system.js';
-import type { ServiceSpec } from '../types.js';
-import { logStrategy } from './log.js';
-import { queryStrategy } from './query.js';
-import { socketsStrategy } from './sockets.js';
-import type { ProofStrategy } from './strategy.js';
-import { workersStrategy } from './workers.js';
+import type { StartInspector } from '../check/inspector.ts';
+import type { OperatingSystem } from '../os/operating-system.ts';
+import type { ServiceSpec } from '../types.ts';
+import { logStrategy } from './log.ts';
+import { queryStrategy } from './query.ts';
+import { socketsStrategy } from './sockets.ts';
+import type { ProofStrategy } from './strategy.ts';
+import { workersStrategy } from './workers.ts';
 
 /** Creates the strategy for a service's `proof`: the way to verify that it has loaded its new files. */
 export function createProofStrategy(

@@ -1,7 +1,7 @@
-import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { listenersOfTree, processTree } from '../process/tree.js';
-import { describeObservationError } from './prove.js';
-import type { ProofPoll, ProofStrategy } from './strategy.js';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { listenersOfTree, processTree } from '../process/tree.ts';
+import { describeObservationError } from './prove.ts';
+import type { ProofPoll, ProofStrategy } from './strategy.ts';
 
 const HAS_OLD_SOCKETS = 'it still has its old listening sockets';
 

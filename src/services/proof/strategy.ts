@@ -1,7 +1,7 @@
-import type { ReloadResult } from '../control/reload.js';
-import type { ProcessInfo } from '../os/operating-system.js';
-import type { StepResult } from '../report/steps.js';
-import type { ServiceChange, TimeoutSetting } from '../types.js';
+import type { ReloadResult } from '../control/reload.ts';
+import type { ProcessInfo } from '../os/operating-system.ts';
+import type { StepResult } from '../report/steps.ts';
+import type { ServiceChange, TimeoutSetting } from '../types.ts';
 
 /**
  * Verifies that a running service has loaded its new files. There is one implementation for each type of `Proof`, and

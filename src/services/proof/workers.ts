@@ -1,10 +1,10 @@
-import { plural } from '../../lib/text/index.js';
-import { isShortage } from '../os/errors.js';
-import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { unlessDenied } from '../process/holders.js';
-import { processKey } from '../process/tree.js';
-import { describeObservationError } from './prove.js';
-import type { ProofStrategy } from './strategy.js';
+import { plural } from '../../lib/text/index.ts';
+import { isShortage } from '../os/errors.ts';
+import type { ListeningSocket, OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { unlessDenied } from '../process/holders.ts';
+import { processKey } from '../process/tree.ts';
+import { describeObservationError } from './prove.ts';
+import type { ProofStrategy } from './strategy.ts';
 
 /** Verifies the reload of a service that replaces its workers when it loads a new configuration. */
 export function workersStrategy(title: string, os: OperatingSystem): ProofStrategy {

@@ -1,9 +1,9 @@
 import { isIP, isIPv6 } from 'node:net';
-import { withoutBrackets } from '../../lib/index.js';
-import type { ListeningSocket } from '../os/operating-system.js';
-import type { FileChange, ServiceSpec, SettingOrigin } from '../types.js';
-import { findMatches, findMatchesInEach } from './regex-search.js';
-import { loadingOf } from './roles.js';
+import { withoutBrackets } from '../../lib/index.ts';
+import type { ListeningSocket } from '../os/operating-system.ts';
+import type { FileChange, ServiceSpec, SettingOrigin } from '../types.ts';
+import { findMatches, findMatchesInEach } from './regex-search.ts';
+import { loadingOf } from './roles.ts';
 
 /** A listen address in a configuration file. */
 export interface Address {

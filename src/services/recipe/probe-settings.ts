@@ -1,6 +1,6 @@
 /** What follows from the settings of probes. `proof/` has the code that runs them, which most one-shots never load. */
 import { hash } from 'node:crypto';
-import type { Probe } from '../types.js';
+import type { Probe } from '../types.ts';
 
 /** The number of probes of one change that run at the same time. */
 export const PROBE_CONCURRENCY = 64;

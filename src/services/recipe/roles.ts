@@ -1,4 +1,4 @@
-import type { FileChange, Loading, ServiceSpec } from '../types.js';
+import type { FileChange, Loading, ServiceSpec } from '../types.ts';
 
 /** Files that one reload puts into force, and one proof verifies. */
 export interface Load {

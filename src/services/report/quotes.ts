@@ -2,7 +2,7 @@
  * Marks the parts of a message that quote a service or its files. Those may be secret, and only the caller knows whether
  * they are, so every message of a result has to pass through {@link redactQuotes} before it is shown or saved.
  */
-import type { NotInEffect, ServiceResult, SettingOrigin } from '../types.js';
+import type { NotInEffect, ServiceResult, SettingOrigin } from '../types.ts';
 
 /** Unicode reserves U+FDD0 to U+FDD2 for internal use, so they don't occur in ordinary text. */
 const MARKS = /[\uFDD0-\uFDD2]/g;

@@ -1,5 +1,5 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { ServiceStep } from '../types.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { ServiceStep } from '../types.ts';
 
 /** Whether a step has done all that it should, and what it has done or why it hasn't. */
 export type StepResult = Pick<ServiceStep, 'ok' | 'text'>;

@@ -1,16 +1,16 @@
 // Stops the services that the supervised command runs, with the signals that their recipes name.
 
 import { basename } from 'node:path';
-import { type Backoff, backoffMs } from '../../lib/index.js';
-import type { Child, CommandSpec } from '../../lib/subprocess/index.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { pollUntil } from '../os/poll.js';
-import { programNames, runsProgram } from '../process/search.js';
-import { supervisedProcesses } from '../process/supervised.js';
-import { terminateProcesses } from '../process/terminate.js';
-import { ifAlive, processTree, workersOf } from '../process/tree.js';
-import type { ServiceSpec } from '../types.js';
-import type { Supervisor } from './supervisor.js';
+import { type Backoff, backoffMs } from '../../lib/index.ts';
+import type { Child, CommandSpec } from '../../lib/subprocess/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { pollUntil } from '../os/poll.ts';
+import { programNames, runsProgram } from '../process/search.ts';
+import { supervisedProcesses } from '../process/supervised.ts';
+import { terminateProcesses } from '../process/terminate.ts';
+import { ifAlive, processTree, workersOf } from '../process/tree.ts';
+import type { ServiceSpec } from '../types.ts';
+import type { Supervisor } from './supervisor.ts';
 
 /** The signal is repeated, because HAProxy 2.6 loses one that arrives while it starts or reloads. */
 const REPEAT_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };

@@ -1,11 +1,11 @@
-import { formatSeconds } from '../../lib/index.js';
-import { unlessAborted } from '../../lib/io/index.js';
-import { type ReloadResult, sendSignal } from '../control/reload.js';
-import type { OperatingSystem, ProcessInfo } from '../os/operating-system.js';
-import { pollUntil } from '../os/poll.js';
-import type { SupervisedProgram } from '../os/supervised-program.js';
-import { runsProgram } from '../process/search.js';
-import { supervisedProcesses } from '../process/supervised.js';
+import { formatSeconds } from '../../lib/index.ts';
+import { unlessAborted } from '../../lib/io/index.ts';
+import { type ReloadResult, sendSignal } from '../control/reload.ts';
+import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
+import { pollUntil } from '../os/poll.ts';
+import type { SupervisedProgram } from '../os/supervised-program.ts';
+import { runsProgram } from '../process/search.ts';
+import { supervisedProcesses } from '../process/supervised.ts';
 import {
   defaultProbes,
   judgeByProbe,
@@ -16,11 +16,11 @@ import {
   recordProbes,
   repeatProbes,
   runProbes,
-} from '../proof/change-probes.js';
-import { describeObservationError, STOPPING } from '../proof/prove.js';
-import { probesTimeoutMs } from '../recipe/probe-settings.js';
-import { StepRecorder } from '../report/steps.js';
-import type { ActivationContext, Preparation, ProcessMonitor, Service } from '../service.js';
+} from '../proof/change-probes.ts';
+import { describeObservationError, STOPPING } from '../proof/prove.ts';
+import { probesTimeoutMs } from '../recipe/probe-settings.ts';
+import { StepRecorder } from '../report/steps.ts';
+import type { ActivationContext, Preparation, ProcessMonitor, Service } from '../service.ts';
 import type {
   FileChange,
   Health,
@@ -30,7 +30,7 @@ import type {
   ServiceChange,
   ServiceResult,
   ServiceSpec,
-} from '../types.js';
+} from '../types.ts';
 
 const NOT_STARTED = "it hasn't been started";
 const NO_PROOF = 'which shows no proof that it has loaded the files';

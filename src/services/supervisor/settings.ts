@@ -1,5 +1,5 @@
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import type { Probe, ServiceSpec } from '../types.js';
+import type { CommandSpec } from '../../lib/subprocess/index.ts';
+import type { Probe, ServiceSpec } from '../types.ts';
 
 /**
  * Settings of `[exec]`, or `confetd -- COMMAND…`: one child that lives as long as the daemon. Durations are in

@@ -1,13 +1,13 @@
-import { messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
+import { messageOf } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
 import {
   type Child,
   type ChildExit,
   describeChildExit,
   type StartChild,
-} from '../../lib/subprocess/index.js';
-import type { ProgramState, SupervisedProgram } from '../os/supervised-program.js';
-import type { ExecSettings } from './settings.js';
+} from '../../lib/subprocess/index.ts';
+import type { ProgramState, SupervisedProgram } from '../os/supervised-program.ts';
+import type { ExecSettings } from './settings.ts';
 
 interface SupervisorDeps {
   readonly log: Log;

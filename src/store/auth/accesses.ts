@@ -1,7 +1,7 @@
-import { type ByteString, FROM_KEY_END, toByteString } from '../../lib/index.js';
-import type * as rpc from '../../proto/generated/etcd_rpc.js';
-import type { KeyRange } from '../mvcc/index.js';
-import type { Access, KeyAccess } from './types.js';
+import { type ByteString, FROM_KEY_END, toByteString } from '../../lib/index.ts';
+import type * as rpc from '../../proto/generated/etcd_rpc.ts';
+import type { KeyRange } from '../mvcc/index.ts';
+import type { Access, KeyAccess } from './types.ts';
 
 /** Returns the first key at or after `from` that is attached to the lease; undefined if there is none. */
 export type NextLeaseKey = (lease: bigint, from: ByteString) => ByteString | undefined;

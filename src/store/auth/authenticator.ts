@@ -1,9 +1,9 @@
-import { etcdError } from '../../lib/index.js';
-import { type Log, silentLog } from '../../lib/io/index.js';
-import type { LoginClient } from './fair-queue.js';
-import type { AuthState } from './state.js';
-import type { AuthProviders, TokenOwner, TokenReplicator } from './tokens.js';
-import { ANONYMOUS, type Authenticator, type Credentials, type Principal } from './types.js';
+import { etcdError } from '../../lib/index.ts';
+import { type Log, silentLog } from '../../lib/io/index.ts';
+import type { LoginClient } from './fair-queue.ts';
+import type { AuthState } from './state.ts';
+import type { AuthProviders, TokenOwner, TokenReplicator } from './tokens.ts';
+import { ANONYMOUS, type Authenticator, type Credentials, type Principal } from './types.ts';
 
 /** Optional prefix of a token in the `authorization` header (RFC 6750, section 2.1). */
 const BEARER = 'Bearer ';

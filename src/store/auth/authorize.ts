@@ -1,5 +1,5 @@
-import { etcdError } from '../../lib/index.js';
-import type { Access, AuthRules, Principal } from './types.js';
+import { etcdError } from '../../lib/index.ts';
+import type { Access, AuthRules, Principal } from './types.ts';
 
 /** Who is authorized: any authenticated user, only root, or users whose roles grant these accesses. */
 export type Requirement = 'user' | 'root' | readonly Access[];

@@ -6,12 +6,12 @@ import {
   toByteString,
   unreachable,
   utf8ToByteString,
-} from '../../lib/index.js';
-import { type Permission, User } from '../../proto/generated/etcd_auth.js';
-import type * as rpc from '../../proto/generated/etcd_rpc.js';
-import type { AuthChange } from '../../proto/generated/member.js';
-import { keyFits, MAX_ENCODED_KEY_BYTES, scanChunks, type WriteTxn } from '../mvcc/index.js';
-import { decodeHash } from './passwords.js';
+} from '../../lib/index.ts';
+import { type Permission, User } from '../../proto/generated/etcd_auth.ts';
+import type * as rpc from '../../proto/generated/etcd_rpc.ts';
+import type { AuthChange } from '../../proto/generated/member.ts';
+import { keyFits, MAX_ENCODED_KEY_BYTES, scanChunks, type WriteTxn } from '../mvcc/index.ts';
+import { decodeHash } from './passwords.ts';
 import {
   type AuthWrites,
   getRole,
@@ -21,7 +21,7 @@ import {
   putUser,
   readEnabled,
   writeEnabled,
-} from './rows.js';
+} from './rows.ts';
 
 /** The name of etcd's superuser, and of the role that has every permission. */
 export const ROOT = 'root';

@@ -1,5 +1,5 @@
-import { etcdError } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
+import { etcdError } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
 
 /** Limits on queued tasks: in total, per host, and per user of one host. */
 const MAX_QUEUED = 4_096;

@@ -10,18 +10,18 @@
  * Start with `authenticator.ts` (who is the caller?) and `authorize.ts` (may they do this?), then `state.ts`.
  */
 
-export { Accesses, type NextLeaseKey } from './accesses.js';
-export { MemberAuthenticator } from './authenticator.js';
-export { type AccessPolicy, recheckPermission, requirePermission } from './authorize.js';
-export { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.js';
-export { ROOT, type UserChange } from './changes.js';
-export { importJwtTokens } from './lazy.js';
-export { Passwords } from './passwords.js';
-export { KeyPermissions } from './permissions.js';
-export { getRole } from './rows.js';
-export { SimpleTokens } from './simple-tokens.js';
-export { AuthState } from './state.js';
-export type { AuthProviders, TokenProvider, TokenReplicator } from './tokens.js';
+export { Accesses, type NextLeaseKey } from './accesses.ts';
+export { MemberAuthenticator } from './authenticator.ts';
+export { type AccessPolicy, recheckPermission, requirePermission } from './authorize.ts';
+export { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.ts';
+export { ROOT, type UserChange } from './changes.ts';
+export { importJwtTokens } from './lazy.ts';
+export { Passwords } from './passwords.ts';
+export { KeyPermissions } from './permissions.ts';
+export { getRole } from './rows.ts';
+export { SimpleTokens } from './simple-tokens.ts';
+export { AuthState } from './state.ts';
+export type { AuthProviders, TokenProvider, TokenReplicator } from './tokens.ts';
 export {
   ANONYMOUS,
   ANONYMOUS_CALLER,
@@ -33,4 +33,4 @@ export {
   type KeyAccess,
   NO_CREDENTIALS,
   type Principal,
-} from './types.js';
+} from './types.ts';

@@ -1,9 +1,9 @@
 import type { KeyObject } from 'node:crypto';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import * as v from 'valibot';
-import { ConfetdError } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { TokenOwner, TokenProvider } from './tokens.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { TokenOwner, TokenProvider } from './tokens.ts';
 
 /** Maximum size of the cache of tokens whose signature has been verified. */
 const MAX_CACHED_TOKENS = 10_000;

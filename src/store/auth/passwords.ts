@@ -1,8 +1,8 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { ConfetdError, etcdError } from '../../lib/index.js';
-import type { Clock, Random } from '../../lib/io/index.js';
-import { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.js';
-import { FairQueue, type LoginClient } from './fair-queue.js';
+import { ConfetdError, etcdError } from '../../lib/index.ts';
+import type { Clock, Random } from '../../lib/io/index.ts';
+import { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.ts';
+import { FairQueue, type LoginClient } from './fair-queue.ts';
 
 /** Bcrypt ignores the rest of a longer password. */
 const MAX_PASSWORD_BYTES = 72;

@@ -1,6 +1,6 @@
-import { type ByteString, FROM_KEY_END, INFINITY, type Interval, intervalOf } from '../../lib/index.js';
-import { type Permission, Permission_Type } from '../../proto/generated/etcd_auth.js';
-import type { Access, LeaseAccess } from './types.js';
+import { type ByteString, FROM_KEY_END, INFINITY, type Interval, intervalOf } from '../../lib/index.ts';
+import { type Permission, Permission_Type } from '../../proto/generated/etcd_auth.ts';
+import type { Access, LeaseAccess } from './types.ts';
 
 /** The keys that a user may read and write, merged from the permissions of all of their roles. */
 export class KeyPermissions {

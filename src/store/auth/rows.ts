@@ -1,6 +1,6 @@
-import { toBytes, utf8ToByteString } from '../../lib/index.js';
-import { Role, User } from '../../proto/generated/etcd_auth.js';
-import { type RowAccess, type RowReads, revisionAt, revisionBytes } from '../mvcc/index.js';
+import { toBytes, utf8ToByteString } from '../../lib/index.ts';
+import { Role, User } from '../../proto/generated/etcd_auth.ts';
+import { type RowAccess, type RowReads, revisionAt, revisionBytes } from '../mvcc/index.ts';
 
 /*
  * The tables of this module have the same rows as etcd's buckets, so that snapshots contain them unchanged. `users` and

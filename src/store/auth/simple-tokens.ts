@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { Clock, Random } from '../../lib/io/index.js';
-import type { GrantedToken, TokenOwner, TokenProvider, TokenReplicator } from './tokens.js';
+import type { Clock, Random } from '../../lib/io/index.ts';
+import type { GrantedToken, TokenOwner, TokenProvider, TokenReplicator } from './tokens.ts';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const RANDOM_LETTERS = 16;

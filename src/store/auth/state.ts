@@ -1,12 +1,12 @@
-import { AssertionError, etcdError, type Sliced } from '../../lib/index.js';
-import type { User } from '../../proto/generated/etcd_auth.js';
-import type { AuthChange } from '../../proto/generated/member.js';
-import type { WriteTxn } from '../mvcc/index.js';
-import { applyUserChange, ROOT } from './changes.js';
-import { KeyPermissions } from './permissions.js';
-import { type AuthTables, getRole, getUser, readEnabled, readRevision } from './rows.js';
-import type { AuthProviders } from './tokens.js';
-import type { Access, AuthRules } from './types.js';
+import { AssertionError, etcdError, type Sliced } from '../../lib/index.ts';
+import type { User } from '../../proto/generated/etcd_auth.ts';
+import type { AuthChange } from '../../proto/generated/member.ts';
+import type { WriteTxn } from '../mvcc/index.ts';
+import { applyUserChange, ROOT } from './changes.ts';
+import { KeyPermissions } from './permissions.ts';
+import { type AuthTables, getRole, getUser, readEnabled, readRevision } from './rows.ts';
+import type { AuthProviders } from './tokens.ts';
+import type { Access, AuthRules } from './types.ts';
 
 /** What a user's roles permit. */
 interface UserPermissions {

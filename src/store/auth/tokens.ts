@@ -1,5 +1,5 @@
-import type { TokenGrant } from '../../proto/generated/member.js';
-import type { Passwords } from './passwords.js';
+import type { TokenGrant } from '../../proto/generated/member.ts';
+import type { Passwords } from './passwords.ts';
 
 /** The user to whom a token was issued. */
 export interface TokenOwner {

@@ -1,5 +1,5 @@
-import type { ByteString } from '../../lib/index.js';
-import type { KeyRange } from '../mvcc/index.js';
+import type { ByteString } from '../../lib/index.ts';
+import type { KeyRange } from '../mvcc/index.ts';
 
 /** The authenticated caller of a request. It is recorded in the log, and in the history as the author of a revision. */
 export interface Principal {

@@ -14,18 +14,18 @@ export {
   type DiscoveryResult,
   discover,
   waitForRegisteredMembers,
-} from './discovery/discover.js';
-export { discoverSrv, findSrvUrls } from './discovery/srv.js';
-export { formatRegistration } from './discovery/token.js';
-export { clusterId, formatId, hashClusterToken, memberId } from './identity.js';
+} from './discovery/discover.ts';
+export { discoverSrv, findSrvUrls } from './discovery/srv.ts';
+export { formatRegistration } from './discovery/token.ts';
+export { clusterId, formatId, hashClusterToken, memberId } from './identity.ts';
 export {
   bootstrapEntries,
   type InitialCluster,
   type InitialMember,
   parseInitialCluster,
   parseMembers,
-} from './initial-cluster.js';
-export { memberChangeError } from './member-change.js';
+} from './initial-cluster.ts';
+export { memberChangeError } from './member-change.ts';
 export {
   countRemoved,
   getMember,
@@ -38,5 +38,5 @@ export {
   putRemovedMember,
   RaftCluster,
   removeMember,
-} from './members.js';
-export { isPeerUrl, memberAddCommand, samePeerUrls } from './peer-urls.js';
+} from './members.ts';
+export { isPeerUrl, memberAddCommand, samePeerUrls } from './peer-urls.ts';

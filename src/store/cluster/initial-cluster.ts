@@ -1,8 +1,8 @@
-import { ConfetdError } from '../../lib/index.js';
-import { MemberChange, MemberChange_Kind } from '../../proto/generated/member.js';
-import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../proto/generated/raft.js';
-import { clusterId, memberId } from './identity.js';
-import { isPeerUrl, samePeerUrls } from './peer-urls.js';
+import { ConfetdError } from '../../lib/index.ts';
+import { MemberChange, MemberChange_Kind } from '../../proto/generated/member.ts';
+import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../proto/generated/raft.ts';
+import { clusterId, memberId } from './identity.ts';
+import { isPeerUrl, samePeerUrls } from './peer-urls.ts';
 
 /** A name in --initial-cluster with all its URLs. */
 export interface InitialMember {

@@ -1,6 +1,6 @@
-import { ConfetdError, etcdError, unreachable } from '../../lib/index.js';
-import { type MemberChange, MemberChange_Kind } from '../../proto/generated/member.js';
-import type { Member } from './members.js';
+import { ConfetdError, etcdError, unreachable } from '../../lib/index.ts';
+import { type MemberChange, MemberChange_Kind } from '../../proto/generated/member.ts';
+import type { Member } from './members.ts';
 
 /** etcd's limit: each learner costs the leader as much as a voter and doesn't add fault tolerance. */
 const MAX_LEARNERS = 1;

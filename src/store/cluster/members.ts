@@ -1,8 +1,8 @@
-import type { ByteString } from '../../lib/index.js';
-import { StoredMember } from '../../proto/generated/store.js';
-import type { RowAccess, Store } from '../mvcc/index.js';
-import { formatId } from './identity.js';
-import type { InitialMember } from './initial-cluster.js';
+import type { ByteString } from '../../lib/index.ts';
+import { StoredMember } from '../../proto/generated/store.ts';
+import type { RowAccess, Store } from '../mvcc/index.ts';
+import { formatId } from './identity.ts';
+import type { InitialMember } from './initial-cluster.ts';
 
 /** A member of the cluster as stored on all members. It has no name until it has started for the first time. */
 export type Member = StoredMember;

@@ -1,4 +1,4 @@
-import { parseUnixUrl } from '../../lib/index.js';
+import { parseUnixUrl } from '../../lib/index.ts';
 
 /** etcd's rules for peer URLs, other than those of Unix sockets: a scheme, a host, a port, and nothing after it. */
 const PEER_URL = /^https?:\/\/[^/?#@\s]+:\d{1,5}$/;

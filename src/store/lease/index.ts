@@ -8,6 +8,6 @@
  * Start with `lessor.ts`, whose `expired()` finds the leases to revoke; `lease-clock.ts` handles stalls.
  */
 
-export { LeaseClock } from './lease-clock.js';
-export { Lessor } from './lessor.js';
-export { nodeExpiry, ttlNodePath } from './ttl-nodes.js';
+export { LeaseClock } from './lease-clock.ts';
+export { Lessor } from './lessor.ts';
+export { nodeExpiry, ttlNodePath } from './ttl-nodes.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../lib/io/index.js';
+import type { Clock } from '../../lib/io/index.ts';
 
 /**
  * The clock by which leases expire. It runs only while the leader is able to process renewals, so a stall doesn't count

@@ -1,9 +1,9 @@
-import { type ByteString, etcdError, type Sliced, toBytes } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { V2Ttl } from '../../proto/generated/member.js';
-import { StoredLease } from '../../proto/generated/store.js';
-import { isV2TtlLease, leaseBytes, type Store, scanChunks, ttlLease, type WriteTxn } from '../mvcc/index.js';
-import { DeadlineHeap } from './deadline-heap.js';
+import { type ByteString, etcdError, type Sliced, toBytes } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { V2Ttl } from '../../proto/generated/member.ts';
+import { StoredLease } from '../../proto/generated/store.ts';
+import { isV2TtlLease, leaseBytes, type Store, scanChunks, ttlLease, type WriteTxn } from '../mvcc/index.ts';
+import { DeadlineHeap } from './deadline-heap.ts';
 
 /** etcd's limit. */
 export const MAX_TTL_SECONDS = 9_000_000_000;

@@ -1,6 +1,6 @@
-import { type ByteString, toByteString } from '../../lib/index.js';
-import { StoredLease } from '../../proto/generated/store.js';
-import { isV2TtlLease, leaseBytes, type RowReads } from '../mvcc/index.js';
+import { type ByteString, toByteString } from '../../lib/index.ts';
+import { StoredLease } from '../../proto/generated/store.ts';
+import { isV2TtlLease, leaseBytes, type RowReads } from '../mvcc/index.ts';
 
 /** The node of the v2 API to which a TTL belongs; undefined if the lease no longer exists. */
 export function ttlNodePath(leases: Pick<RowReads, 'get'>, id: bigint): ByteString | undefined {

@@ -1,5 +1,5 @@
-import { ConfetdError, isAddonError, messageOf, systemCode } from '../../lib/index.js';
-import { BackendFullError } from '../mvcc/index.js';
+import { ConfetdError, isAddonError, messageOf, systemCode } from '../../lib/index.ts';
+import { BackendFullError } from '../mvcc/index.ts';
 
 /**
  * Converts an exception that halts a member, or keeps it from starting, into an error for the user. A disk error isn't

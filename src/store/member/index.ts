@@ -18,27 +18,27 @@
  * (`services/membership.ts`), and again on every member that applies it (`apply/membership.ts`).
  */
 
-export { Alarms } from './apply/alarms.js';
-export { CLUSTER_VERSION } from './apply/cluster-version.js';
-export { applyMemberChange } from './apply/membership.js';
-export type { FollowerStatistics, MemberStatistics } from './consensus/statistics.js';
+export { Alarms } from './apply/alarms.ts';
+export { CLUSTER_VERSION } from './apply/cluster-version.ts';
+export { applyMemberChange } from './apply/membership.ts';
+export type { FollowerStatistics, MemberStatistics } from './consensus/statistics.ts';
 export {
   createMember,
   type NewMemberDeps,
   prepareDirectory,
   randomId,
   stagingDirectory,
-} from './directory/data-directory.js';
-export { checkFormat } from './directory/format.js';
-export type { DirectoryIdentity } from './directory/identity.js';
-export { moveMember } from './directory/move-member.js';
-export { readCurrent, type StateDirectoryDeps } from './directory/state-directory.js';
-export { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from './directory/unused-member.js';
-export { Member } from './member.js';
-export type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';
-export type { MemberOptions } from './options.js';
-export { peerListenerRequiredError } from './peers/peer-listener.js';
-export { setRootPassword } from './root-password.js';
-export { parsePeerUrls } from './services/membership.js';
-export { startMember } from './start.js';
-export type { CompactionPolicy } from './tasks/auto-compactor.js';
+} from './directory/data-directory.ts';
+export { checkFormat } from './directory/format.ts';
+export type { DirectoryIdentity } from './directory/identity.ts';
+export { moveMember } from './directory/move-member.ts';
+export { readCurrent, type StateDirectoryDeps } from './directory/state-directory.ts';
+export { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from './directory/unused-member.ts';
+export { Member } from './member.ts';
+export type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.ts';
+export type { MemberOptions } from './options.ts';
+export { peerListenerRequiredError } from './peers/peer-listener.ts';
+export { setRootPassword } from './root-password.ts';
+export { parsePeerUrls } from './services/membership.ts';
+export { startMember } from './start.ts';
+export type { CompactionPolicy } from './tasks/auto-compactor.ts';

@@ -1,13 +1,13 @@
-import type { ByteString, Thenable } from '../../lib/index.js';
-import type * as rpc from '../../proto/generated/etcd_rpc.js';
-import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
-import type { StoredMember } from '../../proto/generated/store.js';
-import type { Authenticator, AuthRules, Principal } from '../auth/index.js';
-import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../mvcc/index.js';
-import type { V2Keys } from '../v2/index.js';
-import type { MemberStatistics } from './consensus/statistics.js';
-import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js';
-import type { UserService } from './services/users.js';
+import type { ByteString, Thenable } from '../../lib/index.ts';
+import type * as rpc from '../../proto/generated/etcd_rpc.ts';
+import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.ts';
+import type { StoredMember } from '../../proto/generated/store.ts';
+import type { Authenticator, AuthRules, Principal } from '../auth/index.ts';
+import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../mvcc/index.ts';
+import type { V2Keys } from '../v2/index.ts';
+import type { MemberStatistics } from './consensus/statistics.ts';
+import type { DirectoryIdentity, MemberIdentity } from './directory/identity.ts';
+import type { UserService } from './services/users.ts';
 
 export interface MemberStatus {
   /** The leader's ID; 0n if none is known. */

@@ -5,12 +5,12 @@ import {
   runInSlices,
   SliceBudget,
   type Thenable,
-} from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type * as rpc from '../../proto/generated/etcd_rpc.js';
-import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
-import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
-import { alarmName } from '../../proto/index.js';
+} from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type * as rpc from '../../proto/generated/etcd_rpc.ts';
+import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.ts';
+import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.ts';
+import { alarmName } from '../../proto/index.ts';
 import {
   Accesses,
   ANONYMOUS,
@@ -18,8 +18,8 @@ import {
   type AuthRules,
   type Principal,
   recheckPermission,
-} from '../auth/index.js';
-import { countRemoved, memberName, type RaftCluster } from '../cluster/index.js';
+} from '../auth/index.ts';
+import { countRemoved, memberName, type RaftCluster } from '../cluster/index.ts';
 import {
   type BackendCopy,
   hasVersions,
@@ -30,39 +30,39 @@ import {
   type Watcher,
   type WatchSink,
   type WatchSpec,
-} from '../mvcc/index.js';
-import type { RawNode } from '../raft/index.js';
-import type { Transport } from '../transport/index.js';
-import type { V2Keys } from '../v2/index.js';
-import type { Alarms } from './apply/alarms.js';
-import type { AppliedCompaction } from './apply/apply.js';
-import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
-import type { OperationCounts } from './apply/operation-counts.js';
-import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
-import type { Leadership } from './consensus/leadership.js';
-import type { PendingProposals } from './consensus/proposals.js';
-import type { Proposer } from './consensus/proposer.js';
-import type { Quota } from './consensus/quota.js';
-import type { RaftLoop } from './consensus/raft-loop.js';
-import type { ResponseHeaders } from './consensus/response-headers.js';
-import type { MemberStatistics, Statistics } from './consensus/statistics.js';
-import type { Defragmenter } from './directory/defragmenter.js';
-import type { DiskMonitor } from './directory/disk-monitor.js';
-import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js';
-import type { LocalState } from './directory/local-state.js';
-import type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';
-import type { MemberOptions } from './options.js';
-import { peersKeepMessages } from './peers/admission.js';
-import type { ForeignClaims } from './peers/foreign-claims.js';
-import { readKeyHistory } from './services/history.js';
-import type { Leases } from './services/leases.js';
-import { type Membership, toRpcMember } from './services/membership.js';
-import { streamRange } from './services/range-stream.js';
-import type { UserService } from './services/users.js';
-import type { CatchUp } from './tasks/catch-up.js';
-import { hashKv } from './tasks/corruption-checker.js';
-import type { HealthNotifier } from './tasks/health-notifier.js';
-import type { StallMonitor } from './tasks/stall-monitor.js';
+} from '../mvcc/index.ts';
+import type { RawNode } from '../raft/index.ts';
+import type { Transport } from '../transport/index.ts';
+import type { V2Keys } from '../v2/index.ts';
+import type { Alarms } from './apply/alarms.ts';
+import type { AppliedCompaction } from './apply/apply.ts';
+import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.ts';
+import type { OperationCounts } from './apply/operation-counts.ts';
+import { isReadOnly, isSerializable, readTxn } from './apply/txn.ts';
+import type { Leadership } from './consensus/leadership.ts';
+import type { PendingProposals } from './consensus/proposals.ts';
+import type { Proposer } from './consensus/proposer.ts';
+import type { Quota } from './consensus/quota.ts';
+import type { RaftLoop } from './consensus/raft-loop.ts';
+import type { ResponseHeaders } from './consensus/response-headers.ts';
+import type { MemberStatistics, Statistics } from './consensus/statistics.ts';
+import type { Defragmenter } from './directory/defragmenter.ts';
+import type { DiskMonitor } from './directory/disk-monitor.ts';
+import type { DirectoryIdentity, MemberIdentity } from './directory/identity.ts';
+import type { LocalState } from './directory/local-state.ts';
+import type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.ts';
+import type { MemberOptions } from './options.ts';
+import { peersKeepMessages } from './peers/admission.ts';
+import type { ForeignClaims } from './peers/foreign-claims.ts';
+import { readKeyHistory } from './services/history.ts';
+import type { Leases } from './services/leases.ts';
+import { type Membership, toRpcMember } from './services/membership.ts';
+import { streamRange } from './services/range-stream.ts';
+import type { UserService } from './services/users.ts';
+import type { CatchUp } from './tasks/catch-up.ts';
+import { hashKv } from './tasks/corruption-checker.ts';
+import type { HealthNotifier } from './tasks/health-notifier.ts';
+import type { StallMonitor } from './tasks/stall-monitor.ts';
 
 /** Rows converted into a response in one iteration of the event loop. */
 const RESPONSE_SLICE_ROWS = 500;

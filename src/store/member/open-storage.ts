@@ -1,20 +1,20 @@
-import type { Log } from '../../lib/io/index.js';
-import { isRemoved } from '../cluster/index.js';
-import { Store } from '../mvcc/index.js';
-import type { Wal, WalContents, WalOptions } from '../wal/index.js';
+import type { Log } from '../../lib/io/index.ts';
+import { isRemoved } from '../cluster/index.ts';
+import { Store } from '../mvcc/index.ts';
+import type { Wal, WalContents, WalOptions } from '../wal/index.ts';
 import {
   type DataDirectory,
   type OpenedLog,
   openDataDirectory,
   openLog,
-} from './directory/data-directory.js';
-import { DiskMonitor } from './directory/disk-monitor.js';
-import { removedError } from './directory/errors.js';
-import { forceNewCluster } from './directory/force-new-cluster.js';
-import { Halt } from './halt.js';
-import type { MemberOptions, StartMemberDeps } from './options.js';
-import { bootstrap } from './peers/bootstrap.js';
-import { requireSingleMember } from './peers/peer-listener.js';
+} from './directory/data-directory.ts';
+import { DiskMonitor } from './directory/disk-monitor.ts';
+import { removedError } from './directory/errors.ts';
+import { forceNewCluster } from './directory/force-new-cluster.ts';
+import { Halt } from './halt.ts';
+import type { MemberOptions, StartMemberDeps } from './options.ts';
+import { bootstrap } from './peers/bootstrap.ts';
+import { requireSingleMember } from './peers/peer-listener.ts';
 
 /** A member's open storage, and the objects to which it reports failures. */
 export interface MemberStorage {

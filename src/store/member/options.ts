@@ -1,11 +1,11 @@
-import type { ConfetdError } from '../../lib/index.js';
-import type { Clock, Random } from '../../lib/io/index.js';
-import type { AuthProviders } from '../auth/index.js';
-import type { InitialCluster } from '../cluster/index.js';
-import type { PeerNetwork } from '../transport/index.js';
-import type { StateDirectoryDeps } from './directory/state-directory.js';
-import type { PeerListener } from './peers/peer-listener.js';
-import type { CompactionPolicy } from './tasks/auto-compactor.js';
+import type { ConfetdError } from '../../lib/index.ts';
+import type { Clock, Random } from '../../lib/io/index.ts';
+import type { AuthProviders } from '../auth/index.ts';
+import type { InitialCluster } from '../cluster/index.ts';
+import type { PeerNetwork } from '../transport/index.ts';
+import type { StateDirectoryDeps } from './directory/state-directory.ts';
+import type { PeerListener } from './peers/peer-listener.ts';
+import type { CompactionPolicy } from './tasks/auto-compactor.ts';
 
 export interface MemberOptions {
   readonly directory: string;

@@ -1,31 +1,31 @@
-import { ConfetdError, codeOf, etcdError, isOutOfSpace, messageOf, unreachable } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
+import { ConfetdError, codeOf, etcdError, isOutOfSpace, messageOf, unreachable } from '../../lib/index.ts';
+import type { Log } from '../../lib/io/index.ts';
 import {
   type Description,
   HandshakeResult,
   type Hello,
   type PeerRequest,
   type PeerResponse,
-} from '../../proto/generated/peer.js';
-import type { Message } from '../../proto/generated/raft.js';
-import { enumName } from '../../proto/index.js';
-import { formatId, isStarted, type RaftCluster, samePeerUrls } from '../cluster/index.js';
-import type { Store } from '../mvcc/index.js';
-import type { OutgoingSnapshot, PeerHandler } from '../transport/index.js';
-import type { Leadership } from './consensus/leadership.js';
-import type { RaftLoop } from './consensus/raft-loop.js';
-import type { DiskMonitor } from './directory/disk-monitor.js';
-import { replacementAdvice, staleDirectoryError } from './directory/errors.js';
-import type { LocalState } from './directory/local-state.js';
-import type { SnapshotInstaller } from './directory/snapshot-installer.js';
-import type { Halt } from './halt.js';
-import type { LogRetention } from './log/log-retention.js';
-import type { PeerAdmission } from './peers/admission.js';
-import type { ForeignClaims } from './peers/foreign-claims.js';
-import type { Leases } from './services/leases.js';
-import type { Membership } from './services/membership.js';
-import { hashKv } from './tasks/corruption-checker.js';
-import type { Departure } from './tasks/departure.js';
+} from '../../proto/generated/peer.ts';
+import type { Message } from '../../proto/generated/raft.ts';
+import { enumName } from '../../proto/index.ts';
+import { formatId, isStarted, type RaftCluster, samePeerUrls } from '../cluster/index.ts';
+import type { Store } from '../mvcc/index.ts';
+import type { OutgoingSnapshot, PeerHandler } from '../transport/index.ts';
+import type { Leadership } from './consensus/leadership.ts';
+import type { RaftLoop } from './consensus/raft-loop.ts';
+import type { DiskMonitor } from './directory/disk-monitor.ts';
+import { replacementAdvice, staleDirectoryError } from './directory/errors.ts';
+import type { LocalState } from './directory/local-state.ts';
+import type { SnapshotInstaller } from './directory/snapshot-installer.ts';
+import type { Halt } from './halt.ts';
+import type { LogRetention } from './log/log-retention.ts';
+import type { PeerAdmission } from './peers/admission.ts';
+import type { ForeignClaims } from './peers/foreign-claims.ts';
+import type { Leases } from './services/leases.ts';
+import type { Membership } from './services/membership.ts';
+import { hashKv } from './tasks/corruption-checker.ts';
+import type { Departure } from './tasks/departure.ts';
 
 export interface MemberPeerHandlerDeps {
   /** The handshake message with which this member identifies itself to its peers. */

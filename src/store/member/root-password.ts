@@ -1,7 +1,7 @@
-import { messageOf } from '../../lib/index.js';
-import { type Clock, type Log, sleep } from '../../lib/io/index.js';
-import { INTERNAL_PRINCIPAL, NO_CREDENTIALS, ROOT } from '../auth/index.js';
-import type { MemberService } from './member-service.js';
+import { messageOf } from '../../lib/index.ts';
+import { type Clock, type Log, sleep } from '../../lib/io/index.ts';
+import { INTERNAL_PRINCIPAL, NO_CREDENTIALS, ROOT } from '../auth/index.ts';
+import type { MemberService } from './member-service.ts';
 
 const RETRY_MS = 5_000;
 /** Five minutes in total, by when the cluster should have a leader. */

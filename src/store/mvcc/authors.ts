@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { ByteString } from '../../lib/index.js';
-import { StoredAuthor } from '../../proto/generated/store.js';
-import type { Stamp } from './events.js';
-import { revisionAt, revisionBytes } from './keys.js';
-import type { TableAccess } from './table-access.js';
-import type { Origin } from './types.js';
+import type { ByteString } from '../../lib/index.ts';
+import { StoredAuthor } from '../../proto/generated/store.ts';
+import type { Stamp } from './events.ts';
+import { revisionAt, revisionBytes } from './keys.ts';
+import type { TableAccess } from './table-access.ts';
+import type { Origin } from './types.ts';
 
 /*
  * Table `authors` assigns a number to every author of a revision, so that an event can refer to its author in one or

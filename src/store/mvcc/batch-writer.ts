@@ -1,6 +1,6 @@
-import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { type Backend, BackendFullError, type Write } from './backend/backend.js';
+import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
+import { type Backend, BackendFullError, type Write } from './backend/backend.ts';
 
 /** Backoff between attempts to write a batch while the disk is full. */
 const DISK_FULL_BACKOFF: Backoff = { initialMs: 250, maxMs: 5_000 };

@@ -1,12 +1,12 @@
-import type { ByteString, SliceBudget, Sliced } from '../../lib/index.js';
-import { StoredEvent_Previous } from '../../proto/generated/store.js';
-import { readOrigin } from './authors.js';
-import { decodeEvent } from './events.js';
-import { type Bounds, eventKey, eventSubRevision, latestBounds, revisionOfEvent, runBounds } from './keys.js';
-import { decodeRecord } from './record.js';
-import type { TableAccess } from './table-access.js';
-import type { KeyRange, Origin } from './types.js';
-import { type Run, recordAt, recordEndedAt, versionsBefore } from './versions.js';
+import type { ByteString, SliceBudget, Sliced } from '../../lib/index.ts';
+import { StoredEvent_Previous } from '../../proto/generated/store.ts';
+import { readOrigin } from './authors.ts';
+import { decodeEvent } from './events.ts';
+import { type Bounds, eventKey, eventSubRevision, latestBounds, revisionOfEvent, runBounds } from './keys.ts';
+import { decodeRecord } from './record.ts';
+import type { TableAccess } from './table-access.ts';
+import type { KeyRange, Origin } from './types.ts';
+import { type Run, recordAt, recordEndedAt, versionsBefore } from './versions.ts';
 
 /** Events per read from their table. */
 const EVENT_ROWS = 100;

@@ -1,8 +1,8 @@
-import { type Clock, sleep } from '../../lib/io/index.js';
-import { decodeEvent } from './events.js';
-import { eventKey, revisionOfEvent } from './keys.js';
-import type { Tables } from './tables.js';
-import { removeHistory } from './versions.js';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import { decodeEvent } from './events.ts';
+import { eventKey, revisionOfEvent } from './keys.ts';
+import type { Tables } from './tables.ts';
+import { removeHistory } from './versions.ts';
 
 /** Duration of one step on the main thread, and the number of rows between two checks of the clock. */
 const STEP_MS = 1;

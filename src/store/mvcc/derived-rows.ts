@@ -1,5 +1,5 @@
-import type { ByteString } from '../../lib/index.js';
-import { compareKeys, type OrderedMap, orderedMap } from './ordered-map.js';
+import type { ByteString } from '../../lib/index.ts';
+import { compareKeys, type OrderedMap, orderedMap } from './ordered-map.ts';
 
 /** Rows of one table that a memtable computes when they are read, instead of storing them. `null` is a removed row. */
 export interface DerivedTable {

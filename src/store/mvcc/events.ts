@@ -1,13 +1,13 @@
-import { type ByteString, toByteString, toBytes, writeByteString } from '../../lib/index.js';
+import { type ByteString, toByteString, toBytes, writeByteString } from '../../lib/index.ts';
 import {
   StoredEvent,
   StoredEvent_Kind,
   StoredEvent_Previous,
   type V2Record,
-} from '../../proto/generated/store.js';
-import { varintBytes, WireType, writeVarint } from '../../proto/index.js';
-import { EMPTY_VALUE } from './record.js';
-import type { KeyValue, StoreEvent } from './types.js';
+} from '../../proto/generated/store.ts';
+import { varintBytes, WireType, writeVarint } from '../../proto/index.ts';
+import { EMPTY_VALUE } from './record.ts';
+import type { KeyValue, StoreEvent } from './types.ts';
 
 /** One change as stored in table `events`; its values are stored with the key's versions. */
 export interface EventRecord {

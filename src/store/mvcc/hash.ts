@@ -1,10 +1,10 @@
-import { type ByteString, crc32c, writeByteString } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import type { Row } from './backend/backend.js';
-import { pastKey } from './keys.js';
-import { RevisionScan, type ScannedRows } from './read/revision-scan.js';
-import { valueEndOf } from './record.js';
-import type { TableReads } from './table-access.js';
+import { type ByteString, crc32c, writeByteString } from '../../lib/index.ts';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Row } from './backend/backend.ts';
+import { pastKey } from './keys.ts';
+import { RevisionScan, type ScannedRows } from './read/revision-scan.ts';
+import { valueEndOf } from './record.ts';
+import type { TableReads } from './table-access.ts';
 
 /** A hash takes about a second for a million keys, so it alternates between working and pausing for this long. */
 export const HASH_STEP_MS = 1;

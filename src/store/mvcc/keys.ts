@@ -1,4 +1,4 @@
-import { type ByteString, ConfetdError, FROM_KEY_END, prefixEnd } from '../../lib/index.js';
+import { type ByteString, ConfetdError, FROM_KEY_END, prefixEnd } from '../../lib/index.ts';
 
 /**
  * Limit for a key's length plus its number of zero bytes, which keeps the database's index of keys shallow. Every table

@@ -1,7 +1,7 @@
-import type { ByteString } from '../../lib/index.js';
-import { StoredEvent_Previous, type V2Record } from '../../proto/generated/store.js';
-import { deletedKeyValue, type EventRecord } from './events.js';
-import type { KeyValue, Origin, StoreEvent } from './types.js';
+import type { ByteString } from '../../lib/index.ts';
+import { StoredEvent_Previous, type V2Record } from '../../proto/generated/store.ts';
+import { deletedKeyValue, type EventRecord } from './events.ts';
+import type { KeyValue, Origin, StoreEvent } from './types.ts';
 
 /** An event as it happens. */
 export interface LiveEvent extends StoreEvent {

@@ -1,8 +1,8 @@
-import type { ByteString } from '../../lib/index.js';
-import { type Row, type RowRange, TABLES, type TableName, type Write } from './backend/backend.js';
-import type { DerivedTable } from './derived-rows.js';
-import { type OrderedMap, orderedMap } from './ordered-map.js';
-import { EMPTY_VALUE } from './record.js';
+import type { ByteString } from '../../lib/index.ts';
+import { type Row, type RowRange, TABLES, type TableName, type Write } from './backend/backend.ts';
+import type { DerivedTable } from './derived-rows.ts';
+import { type OrderedMap, orderedMap } from './ordered-map.ts';
+import { EMPTY_VALUE } from './record.ts';
 
 /** Approximate memory per row in addition to its bytes. */
 const ROW_OVERHEAD_BYTES = 100;

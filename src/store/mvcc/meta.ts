@@ -1,5 +1,5 @@
-import { refuseNewerFormat } from '../../lib/index.js';
-import type { Backend } from './backend/backend.js';
+import { refuseNewerFormat } from '../../lib/index.ts';
+import type { Backend } from './backend/backend.ts';
 
 /** Increased when older versions can no longer read the tables. */
 const FORMAT = 2;

@@ -1,4 +1,4 @@
-import { type ByteString, loadPackage } from '../../lib/index.js';
+import { type ByteString, loadPackage } from '../../lib/index.ts';
 
 // Loaded with require: Node and bundlers resolve the default export of this CommonJS module differently when it is
 // imported.

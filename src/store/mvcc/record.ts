@@ -1,5 +1,5 @@
-import type { ByteString } from '../../lib/index.js';
-import type { KeyValue } from './types.js';
+import type { ByteString } from '../../lib/index.ts';
+import type { KeyValue } from './types.ts';
 
 /*
  * One version of a key, in tables `latest` and `past`. Big-endian:

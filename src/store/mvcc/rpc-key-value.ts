@@ -1,7 +1,7 @@
-import { toBytes } from '../../lib/index.js';
-import type { KeyValue as RpcKeyValue } from '../../proto/generated/etcd_kv.js';
-import { clientLease } from './ttl-leases.js';
-import type { KeyValue } from './types.js';
+import { toBytes } from '../../lib/index.ts';
+import type { KeyValue as RpcKeyValue } from '../../proto/generated/etcd_kv.ts';
+import { clientLease } from './ttl-leases.ts';
+import type { KeyValue } from './types.ts';
 
 /** Converts a stored pair to the form that clients see. */
 export function toRpcKeyValue(kv: KeyValue): RpcKeyValue {

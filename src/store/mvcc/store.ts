@@ -6,26 +6,26 @@ import {
   messageOf,
   SliceBudget,
   type Sliced,
-} from '../../lib/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
-import { Authors } from './authors.js';
-import type { Backend, BackendCopy, StateSize } from './backend/backend.js';
-import type { WriterOptions } from './batch-writer.js';
-import { Compactor } from './compactor.js';
-import { HASH_STEP_MS, type StoreHash, VersionHash } from './hash.js';
-import { keyOfLeaseKey, leaseBounds, leaseKeyKey } from './keys.js';
-import { encodeCompacted, readCompacted } from './meta.js';
-import { KnownCounts } from './read/known-counts.js';
-import { LongReads } from './read/long-reads.js';
-import { RangeScan, SLICE_ROWS, singleKeyResult } from './read/range-scan.js';
-import { type ReadView, RevisionView } from './read/read-view.js';
-import { keyValueAt } from './read/single-key.js';
-import { type RowReads, scanChunks, tableRows } from './table-access.js';
-import { Tables } from './tables.js';
-import { TxnBuffer } from './txn-buffer.js';
-import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.js';
-import { WatchHubs } from './watch/watch-hub.js';
-import { type AuxiliaryTable, type CommittedEntry, type TxnStore, WriteTxn } from './write-txn.js';
+} from '../../lib/index.ts';
+import { type Clock, sleep } from '../../lib/io/index.ts';
+import { Authors } from './authors.ts';
+import type { Backend, BackendCopy, StateSize } from './backend/backend.ts';
+import type { WriterOptions } from './batch-writer.ts';
+import { Compactor } from './compactor.ts';
+import { HASH_STEP_MS, type StoreHash, VersionHash } from './hash.ts';
+import { keyOfLeaseKey, leaseBounds, leaseKeyKey } from './keys.ts';
+import { encodeCompacted, readCompacted } from './meta.ts';
+import { KnownCounts } from './read/known-counts.ts';
+import { LongReads } from './read/long-reads.ts';
+import { RangeScan, SLICE_ROWS, singleKeyResult } from './read/range-scan.ts';
+import { type ReadView, RevisionView } from './read/read-view.ts';
+import { keyValueAt } from './read/single-key.ts';
+import { type RowReads, scanChunks, tableRows } from './table-access.ts';
+import { Tables } from './tables.ts';
+import { TxnBuffer } from './txn-buffer.ts';
+import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.ts';
+import { WatchHubs } from './watch/watch-hub.ts';
+import { type AuxiliaryTable, type CommittedEntry, type TxnStore, WriteTxn } from './write-txn.ts';
 
 /**
  * Rows of an entry, and of the events it creates, per time slice: about a millisecond of work before yielding to the

@@ -1,6 +1,6 @@
-import type { ByteString } from '../../lib/index.js';
-import type { Row, RowRange, TableName } from './backend/backend.js';
-import type { Chunk } from './memtable.js';
+import type { ByteString } from '../../lib/index.ts';
+import type { Row, RowRange, TableName } from './backend/backend.ts';
+import type { Chunk } from './memtable.ts';
 
 /** Read access to the rows of all tables. */
 export interface TableReads {

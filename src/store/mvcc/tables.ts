@@ -1,5 +1,5 @@
-import { assert, type ByteString, ConfetdError } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
+import { assert, type ByteString, ConfetdError } from '../../lib/index.ts';
+import type { Clock, Timer } from '../../lib/io/index.ts';
 import {
   type Backend,
   type Row,
@@ -7,11 +7,11 @@ import {
   stateClosedError,
   type TableName,
   type Write,
-} from './backend/backend.js';
-import { BatchWriter, type WriterOptions } from './batch-writer.js';
-import { type Chunk, Memtable, mergedChunk, mergedRange } from './memtable.js';
-import { type AppliedPosition, encodeApplied, readApplied } from './meta.js';
-import type { TableAccess } from './table-access.js';
+} from './backend/backend.ts';
+import { BatchWriter, type WriterOptions } from './batch-writer.ts';
+import { type Chunk, Memtable, mergedChunk, mergedRange } from './memtable.ts';
+import { type AppliedPosition, encodeApplied, readApplied } from './meta.ts';
+import type { TableAccess } from './table-access.ts';
 
 /** A memtable with this many rows or bytes is written immediately. */
 const FLUSH_ROWS = 1_000;

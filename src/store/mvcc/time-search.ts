@@ -1,10 +1,10 @@
 // Finds the revisions of a point in time. Each revision has the time of the member that proposed it, so the times rise
 // only roughly, and revisions that were imported from etcd have none.
 
-import type { SliceBudget, Sliced } from '../../lib/index.js';
-import type { ChangesSource } from './changes.js';
-import { decodeEvent } from './events.js';
-import { eventKey } from './keys.js';
+import type { SliceBudget, Sliced } from '../../lib/index.ts';
+import type { ChangesSource } from './changes.ts';
+import { decodeEvent } from './events.ts';
+import { eventKey } from './keys.ts';
 
 /** Times count as being in order beyond this many revisions in a row that are all on the same side of a point in time. */
 const ORDERED_REVISIONS = 5_000;

@@ -1,13 +1,13 @@
-import { type ByteString, toByteString, toBytes } from '../../lib/index.js';
-import type { Row, RowRange, TableName } from './backend/backend.js';
-import { DerivedRows } from './derived-rows.js';
-import { type EventRecord, encodeEvent } from './events.js';
-import { eventKey, leaseBytes, leaseKeyKey, pastKey, runKey } from './keys.js';
-import { type Chunk, Memtable } from './memtable.js';
-import { modRevisionOf } from './record.js';
-import type { TableAccess } from './table-access.js';
-import type { Tables } from './tables.js';
-import { finalRunRow, pastRow, recordEndedAt } from './versions.js';
+import { type ByteString, toByteString, toBytes } from '../../lib/index.ts';
+import type { Row, RowRange, TableName } from './backend/backend.ts';
+import { DerivedRows } from './derived-rows.ts';
+import { type EventRecord, encodeEvent } from './events.ts';
+import { eventKey, leaseBytes, leaseKeyKey, pastKey, runKey } from './keys.ts';
+import { type Chunk, Memtable } from './memtable.ts';
+import { modRevisionOf } from './record.ts';
+import type { TableAccess } from './table-access.ts';
+import type { Tables } from './tables.ts';
+import { finalRunRow, pastRow, recordEndedAt } from './versions.ts';
 
 /**
  * The tables as seen by an entry that is applied in time slices. Its writes are buffered until it ends, so that no

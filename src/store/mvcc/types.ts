@@ -1,5 +1,5 @@
-import type { ByteString, KeyRange } from '../../lib/index.js';
-import type { StoredAuthor, V2Record } from '../../proto/generated/store.js';
+import type { ByteString, KeyRange } from '../../lib/index.ts';
+import type { StoredAuthor, V2Record } from '../../proto/generated/store.ts';
 
 /** A key at one version. Values are shared and must not be modified. */
 export interface KeyValue {

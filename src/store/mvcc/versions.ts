@@ -7,13 +7,13 @@
  * the last of them. A key's newest run follows the value in its row of `latest`, which a put writes anyway. When that
  * run is full, or the key is deleted, it moves to table `runs`, which is sorted by key.
  */
-import { assert, type ByteString } from '../../lib/index.js';
-import { StoredEvent_Previous as Previous } from '../../proto/generated/store.js';
-import type { Row } from './backend/backend.js';
-import { endOfRun, pastKey, runKey } from './keys.js';
-import { decodeRecord, encodeRecord, modRevisionOf, NUMBER_BYTES, valueEndOf } from './record.js';
-import type { TableAccess } from './table-access.js';
-import type { KeyValue } from './types.js';
+import { assert, type ByteString } from '../../lib/index.ts';
+import { StoredEvent_Previous as Previous } from '../../proto/generated/store.ts';
+import type { Row } from './backend/backend.ts';
+import { endOfRun, pastKey, runKey } from './keys.ts';
+import { decodeRecord, encodeRecord, modRevisionOf, NUMBER_BYTES, valueEndOf } from './record.ts';
+import type { TableAccess } from './table-access.ts';
+import type { KeyValue } from './types.ts';
 
 /** Versions in a full run. Longer runs make rows of `latest` larger; shorter ones cause more writes to `runs`. */
 const RUN_VERSIONS = 16;

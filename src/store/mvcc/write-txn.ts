@@ -1,17 +1,17 @@
-import { assert, type ByteString, type SliceBudget, type Sliced } from '../../lib/index.js';
-import { StoredEvent_Previous, type V2Record } from '../../proto/generated/store.js';
-import type { Authors } from './authors.js';
-import type { TableName } from './backend/backend.js';
-import { deletedKeyValue, encodeEvent, NO_STAMP, type Stamp } from './events.js';
-import { checkKey, eventKey, keyOfLeaseKey, latestBounds, leaseBounds, leaseKeyKey } from './keys.js';
-import { type Deletion, DeletionEvent, type LiveEvent, LoadedEvent } from './live-event.js';
-import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.js';
-import { keyValueAt } from './read/single-key.js';
-import { decodeRecord } from './record.js';
-import { type RowAccess, scanChunks, type TableAccess, tableRows } from './table-access.js';
-import type { TxnBuffer } from './txn-buffer.js';
-import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
-import { deleteVersion, pairEndedAt, putVersion, recordEndedAt } from './versions.js';
+import { assert, type ByteString, type SliceBudget, type Sliced } from '../../lib/index.ts';
+import { StoredEvent_Previous, type V2Record } from '../../proto/generated/store.ts';
+import type { Authors } from './authors.ts';
+import type { TableName } from './backend/backend.ts';
+import { deletedKeyValue, encodeEvent, NO_STAMP, type Stamp } from './events.ts';
+import { checkKey, eventKey, keyOfLeaseKey, latestBounds, leaseBounds, leaseKeyKey } from './keys.ts';
+import { type Deletion, DeletionEvent, type LiveEvent, LoadedEvent } from './live-event.ts';
+import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.ts';
+import { keyValueAt } from './read/single-key.ts';
+import { decodeRecord } from './record.ts';
+import { type RowAccess, scanChunks, type TableAccess, tableRows } from './table-access.ts';
+import type { TxnBuffer } from './txn-buffer.ts';
+import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.ts';
+import { deleteVersion, pairEndedAt, putVersion, recordEndedAt } from './versions.ts';
 
 /** Rows read at once while deleting keys. */
 const CHUNK_ROWS = 250;

@@ -1,8 +1,8 @@
-import { assert } from '../../lib/index.js';
-import { type ConfChange, ConfChangeType, type ConfState } from '../../proto/generated/raft.js';
-import { Progress, type ProgressLimits } from './progress.js';
-import { quorumIndex } from './quorum.js';
-import { NONE, type NodeId } from './types.js';
+import { assert } from '../../lib/index.ts';
+import { type ConfChange, ConfChangeType, type ConfState } from '../../proto/generated/raft.ts';
+import { Progress, type ProgressLimits } from './progress.ts';
+import { quorumIndex } from './quorum.ts';
+import { NONE, type NodeId } from './types.ts';
 
 /**
  * The configuration after adding or removing one member (Raft thesis, section 4.1: the majorities of two configurations

@@ -1,9 +1,9 @@
-import { EntryType, type Message, MessageType } from '../../proto/generated/raft.js';
-import { NO_BYTES } from './message.js';
-import { voteResult } from './quorum.js';
-import { acknowledgeOwnLog, appendEntries } from './replication.js';
-import type { RaftState } from './state.js';
-import { NONE, type NodeId } from './types.js';
+import { EntryType, type Message, MessageType } from '../../proto/generated/raft.ts';
+import { NO_BYTES } from './message.ts';
+import { voteResult } from './quorum.ts';
+import { acknowledgeOwnLog, appendEntries } from './replication.ts';
+import type { RaftState } from './state.ts';
+import { NONE, type NodeId } from './types.ts';
 
 /**
  * - pre-vote: asks whether it could win, without increasing its term (Raft thesis, section 9.6).

@@ -1,7 +1,7 @@
-import { assert } from '../../lib/index.js';
-import { type Message, MessageType } from '../../proto/generated/raft.js';
-import { snapshotMetadata } from './log.js';
-import type { RaftState } from './state.js';
+import { assert } from '../../lib/index.ts';
+import { type Message, MessageType } from '../../proto/generated/raft.ts';
+import { snapshotMetadata } from './log.ts';
+import type { RaftState } from './state.ts';
 
 /** Handles APP: entries of the leader that follow one that both logs should contain (Raft paper, figure 2). */
 export function onAppend(raft: RaftState, message: Message): void {

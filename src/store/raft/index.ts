@@ -16,11 +16,11 @@
  * Start with `Ready` in `types.ts`, then `rawnode.ts` and `step.ts`. "Thesis" is Ongaro's "Consensus" (2014).
  */
 
-export { LogLostError } from './log.js';
-export { ENTRY_OVERHEAD_BYTES, limitSize, MemoryStorage } from './memory-storage.js';
-export { createMessage } from './message.js';
-export { Prng } from './prng.js';
-export { type RaftStatus, RawNode } from './rawnode.js';
+export { LogLostError } from './log.ts';
+export { ENTRY_OVERHEAD_BYTES, limitSize, MemoryStorage } from './memory-storage.ts';
+export { createMessage } from './message.ts';
+export { Prng } from './prng.ts';
+export { type RaftStatus, RawNode } from './rawnode.ts';
 export {
   type ConfChange,
   type ConfChangeRejection,
@@ -33,4 +33,4 @@ export {
   type ProposalRejection,
   type Role,
   type SoftState,
-} from './types.js';
+} from './types.ts';

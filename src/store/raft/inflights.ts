@@ -1,4 +1,4 @@
-import { assert } from '../../lib/index.js';
+import { assert } from '../../lib/index.ts';
 
 /**
  * The unacknowledged append messages to one follower: a ring buffer limited by number and bytes. Each message is

@@ -1,10 +1,10 @@
-import { assert } from '../../lib/index.js';
-import { type Message, MessageType } from '../../proto/generated/raft.js';
-import type { Progress } from './progress.js';
-import type { ConfirmedReads } from './readonly.js';
-import { advanceCommit, sendAppend, sendHeartbeats } from './replication.js';
-import type { RaftState } from './state.js';
-import { NONE, type NodeId } from './types.js';
+import { assert } from '../../lib/index.ts';
+import { type Message, MessageType } from '../../proto/generated/raft.ts';
+import type { Progress } from './progress.ts';
+import type { ConfirmedReads } from './readonly.ts';
+import { advanceCommit, sendAppend, sendHeartbeats } from './replication.ts';
+import type { RaftState } from './state.ts';
+import { NONE, type NodeId } from './types.ts';
 
 /** One tick of a leader's clock: sends heartbeats and checks that a majority still responds. */
 export function tickLeader(raft: RaftState): void {

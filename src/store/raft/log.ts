@@ -1,7 +1,7 @@
-import { assert } from '../../lib/index.js';
-import { type Entry, EntryType, type Snapshot, type SnapshotMetadata } from '../../proto/generated/raft.js';
-import type { EntriesUnavailable, LogStorage } from './types.js';
-import { Unstable } from './unstable.js';
+import { assert } from '../../lib/index.ts';
+import { type Entry, EntryType, type Snapshot, type SnapshotMetadata } from '../../proto/generated/raft.ts';
+import type { EntriesUnavailable, LogStorage } from './types.ts';
+import { Unstable } from './unstable.ts';
 
 /** Thrown if this member's log lacks entries that it had acknowledged. */
 export class LogLostError extends Error {

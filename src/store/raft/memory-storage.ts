@@ -1,6 +1,6 @@
-import { assert, ownedBytes } from '../../lib/index.js';
-import { type Entry, EntryType } from '../../proto/generated/raft.js';
-import type { EntriesUnavailable } from './types.js';
+import { assert, ownedBytes } from '../../lib/index.ts';
+import { type Entry, EntryType } from '../../proto/generated/raft.ts';
+import type { EntriesUnavailable } from './types.ts';
 
 /**
  * Removed slots stay in the array until there are this many and they are half of it, so that compaction costs O(1) per

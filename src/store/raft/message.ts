@@ -1,5 +1,5 @@
-import type { MessageType } from '../../proto/generated/raft.js';
-import type { Message, NodeId } from './types.js';
+import type { MessageType } from '../../proto/generated/raft.ts';
+import type { Message, NodeId } from './types.ts';
 
 export const NO_BYTES: Buffer = Buffer.alloc(0);
 

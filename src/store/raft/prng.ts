@@ -1,4 +1,4 @@
-import { assert } from '../../lib/index.js';
+import { assert } from '../../lib/index.ts';
 
 /** A seeded generator (sfc32 with 128 bits of state): the same seed gives the same sequence on every machine. */
 export class Prng {

@@ -1,5 +1,5 @@
-import { Inflights } from './inflights.js';
-import type { NodeId } from './types.js';
+import { Inflights } from './inflights.ts';
+import type { NodeId } from './types.ts';
 
 /**
  * How a leader sends to one follower:

@@ -1,4 +1,4 @@
-import type { NodeId } from './types.js';
+import type { NodeId } from './types.ts';
 
 /** The smallest number of members that is a majority of `voters`. */
 export function majority(voters: number): number {

@@ -1,4 +1,4 @@
-import { assert } from '../../lib/index.js';
+import { assert } from '../../lib/index.ts';
 import {
   ConfChange,
   ConfChangeType,
@@ -6,16 +6,16 @@ import {
   EntryType,
   type Message,
   MessageType,
-} from '../../proto/generated/raft.js';
-import { enumName } from '../../proto/index.js';
-import { nextConfState } from './confchange.js';
-import { campaign, countOwnVote } from './election.js';
-import { advanceReads, readsDue, respondToReads, tickLeader, transferLeadership } from './leader.js';
-import { snapshotMetadata } from './log.js';
-import type { ProgressState } from './progress.js';
-import { acknowledgeOwnLog, advanceCommit, appendEntries, sendAppends } from './replication.js';
-import { RaftState } from './state.js';
-import { step } from './step.js';
+} from '../../proto/generated/raft.ts';
+import { enumName } from '../../proto/index.ts';
+import { nextConfState } from './confchange.ts';
+import { campaign, countOwnVote } from './election.ts';
+import { advanceReads, readsDue, respondToReads, tickLeader, transferLeadership } from './leader.ts';
+import { snapshotMetadata } from './log.ts';
+import type { ProgressState } from './progress.ts';
+import { acknowledgeOwnLog, advanceCommit, appendEntries, sendAppends } from './replication.ts';
+import { RaftState } from './state.ts';
+import { step } from './step.ts';
 import {
   type ConfChangeRejection,
   type HardState,
@@ -26,7 +26,7 @@ import {
   type RaftConfig,
   type Ready,
   type SoftState,
-} from './types.js';
+} from './types.ts';
 
 /** What a leader knows about one member. */
 export interface FollowerStatus {

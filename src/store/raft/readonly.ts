@@ -1,6 +1,6 @@
-import { assert } from '../../lib/index.js';
-import { hasQuorum } from './quorum.js';
-import type { NodeId } from './types.js';
+import { assert } from '../../lib/index.ts';
+import { hasQuorum } from './quorum.ts';
+import type { NodeId } from './types.ts';
 
 /** Maximum number of read-index requests waiting for a round; further ones are rejected. */
 const MAX_WAITING = 4096;

@@ -1,7 +1,7 @@
-import { type Entry, type EntryType, MessageType } from '../../proto/generated/raft.js';
-import { payloadBytes, snapshotMetadata } from './log.js';
-import type { Progress } from './progress.js';
-import type { RaftState } from './state.js';
+import { type Entry, type EntryType, MessageType } from '../../proto/generated/raft.ts';
+import { payloadBytes, snapshotMetadata } from './log.ts';
+import type { Progress } from './progress.ts';
+import type { RaftState } from './state.ts';
 
 const NO_ENTRIES: Entry[] = [];
 

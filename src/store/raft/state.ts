@@ -1,9 +1,9 @@
-import { MessageType } from '../../proto/generated/raft.js';
-import { Membership } from './confchange.js';
-import { RaftLog } from './log.js';
-import { createMessage } from './message.js';
-import { ReadRounds } from './readonly.js';
-import { type Message, NONE, type NodeId, type RaftConfig, type ReadState, type Role } from './types.js';
+import { MessageType } from '../../proto/generated/raft.ts';
+import { Membership } from './confchange.ts';
+import { RaftLog } from './log.ts';
+import { createMessage } from './message.ts';
+import { ReadRounds } from './readonly.ts';
+import { type Message, NONE, type NodeId, type RaftConfig, type ReadState, type Role } from './types.ts';
 
 /**
  * One member's state (Raft paper, figure 2) and the messages it wants to send. The state transitions are in

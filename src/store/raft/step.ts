@@ -1,10 +1,10 @@
-import { AssertionError } from '../../lib/index.js';
-import { type Message, MessageType } from '../../proto/generated/raft.js';
-import { isDisruptive, onTimeoutNow, onVoteRequest, onVoteResponse } from './election.js';
-import { onAppend, onHeartbeat, onSnapshot } from './follower.js';
-import { onAppendResponse, onHeartbeatResponse, onReadIndex } from './leader.js';
-import type { RaftState } from './state.js';
-import { NONE } from './types.js';
+import { AssertionError } from '../../lib/index.ts';
+import { type Message, MessageType } from '../../proto/generated/raft.ts';
+import { isDisruptive, onTimeoutNow, onVoteRequest, onVoteResponse } from './election.ts';
+import { onAppend, onHeartbeat, onSnapshot } from './follower.ts';
+import { onAppendResponse, onHeartbeatResponse, onReadIndex } from './leader.ts';
+import type { RaftState } from './state.ts';
+import { NONE } from './types.ts';
 
 type Handler = (raft: RaftState, message: Message) => void;
 /** Messages without a handler are late responses from an earlier role, or irrelevant for this one. */

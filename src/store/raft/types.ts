@@ -6,7 +6,7 @@ import type {
   Message,
   Snapshot,
   SnapshotMetadata,
-} from '../../proto/generated/raft.js';
+} from '../../proto/generated/raft.ts';
 
 /** A member's ID; 0n means no member. */
 export type NodeId = bigint;

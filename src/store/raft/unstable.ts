@@ -1,5 +1,5 @@
-import { assert } from '../../lib/index.js';
-import type { Entry, Snapshot } from './types.js';
+import { assert } from '../../lib/index.ts';
+import type { Entry, Snapshot } from './types.ts';
 
 const NO_ENTRIES: readonly Entry[] = [];
 

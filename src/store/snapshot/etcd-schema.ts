@@ -1,5 +1,5 @@
-import { type ByteString, toBytes } from '../../lib/index.js';
-import { revisionAt, revisionBytes } from '../mvcc/index.js';
+import { type ByteString, toBytes } from '../../lib/index.ts';
+import { revisionAt, revisionBytes } from '../mvcc/index.ts';
 
 /*
  * The schema of etcd's database. Bucket `key` has a row for each change that isn't compacted: revision →

@@ -1,10 +1,10 @@
-import { type ByteString, ConfetdError, predecessorKey, toBytes } from '../../lib/index.js';
-import type { DiskFile } from '../../lib/io/index.js';
-import { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { StoredEvent, StoredEvent_Kind, StoredEvent_Previous } from '../../proto/generated/store.js';
-import { FROZEN_ALARM } from '../../proto/index.js';
-import { formatId, listMembers } from '../cluster/index.js';
-import { Alarms } from '../member/index.js';
+import { type ByteString, ConfetdError, predecessorKey, toBytes } from '../../lib/index.ts';
+import type { DiskFile } from '../../lib/io/index.ts';
+import { KeyValue } from '../../proto/generated/etcd_kv.ts';
+import { StoredEvent, StoredEvent_Kind, StoredEvent_Previous } from '../../proto/generated/store.ts';
+import { FROZEN_ALARM } from '../../proto/index.ts';
+import { formatId, listMembers } from '../cluster/index.ts';
+import { Alarms } from '../member/index.ts';
 import {
   type Backend,
   decodeEvent,
@@ -20,8 +20,8 @@ import {
   revisionBytes,
   revisionOfEvent,
   type TableName,
-} from '../mvcc/index.js';
-import { BoltWriter } from './bbolt/writer.js';
+} from '../mvcc/index.ts';
+import { BoltWriter } from './bbolt/writer.ts';
 import {
   AUTH_BUCKETS,
   AUTHORS,
@@ -31,8 +31,8 @@ import {
   ORIGINS,
   SCHEDULED_COMPACTION,
   writeRevision,
-} from './etcd-schema.js';
-import { type KeyAtRevision, RevisionSort } from './revision-sort.js';
+} from './etcd-schema.ts';
+import { type KeyAtRevision, RevisionSort } from './revision-sort.ts';
 
 /** Tables are read in batches, whose number of rows adapts to the size of the rows. */
 const INITIAL_BATCH_ROWS = 8;

@@ -6,9 +6,9 @@ import {
   messageOf,
   refuseNewerFormat,
   toByteString,
-} from '../../lib/index.js';
-import { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { StoredEvent_Previous, StoredLease } from '../../proto/generated/store.js';
+} from '../../lib/index.ts';
+import { KeyValue } from '../../proto/generated/etcd_kv.ts';
+import { StoredEvent_Previous, StoredLease } from '../../proto/generated/store.ts';
 import {
   deleteVersion,
   type EventRecord,
@@ -23,8 +23,8 @@ import {
   revisionAt,
   type TableName,
   type Tables,
-} from '../mvcc/index.js';
-import type { BoltReader, Pair } from './bbolt/reader.js';
+} from '../mvcc/index.ts';
+import type { BoltReader, Pair } from './bbolt/reader.ts';
 import {
   AUTH_BUCKETS,
   AUTHORS,
@@ -34,7 +34,7 @@ import {
   ORIGINS,
   readRevision,
   SCHEDULED_COMPACTION,
-} from './etcd-schema.js';
+} from './etcd-schema.ts';
 
 export interface ImportResult {
   readonly revision: number;

@@ -10,9 +10,9 @@
  * `import.ts` convert between them and our tables, and `bbolt/` reads and writes the file format.
  */
 
-export { exportState } from './export.js';
-export { restoreMember } from './restore.js';
-export { ScheduledSnapshots, type ScheduledSnapshotsDeps } from './scheduled-snapshots.js';
-export { fileError, openSnapshot, type SnapshotFile, saveSnapshot, verifiedChunks } from './snapshot-file.js';
-export { type ExportTask, Snapshots } from './snapshots.js';
-export { snapshotMembers, snapshotStatus } from './status.js';
+export { exportState } from './export.ts';
+export { restoreMember } from './restore.ts';
+export { ScheduledSnapshots, type ScheduledSnapshotsDeps } from './scheduled-snapshots.ts';
+export { fileError, openSnapshot, type SnapshotFile, saveSnapshot, verifiedChunks } from './snapshot-file.ts';
+export { type ExportTask, Snapshots } from './snapshots.ts';
+export { snapshotMembers, snapshotStatus } from './status.ts';

@@ -1,7 +1,7 @@
-import { ConfetdError, firstTermAfter } from '../../lib/index.js';
-import { type Clock, type Random, silentLog } from '../../lib/io/index.js';
-import { ConfChange, ConfState } from '../../proto/generated/raft.js';
-import { bootstrapEntries, hashClusterToken, type InitialCluster } from '../cluster/index.js';
+import { ConfetdError, firstTermAfter } from '../../lib/index.ts';
+import { type Clock, type Random, silentLog } from '../../lib/io/index.ts';
+import { ConfChange, ConfState } from '../../proto/generated/raft.ts';
+import { bootstrapEntries, hashClusterToken, type InitialCluster } from '../cluster/index.ts';
 import {
   applyMemberChange,
   createMember,
@@ -10,10 +10,10 @@ import {
   prepareDirectory,
   randomId,
   stagingDirectory,
-} from '../member/index.js';
-import { type Backend, CONF_STATE_ROW, encodeCompacted, Tables, tableRows } from '../mvcc/index.js';
-import type { BoltReader } from './bbolt/reader.js';
-import { importState, readLastEntry } from './import.js';
+} from '../member/index.ts';
+import { type Backend, CONF_STATE_ROW, encodeCompacted, Tables, tableRows } from '../mvcc/index.ts';
+import type { BoltReader } from './bbolt/reader.ts';
+import { importState, readLastEntry } from './import.ts';
 
 export interface RestoreOptions {
   /** Data directory; created if missing. */

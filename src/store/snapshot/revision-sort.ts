@@ -1,5 +1,5 @@
-import type { ByteString } from '../../lib/index.js';
-import type { DiskFile } from '../../lib/io/index.js';
+import type { ByteString } from '../../lib/index.ts';
+import type { DiskFile } from '../../lib/io/index.ts';
 
 /** Entries held in memory before a run is written: about 30 MB. */
 const RUN_ENTRIES = 200_000;

@@ -1,10 +1,10 @@
-import { messageOf, systemCode } from '../../lib/index.js';
-import { type Clock, type Disk, type Log, type Timer, withTimeout } from '../../lib/io/index.js';
-import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
-import { formatId } from '../cluster/index.js';
-import type { MemberService } from '../member/index.js';
-import { saveSnapshot } from './snapshot-file.js';
-import type { Snapshots } from './snapshots.js';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import { type Clock, type Disk, type Log, type Timer, withTimeout } from '../../lib/io/index.ts';
+import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.ts';
+import { formatId } from '../cluster/index.ts';
+import type { MemberService } from '../member/index.ts';
+import { saveSnapshot } from './snapshot-file.ts';
+import type { Snapshots } from './snapshots.ts';
 
 /** The members of a cluster stagger their first snapshots by this much, and keep that offset. */
 const STAGGER_MS = 60_000;

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
-import { ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
-import { type Disk, type ReadOnlyDisk, type ReadOnlyFile, writeFile } from '../../lib/io/index.js';
-import { BoltReader } from './bbolt/reader.js';
+import { ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.ts';
+import { type Disk, type ReadOnlyDisk, type ReadOnlyFile, writeFile } from '../../lib/io/index.ts';
+import { BoltReader } from './bbolt/reader.ts';
 
 const DIGEST_BYTES = 32;
 /**

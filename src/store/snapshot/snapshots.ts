@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError, messageOf } from '../../lib/index.js';
-import { type Clock, type Disk, type Log, sleep } from '../../lib/io/index.js';
-import { type BackendCopy, removeDatabase } from '../mvcc/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { type Clock, type Disk, type Log, sleep } from '../../lib/io/index.ts';
+import { type BackendCopy, removeDatabase } from '../mvcc/index.ts';
 
 /** Maximum number of concurrent snapshots: each needs up to twice the size of the state. */
 const MAX_SNAPSHOTS = 2;

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { ConfetdError, crc32c } from '../../lib/index.js';
-import { KeyValue } from '../../proto/generated/etcd_kv.js';
-import type { BoltReader } from './bbolt/reader.js';
-import { readRevision } from './etcd-schema.js';
+import { ConfetdError, crc32c } from '../../lib/index.ts';
+import { KeyValue } from '../../proto/generated/etcd_kv.ts';
+import type { BoltReader } from './bbolt/reader.ts';
+import { readRevision } from './etcd-schema.ts';
 
 const MemberRow = v.object({ name: v.optional(v.string(), ''), peerURLs: v.array(v.string()) });
 

@@ -9,18 +9,18 @@
  * Start with the interfaces in `types.ts`, which the simulator also implements, then `transport.ts` and `link.ts`.
  */
 
-export { connectError } from './calls/connect-error.js';
-export { connectHttp2, dial, type PeerTls } from './calls/dial.js';
-export { acceptUpgrade, requestedTicket, respondToPing } from './calls/direct.js';
-export { rejectionName } from './calls/handshake.js';
-export { type CalledMethod, type CallFailure, OutgoingCall } from './calls/outgoing-call.js';
-export { parsePeerUrl } from './calls/peer-url.js';
-export { unaryCall } from './calls/unary-call.js';
-export { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.js';
-export { MessageEncoder } from './message-encoder.js';
-export { type PeerStats, PeerTraffic } from './peer-traffic.js';
-export { snapshotChunks } from './snapshots/snapshot-stream.js';
-export { PeerTransport } from './transport.js';
+export { connectError } from './calls/connect-error.ts';
+export { connectHttp2, dial, type PeerTls } from './calls/dial.ts';
+export { acceptUpgrade, requestedTicket, respondToPing } from './calls/direct.ts';
+export { rejectionName } from './calls/handshake.ts';
+export { type CalledMethod, type CallFailure, OutgoingCall } from './calls/outgoing-call.ts';
+export { parsePeerUrl } from './calls/peer-url.ts';
+export { unaryCall } from './calls/unary-call.ts';
+export { DEFAULT_PEER_LIMITS, type PeerLimits } from './limits.ts';
+export { MessageEncoder } from './message-encoder.ts';
+export { type PeerStats, PeerTraffic } from './peer-traffic.ts';
+export { snapshotChunks } from './snapshots/snapshot-stream.ts';
+export { PeerTransport } from './transport.ts';
 export type {
   IncomingPeerListener,
   IncomingPeers,
@@ -29,4 +29,4 @@ export type {
   PeerHandler,
   PeerNetwork,
   Transport,
-} from './types.js';
+} from './types.ts';

@@ -1,5 +1,5 @@
-import type { Backoff } from '../../lib/index.js';
-import type { KeepAliveLimits } from '../../lib/io/index.js';
+import type { Backoff } from '../../lib/index.ts';
+import type { KeepAliveLimits } from '../../lib/io/index.ts';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

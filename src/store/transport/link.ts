@@ -1,21 +1,21 @@
-import { backoffMs, messageOf } from '../../lib/index.js';
-import { type Log, type Random, sleep, type Timer } from '../../lib/io/index.js';
+import { backoffMs, messageOf } from '../../lib/index.ts';
+import { type Log, type Random, sleep, type Timer } from '../../lib/io/index.ts';
 import {
   HandshakeResult,
   type Hello,
   type MessageBatch,
   PeerService,
   type Welcome,
-} from '../../proto/generated/peer.js';
-import type { Message } from '../../proto/generated/raft.js';
-import { type DialDeps, dial, type PeerSession } from './calls/dial.js';
-import { connectDirectly, type DirectConnection } from './calls/direct.js';
-import { HandshakeRejectedError, handshake } from './calls/handshake.js';
-import type { OutgoingCall } from './calls/outgoing-call.js';
-import type { MessageEncoder } from './message-encoder.js';
-import { Outbox } from './outbox.js';
-import type { PeerStats, PeerTraffic } from './peer-traffic.js';
-import type { Peer, PeerHandler } from './types.js';
+} from '../../proto/generated/peer.ts';
+import type { Message } from '../../proto/generated/raft.ts';
+import { type DialDeps, dial, type PeerSession } from './calls/dial.ts';
+import { connectDirectly, type DirectConnection } from './calls/direct.ts';
+import { HandshakeRejectedError, handshake } from './calls/handshake.ts';
+import type { OutgoingCall } from './calls/outgoing-call.ts';
+import type { MessageEncoder } from './message-encoder.ts';
+import { Outbox } from './outbox.ts';
+import type { PeerStats, PeerTraffic } from './peer-traffic.ts';
+import type { Peer, PeerHandler } from './types.ts';
 
 /** For this long after a connection is lost, the peer may merely be restarting, which is no reason for a warning. */
 const RESTART_MS = 10_000;

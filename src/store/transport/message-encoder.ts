@@ -1,11 +1,11 @@
-import { type Entry, Message } from '../../proto/generated/raft.js';
+import { type Entry, Message } from '../../proto/generated/raft.ts';
 import {
   EMPTY,
   MESSAGE_PREFIX_BYTES,
   varintBytes,
   writeMessagePrefix,
   writeVarint,
-} from '../../proto/index.js';
+} from '../../proto/index.ts';
 
 /** A message that can be added to a batch. */
 export interface PreparedMessage {

@@ -1,5 +1,5 @@
-import { type Message, MessageType } from '../../proto/generated/raft.js';
-import type { PreparedMessage } from './message-encoder.js';
+import { type Message, MessageType } from '../../proto/generated/raft.ts';
+import type { PreparedMessage } from './message-encoder.ts';
 
 /** The bounded queue of messages for one peer. Urgent messages have priority over those that carry entries. */
 export class Outbox {

@@ -1,4 +1,4 @@
-import { Histogram } from '../../lib/index.js';
+import { Histogram } from '../../lib/index.ts';
 
 /** Upper bounds in seconds, as in etcd: from 0.1 ms to 3.3 s, each twice the previous one. */
 const BOUNDS = Array.from({ length: 16 }, (_, power) => 0.0001 * 2 ** power);

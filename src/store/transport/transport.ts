@@ -1,11 +1,11 @@
-import { assert, ConfetdError } from '../../lib/index.js';
-import type { Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
-import { type Message, MessageType } from '../../proto/generated/raft.js';
-import { formatId } from '../cluster/index.js';
-import { unaryCall } from './calls/unary-call.js';
-import { Link, type LinkDeps } from './link.js';
-import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.js';
-import type { IncomingPeerListener, IncomingPeers, Peer, PeerHandler, Transport } from './types.js';
+import { assert, ConfetdError } from '../../lib/index.ts';
+import type { Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.ts';
+import { type Message, MessageType } from '../../proto/generated/raft.ts';
+import { formatId } from '../cluster/index.ts';
+import { unaryCall } from './calls/unary-call.ts';
+import { Link, type LinkDeps } from './link.ts';
+import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.ts';
+import type { IncomingPeerListener, IncomingPeers, Peer, PeerHandler, Transport } from './types.ts';
 
 const MAX_ADVERTISED_URLS = 16;
 

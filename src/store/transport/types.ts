@@ -1,6 +1,6 @@
-import type { Delay } from '../../lib/io/index.js';
-import type { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
-import type { Message } from '../../proto/generated/raft.js';
+import type { Delay } from '../../lib/io/index.ts';
+import type { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.ts';
+import type { Message } from '../../proto/generated/raft.ts';
 
 /** Another member and its addresses. */
 export interface Peer {

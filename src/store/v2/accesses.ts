@@ -1,7 +1,7 @@
-import { type ByteString, toByteString } from '../../lib/index.js';
-import { type V2Request, V2Request_Kind } from '../../proto/generated/member.js';
-import type { KeyAccess } from '../auth/index.js';
-import { subtreeEnd, subtreePrefix } from './paths.js';
+import { type ByteString, toByteString } from '../../lib/index.ts';
+import { type V2Request, V2Request_Kind } from '../../proto/generated/member.ts';
+import type { KeyAccess } from '../auth/index.ts';
+import { subtreeEnd, subtreePrefix } from './paths.ts';
 
 interface Node {
   readonly path: ByteString;

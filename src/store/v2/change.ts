@@ -4,12 +4,12 @@ import {
   type Sliced,
   toByteString,
   unreachable,
-} from '../../lib/index.js';
-import { type V2Request, V2Request_Kind } from '../../proto/generated/member.js';
-import { checkKey, type ReadView } from '../mvcc/index.js';
-import { deleteNode } from './delete.js';
-import { V2Error } from './errors.js';
-import { toRecord } from './events.js';
+} from '../../lib/index.ts';
+import { type V2Request, V2Request_Kind } from '../../proto/generated/member.ts';
+import { checkKey, type ReadView } from '../mvcc/index.ts';
+import { deleteNode } from './delete.ts';
+import { V2Error } from './errors.ts';
+import { toRecord } from './events.ts';
 import {
   directoryNode,
   type FoundFile,
@@ -23,9 +23,9 @@ import {
   requireNode,
   toNode,
   withExpiry,
-} from './nodes.js';
-import { ancestorPaths, ROOT, subtreePrefix } from './paths.js';
-import type { V2Action, V2Context, V2Event, V2Node } from './types.js';
+} from './nodes.ts';
+import { ancestorPaths, ROOT, subtreePrefix } from './paths.ts';
+import type { V2Action, V2Context, V2Event, V2Node } from './types.ts';
 
 /** Length of the name of an in-order key: a revision with leading zeros. */
 const ORDER_DIGITS = 20;

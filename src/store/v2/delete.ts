@@ -1,10 +1,10 @@
-import type { ByteString, Sliced } from '../../lib/index.js';
-import { ttlNodePath } from '../lease/index.js';
-import { scanChunks } from '../mvcc/index.js';
-import { toRecord } from './events.js';
-import { deletedFile, directoryNode, type FoundNode, getDirectory, toNode } from './nodes.js';
-import { subtreeEnd, subtreePrefix } from './paths.js';
-import type { V2Action, V2Context, V2Event } from './types.js';
+import type { ByteString, Sliced } from '../../lib/index.ts';
+import { ttlNodePath } from '../lease/index.ts';
+import { scanChunks } from '../mvcc/index.ts';
+import { toRecord } from './events.ts';
+import { deletedFile, directoryNode, type FoundNode, getDirectory, toNode } from './nodes.ts';
+import { subtreeEnd, subtreePrefix } from './paths.ts';
+import type { V2Action, V2Context, V2Event } from './types.ts';
 
 /**
  * Deletes a node in one revision. `recursive` also deletes everything below a directory, including keys that the v2 API

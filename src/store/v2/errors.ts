@@ -1,4 +1,4 @@
-import { ConfetdError, type ErrorCode } from '../../lib/index.js';
+import { ConfetdError, type ErrorCode } from '../../lib/index.ts';
 
 /** The v2 error codes that depend on the state, each with the closest general code and etcd's message. */
 const V2_ERRORS = {

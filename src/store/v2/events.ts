@@ -1,9 +1,9 @@
-import { toByteString, toBytes } from '../../lib/index.js';
-import type { V2Record } from '../../proto/generated/store.js';
-import type { StoreEvent } from '../mvcc/index.js';
-import { deletedFile, directoryNode, fileNode, withExpiry } from './nodes.js';
-import { isValidPath } from './paths.js';
-import type { V2Action, V2Event, V2Node } from './types.js';
+import { toByteString, toBytes } from '../../lib/index.ts';
+import type { V2Record } from '../../proto/generated/store.ts';
+import type { StoreEvent } from '../mvcc/index.ts';
+import { deletedFile, directoryNode, fileNode, withExpiry } from './nodes.ts';
+import { isValidPath } from './paths.ts';
+import type { V2Action, V2Event, V2Node } from './types.ts';
 
 /** Translates events for watchers. Watchers of the same path receive the same object. */
 export class EventTranslator {

@@ -8,13 +8,13 @@
  * Start with `types.ts`, then `change.ts` for writes, `list.ts` for reads and `watch.ts` for watches.
  */
 
-export { changeAccesses, nodeAccesses, treeAccesses } from './accesses.js';
-export { applyChange, requestedAction } from './change.js';
-export { expireNode } from './delete.js';
-export { V2Error } from './errors.js';
-export { EventTranslator } from './events.js';
-export { readNode } from './list.js';
-export { isValidPath } from './paths.js';
-export { V2Stats } from './stats.js';
-export type { V2ActionCounts, V2Event, V2Keys, V2Node, V2Query, V2WatchSink, V2WatchSpec } from './types.js';
-export { NodeWatcher } from './watch.js';
+export { changeAccesses, nodeAccesses, treeAccesses } from './accesses.ts';
+export { applyChange, requestedAction } from './change.ts';
+export { expireNode } from './delete.ts';
+export { V2Error } from './errors.ts';
+export { EventTranslator } from './events.ts';
+export { readNode } from './list.ts';
+export { isValidPath } from './paths.ts';
+export { V2Stats } from './stats.ts';
+export type { V2ActionCounts, V2Event, V2Keys, V2Node, V2Query, V2WatchSink, V2WatchSpec } from './types.ts';
+export { NodeWatcher } from './watch.ts';

@@ -1,9 +1,9 @@
-import type { ByteString, Sliced } from '../../lib/index.js';
-import { StoredDirectory } from '../../proto/generated/store.js';
-import { type KeyValue, type ReadView, rangeQuery } from '../mvcc/index.js';
-import { type FoundDirectory, pathError, requireNode, toNode } from './nodes.js';
-import { isHiddenName, isValidPath, isValidUtf8, skipUnclean, subtreeEnd, subtreePrefix } from './paths.js';
-import type { V2Event, V2Node } from './types.js';
+import type { ByteString, Sliced } from '../../lib/index.ts';
+import { StoredDirectory } from '../../proto/generated/store.ts';
+import { type KeyValue, type ReadView, rangeQuery } from '../mvcc/index.ts';
+import { type FoundDirectory, pathError, requireNode, toNode } from './nodes.ts';
+import { isHiddenName, isValidPath, isValidUtf8, skipUnclean, subtreeEnd, subtreePrefix } from './paths.ts';
+import type { V2Event, V2Node } from './types.ts';
 
 /**
  * Rows per read. The number shrinks while most rows are skipped because they are below a directory that isn't listed.

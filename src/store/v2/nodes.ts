@@ -1,6 +1,6 @@
-import { type ByteString, byteStringToUtf8, type Sliced } from '../../lib/index.js';
-import { StoredDirectory } from '../../proto/generated/store.js';
-import { nodeExpiry } from '../lease/index.js';
+import { type ByteString, byteStringToUtf8, type Sliced } from '../../lib/index.ts';
+import { StoredDirectory } from '../../proto/generated/store.ts';
+import { nodeExpiry } from '../lease/index.ts';
 import {
   type KeyValue,
   keyFits,
@@ -9,10 +9,10 @@ import {
   type RowReads,
   rangeQuery,
   scanChunks,
-} from '../mvcc/index.js';
-import { V2Error, type V2ErrorCode } from './errors.js';
-import { ancestorPaths, ROOT, skipUnclean, subtreeEnd, subtreePrefix } from './paths.js';
-import type { V2Node } from './types.js';
+} from '../mvcc/index.ts';
+import { V2Error, type V2ErrorCode } from './errors.ts';
+import { ancestorPaths, ROOT, skipUnclean, subtreeEnd, subtreePrefix } from './paths.ts';
+import type { V2Node } from './types.ts';
 
 /** What exists at a path. */
 export type FoundNode = FoundFile | FoundDirectory;

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { type ByteString, toBytes } from '../../lib/index.js';
+import { type ByteString, toBytes } from '../../lib/index.ts';
 
 export const ROOT: ByteString = '/';
 

@@ -1,4 +1,4 @@
-import type { V2Action, V2ActionCounts } from './types.js';
+import type { V2Action, V2ActionCounts } from './types.ts';
 
 /** Counts the successes and failures of v2 actions since the member started. */
 export class V2Stats {

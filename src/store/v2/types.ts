@@ -1,8 +1,8 @@
-import type { ByteString } from '../../lib/index.js';
-import type { V2Request } from '../../proto/generated/member.js';
-import type { Principal } from '../auth/index.js';
-import type { Lessor } from '../lease/index.js';
-import type { Watcher, WriteTxn } from '../mvcc/index.js';
+import type { ByteString } from '../../lib/index.ts';
+import type { V2Request } from '../../proto/generated/member.ts';
+import type { Principal } from '../auth/index.ts';
+import type { Lessor } from '../lease/index.ts';
+import type { Watcher, WriteTxn } from '../mvcc/index.ts';
 
 /** A file or directory, as etcd's v2 API shows it. */
 export interface V2Node {

@@ -1,8 +1,8 @@
-import { prefixEnd } from '../../lib/index.js';
-import type { Store, StoreEvent, WatchBatch, Watcher, WatchSink } from '../mvcc/index.js';
-import type { EventTranslator } from './events.js';
-import { isHiddenFrom, subtreePrefix } from './paths.js';
-import type { V2WatchSink, V2WatchSpec } from './types.js';
+import { prefixEnd } from '../../lib/index.ts';
+import type { Store, StoreEvent, WatchBatch, Watcher, WatchSink } from '../mvcc/index.ts';
+import type { EventTranslator } from './events.ts';
+import { isHiddenFrom, subtreePrefix } from './paths.ts';
+import type { V2WatchSink, V2WatchSpec } from './types.ts';
 
 /** Watches a path in the store's history and delivers one event at a time. */
 export class NodeWatcher implements Watcher, WatchSink {

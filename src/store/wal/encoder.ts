@@ -1,8 +1,8 @@
-import { crc32c } from '../../lib/index.js';
-import { ConfState, type Entry, type HardState, type SnapshotMetadata } from '../../proto/generated/raft.js';
-import { takeWriter, varintBytes, WireType, writeVarint } from '../../proto/index.js';
-import { frameBytes, LENGTH_BYTES, padBytes, writeLength } from './frame.js';
-import { RecordType } from './record.js';
+import { crc32c } from '../../lib/index.ts';
+import { ConfState, type Entry, type HardState, type SnapshotMetadata } from '../../proto/generated/raft.ts';
+import { takeWriter, varintBytes, WireType, writeVarint } from '../../proto/index.ts';
+import { frameBytes, LENGTH_BYTES, padBytes, writeLength } from './frame.ts';
+import { RecordType } from './record.ts';
 
 /** Upper bound for what a frame adds to its data: length field, record and entry fields, padding. */
 export const FRAME_OVERHEAD = 64;

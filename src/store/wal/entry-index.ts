@@ -1,6 +1,6 @@
-import { assert } from '../../lib/index.js';
-import type { SnapshotMetadata } from '../../proto/generated/raft.js';
-import { TermRuns } from './term-runs.js';
+import { assert } from '../../lib/index.ts';
+import type { SnapshotMetadata } from '../../proto/generated/raft.ts';
+import { TermRuns } from './term-runs.ts';
 
 /** Frames start at multiples of 8 bytes, so 32-bit offsets in this unit can address 32 GiB of a segment. */
 const UNIT_BYTES = 8;

@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.ts';
 
 /** What to do about a log that is damaged or lost, the best remedy first. */
 export const LOST_LOG_ADVICE =

@@ -9,7 +9,7 @@
  * Start with `wal.ts`, then `recovery.ts`. `frame.ts` and `record.ts` describe the format.
  */
 
-export { LOST_LOG_ADVICE } from './errors.js';
-export { SEGMENT_BYTES } from './segment.js';
-export type { WalContents, WalOptions } from './types.js';
-export { Wal } from './wal.js';
+export { LOST_LOG_ADVICE } from './errors.ts';
+export { SEGMENT_BYTES } from './segment.ts';
+export type { WalContents, WalOptions } from './types.ts';
+export { Wal } from './wal.ts';

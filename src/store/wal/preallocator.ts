@@ -1,8 +1,8 @@
-import { type Backoff, backoffMs, isOutOfSpace } from '../../lib/index.js';
-import { type Clock, type Disk, sleep } from '../../lib/io/index.js';
-import { closedError } from './errors.js';
-import { type PreallocatedFile, preallocateFile } from './segment-file.js';
-import type { WalOptions } from './types.js';
+import { type Backoff, backoffMs, isOutOfSpace } from '../../lib/index.ts';
+import { type Clock, type Disk, sleep } from '../../lib/io/index.ts';
+import { closedError } from './errors.ts';
+import { type PreallocatedFile, preallocateFile } from './segment-file.ts';
+import type { WalOptions } from './types.ts';
 
 const DISK_FULL_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 

@@ -1,6 +1,6 @@
-import { ConfState, type SnapshotMetadata } from '../../proto/generated/raft.js';
-import { Record } from '../../proto/generated/wal.js';
-import { BinaryReader } from '../../proto/index.js';
+import { ConfState, type SnapshotMetadata } from '../../proto/generated/raft.ts';
+import { Record } from '../../proto/generated/wal.ts';
+import { BinaryReader } from '../../proto/index.ts';
 
 /** The types of a {@link Record}. */
 export const RecordType = { metadata: 1, entry: 2, hardState: 3, crc: 4, snapshot: 5 } as const;

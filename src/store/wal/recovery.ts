@@ -1,16 +1,16 @@
 import { dirname } from 'node:path';
-import { ConfetdError, crc32c, refuseNewerFormat } from '../../lib/index.js';
-import type { Disk, DiskFile } from '../../lib/io/index.js';
-import { Entry, HardState, type SnapshotMetadata } from '../../proto/generated/raft.js';
-import { Metadata, type Record } from '../../proto/generated/wal.js';
-import { BinaryReader } from '../../proto/index.js';
-import { EntryIndex, type RecordLocation } from './entry-index.js';
-import { corruptError, LOST_LOG_ADVICE } from './errors.js';
-import { RecordType, readSnapshot } from './record.js';
-import { endOfData, scanFrames } from './scanner.js';
-import { isTemporaryName, parseSegmentName, type Segment } from './segment.js';
-import { fillZeros } from './segment-file.js';
-import { WAL_FORMAT, type WalContents } from './types.js';
+import { ConfetdError, crc32c, refuseNewerFormat } from '../../lib/index.ts';
+import type { Disk, DiskFile } from '../../lib/io/index.ts';
+import { Entry, HardState, type SnapshotMetadata } from '../../proto/generated/raft.ts';
+import { Metadata, type Record } from '../../proto/generated/wal.ts';
+import { BinaryReader } from '../../proto/index.ts';
+import { EntryIndex, type RecordLocation } from './entry-index.ts';
+import { corruptError, LOST_LOG_ADVICE } from './errors.ts';
+import { RecordType, readSnapshot } from './record.ts';
+import { endOfData, scanFrames } from './scanner.ts';
+import { isTemporaryName, parseSegmentName, type Segment } from './segment.ts';
+import { fillZeros } from './segment-file.ts';
+import { WAL_FORMAT, type WalContents } from './types.ts';
 
 /** The result of {@link recover}: the log's contents, and what is needed to continue writing. */
 export interface RecoveredLog {

@@ -1,13 +1,13 @@
-import { assert, crc32c } from '../../lib/index.js';
-import type { Disk } from '../../lib/io/index.js';
-import { Entry } from '../../proto/generated/raft.js';
-import type { Record } from '../../proto/generated/wal.js';
-import type { EntryIndex, Extent } from './entry-index.js';
-import { closedError, corruptError, readError, writeError } from './errors.js';
-import { RecordType } from './record.js';
-import { scanFrames } from './scanner.js';
-import type { Segment } from './segment.js';
-import type { TermRuns } from './term-runs.js';
+import { assert, crc32c } from '../../lib/index.ts';
+import type { Disk } from '../../lib/io/index.ts';
+import { Entry } from '../../proto/generated/raft.ts';
+import type { Record } from '../../proto/generated/wal.ts';
+import type { EntryIndex, Extent } from './entry-index.ts';
+import { closedError, corruptError, readError, writeError } from './errors.ts';
+import { RecordType } from './record.ts';
+import { scanFrames } from './scanner.ts';
+import type { Segment } from './segment.ts';
+import type { TermRuns } from './term-runs.ts';
 
 /** The retained segments of an open log. Reads entries back from them, and deletes none while it is being read. */
 export class RetainedSegments {

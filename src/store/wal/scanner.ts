@@ -1,8 +1,8 @@
-import { assert } from '../../lib/index.js';
-import type { DiskFile } from '../../lib/io/index.js';
-import type { Record } from '../../proto/generated/wal.js';
-import { isZero, LENGTH_BYTES, looksTorn, padBytes, readLength, SECTOR_BYTES } from './frame.js';
-import { readRecord } from './record.js';
+import { assert } from '../../lib/index.ts';
+import type { DiskFile } from '../../lib/io/index.ts';
+import type { Record } from '../../proto/generated/wal.ts';
+import { isZero, LENGTH_BYTES, looksTorn, padBytes, readLength, SECTOR_BYTES } from './frame.ts';
+import { readRecord } from './record.ts';
 
 /** Bytes processed at once: a few milliseconds of work, after which the scan yields to the event loop. */
 const WINDOW_BYTES = 512 * 1024;

@@ -1,6 +1,6 @@
-import type { Disk, DiskFile } from '../../lib/io/index.js';
-import type { Encoder } from './encoder.js';
-import { type Segment, temporaryName } from './segment.js';
+import type { Disk, DiskFile } from '../../lib/io/index.ts';
+import type { Encoder } from './encoder.ts';
+import { type Segment, temporaryName } from './segment.ts';
 
 /** Bytes per write, small enough that other writes can run in between. */
 const CHUNK_BYTES = 256 * 1024;

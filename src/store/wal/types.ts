@@ -1,6 +1,6 @@
-import type { Clock } from '../../lib/io/index.js';
-import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.js';
-import type { Metadata } from '../../proto/generated/wal.js';
+import type { Clock } from '../../lib/io/index.ts';
+import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.ts';
+import type { Metadata } from '../../proto/generated/wal.ts';
 
 /** Stored in every log's metadata (etcd stores none, which reads as 0); a log with a higher format is rejected. */
 export const WAL_FORMAT = 1;

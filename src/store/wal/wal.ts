@@ -1,17 +1,17 @@
 import { dirname } from 'node:path';
-import { assert, ConfetdError } from '../../lib/index.js';
-import { BlockingWritePolicy, type Clock, type Disk } from '../../lib/io/index.js';
-import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.js';
-import { Metadata } from '../../proto/generated/wal.js';
-import { Encoder, FRAME_OVERHEAD } from './encoder.js';
-import { EntryIndex, type RecordLocation } from './entry-index.js';
-import { closedError, writeError } from './errors.js';
-import { Preallocator } from './preallocator.js';
-import { recover } from './recovery.js';
-import { RetainedSegments } from './retained-segments.js';
-import { newSegment, parseSegmentName, SEGMENT_BYTES, type Segment } from './segment.js';
-import { activateSegment, preallocateFile, type Tail } from './segment-file.js';
-import { WAL_FORMAT, type WalContents, type WalOptions } from './types.js';
+import { assert, ConfetdError } from '../../lib/index.ts';
+import { BlockingWritePolicy, type Clock, type Disk } from '../../lib/io/index.ts';
+import type { Entry, HardState, SnapshotMetadata } from '../../proto/generated/raft.ts';
+import { Metadata } from '../../proto/generated/wal.ts';
+import { Encoder, FRAME_OVERHEAD } from './encoder.ts';
+import { EntryIndex, type RecordLocation } from './entry-index.ts';
+import { closedError, writeError } from './errors.ts';
+import { Preallocator } from './preallocator.ts';
+import { recover } from './recovery.ts';
+import { RetainedSegments } from './retained-segments.ts';
+import { newSegment, parseSegmentName, SEGMENT_BYTES, type Segment } from './segment.ts';
+import { activateSegment, preallocateFile, type Tail } from './segment-file.ts';
+import { WAL_FORMAT, type WalContents, type WalOptions } from './types.ts';
 
 /** Approximate number of bytes encoded per event loop iteration: 1 ms. */
 const SLICE_BYTES = 128 * 1024;

@@ -1,7 +1,7 @@
-import { type Data, Unquoted } from '../../lib/documents/index.js';
-import { type FunctionContext, FunctionError } from '../function.js';
-import { phrase } from '../phrase.js';
-import { newMap, type Value } from '../values.js';
+import { type Data, Unquoted } from '../../lib/documents/index.ts';
+import { type FunctionContext, FunctionError } from '../function.ts';
+import { phrase } from '../phrase.ts';
+import { newMap, type Value } from '../values.ts';
 
 /** Converts parsed YAML or JSON to a value of templates. `scalarValue` gets each unquoted value that isn't null. */
 export function documentValue(

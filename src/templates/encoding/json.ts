@@ -1,4 +1,4 @@
-import { type Data, DocumentError, JsonError, readJson, Unquoted } from '../../lib/documents/index.js';
+import { type Data, DocumentError, JsonError, readJson, Unquoted } from '../../lib/documents/index.ts';
 import {
   bytesOf,
   byteText,
@@ -7,10 +7,10 @@ import {
   parseLongInteger,
   wellFormed,
   withoutByteOrderMark,
-} from '../../lib/text/index.js';
-import { sortedEntries, structFields } from '../fmt/format.js';
-import { type FunctionContext, FunctionError } from '../function.js';
-import { phrase, plain } from '../phrase.js';
+} from '../../lib/text/index.ts';
+import { sortedEntries, structFields } from '../fmt/format.ts';
+import { type FunctionContext, FunctionError } from '../function.ts';
+import { phrase, plain } from '../phrase.ts';
 import {
   Complex128,
   describeValue,
@@ -22,8 +22,8 @@ import {
   Time,
   Uint,
   type Value,
-} from '../values.js';
-import { documentValue } from './document.js';
+} from '../values.ts';
+import { documentValue } from './document.ts';
 
 /**
  * Parses JSON. Numbers become {@link Float64}, and objects become maps without a prototype. `kind` is the expected

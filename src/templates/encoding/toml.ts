@@ -1,7 +1,7 @@
-import { formatFloat } from '../../lib/text/index.js';
-import { sortedEntries } from '../fmt/format.js';
-import { type FunctionContext, FunctionError, goErrorPrefix } from '../function.js';
-import { phrase, plain } from '../phrase.js';
+import { formatFloat } from '../../lib/text/index.ts';
+import { sortedEntries } from '../fmt/format.ts';
+import { type FunctionContext, FunctionError, goErrorPrefix } from '../function.ts';
+import { phrase, plain } from '../phrase.ts';
 import {
   describeValue,
   Float64,
@@ -12,8 +12,8 @@ import {
   Uint,
   type Value,
   type ValueMap,
-} from '../values.js';
-import { sizeCounter } from './json.js';
+} from '../values.ts';
+import { sizeCounter } from './json.ts';
 
 /**
  * Writes a map as TOML with sorted keys and plain values before tables; absent values are omitted. Decision 15 says why

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
-import { bytesOf, byteText } from '../../lib/text/index.js';
-import { FunctionError } from '../function.js';
-import { plain } from '../phrase.js';
+import { bytesOf, byteText } from '../../lib/text/index.ts';
+import { FunctionError } from '../function.ts';
+import { plain } from '../phrase.ts';
 
 /** The fields of Sprig's `urlParse`. */
 export const URL_FIELDS = [

@@ -1,11 +1,11 @@
-import { DocumentError, readYaml, type Unquoted } from '../../lib/documents/index.js';
-import { loadPackage } from '../../lib/index.js';
-import { MAX_INTEGER_DIGITS, parseLongInteger } from '../../lib/text/index.js';
-import { sortedEntries, structFields } from '../fmt/format.js';
-import { type FunctionContext, FunctionError } from '../function.js';
-import { phrase, plain } from '../phrase.js';
-import { Float64, isList, KvPair, normalizeInt, SrvRecord, Time, Uint, type Value } from '../values.js';
-import { documentValue } from './document.js';
+import { DocumentError, readYaml, type Unquoted } from '../../lib/documents/index.ts';
+import { loadPackage } from '../../lib/index.ts';
+import { MAX_INTEGER_DIGITS, parseLongInteger } from '../../lib/text/index.ts';
+import { sortedEntries, structFields } from '../fmt/format.ts';
+import { type FunctionContext, FunctionError } from '../function.ts';
+import { phrase, plain } from '../phrase.ts';
+import { Float64, isList, KvPair, normalizeInt, SrvRecord, Time, Uint, type Value } from '../values.ts';
+import { documentValue } from './document.ts';
 
 // The unquoted values of YAML 1.2's core schema.
 const BOOLEAN = /^(?:true|True|TRUE|false|False|FALSE)$/;

@@ -1,7 +1,7 @@
-import { messageOf, systemCode } from '../../lib/index.js';
-import { readFile } from '../../lib/io/index.js';
-import { byteText, withoutByteOrderMark } from '../../lib/text/index.js';
-import type { TemplateDisk } from '../types.js';
+import { messageOf, systemCode } from '../../lib/index.ts';
+import { readFile } from '../../lib/io/index.ts';
+import { byteText, withoutByteOrderMark } from '../../lib/text/index.ts';
+import type { TemplateDisk } from '../types.ts';
 
 /** Maximum number of files per template, counting all included files. */
 export const MAX_FILES = 256;

@@ -1,6 +1,6 @@
-import { bytesOf, compareBytes, goQuote } from '../../lib/text/index.js';
-import { FunctionError } from '../function.js';
-import { phrase } from '../phrase.js';
+import { bytesOf, compareBytes, goQuote } from '../../lib/text/index.ts';
+import { FunctionError } from '../function.ts';
+import { phrase } from '../phrase.ts';
 import {
   Complex128,
   Float64,
@@ -12,10 +12,10 @@ import {
   Time,
   Uint,
   type Value,
-} from '../values.js';
-import { formatComplex, formatFloat64, formatInt } from './numbers.js';
-import { type FormatSpec, PLAIN, pad } from './spec.js';
-import { formatTime } from './time.js';
+} from '../values.ts';
+import { formatComplex, formatFloat64, formatInt } from './numbers.ts';
+import { type FormatSpec, PLAIN, pad } from './spec.ts';
+import { formatTime } from './time.ts';
 
 /** `badVerbs` lists the verbs that don't match their argument, in Go's notation: `%!d(string=x)`. */
 export interface FormatResult {

@@ -1,6 +1,6 @@
-import { type FloatVerb, formatFloat, goQuoteRune, isPrintable } from '../../lib/text/index.js';
-import type { Complex128, Int } from '../values.js';
-import { type FormatSpec, pad } from './spec.js';
+import { type FloatVerb, formatFloat, goQuoteRune, isPrintable } from '../../lib/text/index.ts';
+import type { Complex128, Int } from '../values.ts';
+import { type FormatSpec, pad } from './spec.ts';
 
 /**
  * Formats an integer; returns undefined if the verb isn't valid for integers. `signed` is false for Go's uint types.

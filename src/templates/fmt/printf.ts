@@ -1,8 +1,8 @@
-import { FunctionError } from '../function.js';
-import { phrase, plain } from '../phrase.js';
-import { isAbsent, Uint, type Value } from '../values.js';
-import { type FormatResult, formatPlain, formatValue, typeName } from './format.js';
-import type { FormatSpec } from './spec.js';
+import { FunctionError } from '../function.ts';
+import { phrase, plain } from '../phrase.ts';
+import { isAbsent, Uint, type Value } from '../values.ts';
+import { type FormatResult, formatPlain, formatValue, typeName } from './format.ts';
+import type { FormatSpec } from './spec.ts';
 
 /** Converts an argument for a verb before it is formatted. */
 export type ArgumentAdapter = (verb: string, value: Value) => Value;

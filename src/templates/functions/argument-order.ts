@@ -1,9 +1,9 @@
 // The functions come from confd, Sprig and consul-template, which disagree about the order of arguments.
 
-import type { FunctionContext } from '../function.js';
-import { isTrueOperand } from '../switches.js';
-import { isEmpty, isTruthy, type Value } from '../values.js';
-import { matchesPartOf } from './regex.js';
+import type { FunctionContext } from '../function.ts';
+import { isTrueOperand } from '../switches.ts';
+import { isEmpty, isTruthy, type Value } from '../values.ts';
+import { matchesPartOf } from './regex.ts';
 
 /** An argument as the template has it. `literal` is undefined if the argument varies. */
 export interface WrittenArgument {

@@ -1,9 +1,9 @@
-import { byteLength, bytesOf, byteText, compareBytes } from '../../lib/text/index.js';
-import { sortedEntries } from '../fmt/format.js';
-import { define, type FunctionContext, FunctionError, hint } from '../function.js';
-import { mergeOrigins, useEntries, useField, useWhole } from '../key-copies.js';
-import { numbersFirst } from '../key-order.js';
-import { phrase, plain } from '../phrase.js';
+import { byteLength, bytesOf, byteText, compareBytes } from '../../lib/text/index.ts';
+import { sortedEntries } from '../fmt/format.ts';
+import { define, type FunctionContext, FunctionError, hint } from '../function.ts';
+import { mergeOrigins, useEntries, useField, useWhole } from '../key-copies.ts';
+import { numbersFirst } from '../key-order.ts';
+import { phrase, plain } from '../phrase.ts';
 import {
   describeValue,
   isAbsent,
@@ -13,8 +13,8 @@ import {
   newMap,
   type Value,
   type ValueMap,
-} from '../values.js';
-import { toInteger } from './numbers.js';
+} from '../values.ts';
+import { toInteger } from './numbers.ts';
 
 /**
  * Functions that build, inspect, sort and reverse lists and maps.

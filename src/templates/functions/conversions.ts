@@ -1,8 +1,8 @@
 // A field of JSON or YAML may be `"false"` as well as `false`, and one template has to serve both. So the functions that
 // parse text also accept what is already parsed.
 
-import type { ParamType, TemplateFunction } from '../function.js';
-import { Float64, isList, isMap, Uint, type Value } from '../values.js';
+import type { ParamType, TemplateFunction } from '../function.ts';
+import { Float64, isList, isMap, Uint, type Value } from '../values.ts';
 
 const ANY_DATA: readonly ParamType[] = ['bool', 'int', 'list', 'map'];
 

@@ -1,13 +1,13 @@
 import { createHmac, hash } from 'node:crypto';
-import { bytesOf, byteText, goQuote, parseBool, parseLongInteger } from '../../lib/text/index.js';
-import { marshalJson, unmarshalJson } from '../encoding/json.js';
-import { marshalToml } from '../encoding/toml.js';
-import { marshalYaml, unmarshalYaml } from '../encoding/yaml.js';
-import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.js';
-import { phrase, plain } from '../phrase.js';
-import { parseSwitch, SWITCH_WORDS } from '../switches.js';
-import { Float64, newMap } from '../values.js';
-import { parseInt64 } from './numbers.js';
+import { bytesOf, byteText, goQuote, parseBool, parseLongInteger } from '../../lib/text/index.ts';
+import { marshalJson, unmarshalJson } from '../encoding/json.ts';
+import { marshalToml } from '../encoding/toml.ts';
+import { marshalYaml, unmarshalYaml } from '../encoding/yaml.ts';
+import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.ts';
+import { phrase, plain } from '../phrase.ts';
+import { parseSwitch, SWITCH_WORDS } from '../switches.ts';
+import { Float64, newMap } from '../values.ts';
+import { parseInt64 } from './numbers.ts';
 
 /**
  * Functions that parse, serialize, encode and hash: JSON, YAML, TOML, base64, numbers and booleans.

@@ -1,8 +1,8 @@
-import { formatTimeLayout } from '../fmt/time.js';
-import { argument, define, type FunctionContext, FunctionError } from '../function.js';
-import { phrase } from '../phrase.js';
-import { Time } from '../values.js';
-import { requestLookup } from './network.js';
+import { formatTimeLayout } from '../fmt/time.ts';
+import { argument, define, type FunctionContext, FunctionError } from '../function.ts';
+import { phrase } from '../phrase.ts';
+import { Time } from '../values.ts';
+import { requestLookup } from './network.ts';
 
 /**
  * Functions that read the host's environment: variables, files, other templates and the time.

@@ -1,8 +1,8 @@
-import { inSubtrees } from '../../backends/index.js';
-import { compileGlob, doubleStarMistake } from '../../lib/index.js';
-import type { FunctionContext, TemplateFunction } from '../function.js';
-import type { KeyArgument, KeyView } from '../types.js';
-import { isList } from '../values.js';
+import { inSubtrees } from '../../backends/index.ts';
+import { compileGlob, doubleStarMistake } from '../../lib/index.ts';
+import type { FunctionContext, TemplateFunction } from '../function.ts';
+import type { KeyArgument, KeyView } from '../types.ts';
+import { isList } from '../values.ts';
 
 /** The template functions that read the store, and the kind of their first argument. */
 const ARGUMENT_KINDS: Readonly<Record<string, KeyArgument>> = {

@@ -1,11 +1,11 @@
-import { itemsOfList } from '../../backends/index.js';
-import { compareBytes } from '../../lib/text/index.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
-import { explodeOrigin } from '../key-copies.js';
-import { numbersFirst } from '../key-order.js';
-import { phrase } from '../phrase.js';
-import type { KeyView } from '../types.js';
-import { describeValue, isMap, KvPair, newMap, type Value, type ValueMap } from '../values.js';
+import { itemsOfList } from '../../backends/index.ts';
+import { compareBytes } from '../../lib/text/index.ts';
+import { define, type FunctionContext, FunctionError } from '../function.ts';
+import { explodeOrigin } from '../key-copies.ts';
+import { numbersFirst } from '../key-order.ts';
+import { phrase } from '../phrase.ts';
+import type { KeyView } from '../types.ts';
+import { describeValue, isMap, KvPair, newMap, type Value, type ValueMap } from '../values.ts';
 
 /**
  * consul-template's functions that read the store. As there, a path may omit its leading slash.

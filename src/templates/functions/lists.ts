@@ -1,9 +1,9 @@
-import { sortAsBytes } from '../../lib/text/index.js';
-import { marshalJson, sizeCounter } from '../encoding/json.js';
-import { define, type FunctionContext } from '../function.js';
-import { withoutFinalBreak } from '../line-breaks.js';
-import { isAbsent, isEmpty, type Value } from '../values.js';
-import { toText } from './print.js';
+import { sortAsBytes } from '../../lib/text/index.ts';
+import { marshalJson, sizeCounter } from '../encoding/json.ts';
+import { define, type FunctionContext } from '../function.ts';
+import { withoutFinalBreak } from '../line-breaks.ts';
+import { isAbsent, isEmpty, type Value } from '../values.ts';
+import { toText } from './print.ts';
 
 /**
  * Sprig's functions for lists. None of them changes its arguments.

@@ -1,10 +1,10 @@
-import { compareBytes } from '../../lib/text/index.js';
-import { argument, define, type FunctionContext, FunctionError } from '../function.js';
-import { phrase, plain } from '../phrase.js';
-import { isTrueOperand } from '../switches.js';
-import { describeValue, Float64, isAbsent, isEmpty, type Value } from '../values.js';
-import { isDecimal } from './numbers.js';
-import { toText } from './print.js';
+import { compareBytes } from '../../lib/text/index.ts';
+import { argument, define, type FunctionContext, FunctionError } from '../function.ts';
+import { phrase, plain } from '../phrase.ts';
+import { isTrueOperand } from '../switches.ts';
+import { describeValue, Float64, isAbsent, isEmpty, type Value } from '../values.ts';
+import { isDecimal } from './numbers.ts';
+import { toText } from './print.ts';
 
 export const NUMBERS_AS_TEXT =
   'numbers are compared as text, where "10" is less than "9": convert both with (atoi …) or (parseFloat …)';

@@ -1,11 +1,11 @@
-import { withBrackets } from '../../lib/index.js';
-import { compareBytes } from '../../lib/text/index.js';
-import { parseUrl } from '../encoding/url.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
-import type { AddressLookup, Lookup, LookupResults } from '../lookups.js';
-import { phrase, plain } from '../phrase.js';
-import { describeValue, newMap, SrvRecord, type Value } from '../values.js';
-import { toInteger } from './numbers.js';
+import { withBrackets } from '../../lib/index.ts';
+import { compareBytes } from '../../lib/text/index.ts';
+import { parseUrl } from '../encoding/url.ts';
+import { define, type FunctionContext, FunctionError } from '../function.ts';
+import type { AddressLookup, Lookup, LookupResults } from '../lookups.ts';
+import { phrase, plain } from '../phrase.ts';
+import { describeValue, newMap, SrvRecord, type Value } from '../values.ts';
+import { toInteger } from './numbers.ts';
 
 /**
  * Functions for names and addresses. Results are sorted, because name servers shuffle their responses and that must not

@@ -1,7 +1,7 @@
-import { goQuote } from '../../lib/text/index.js';
-import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.js';
-import { phrase, plain } from '../phrase.js';
-import { describeValue, Float64, type Int, normalizeInt, Uint, type Value } from '../values.js';
+import { goQuote } from '../../lib/text/index.ts';
+import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.ts';
+import { phrase, plain } from '../phrase.ts';
+import { describeValue, Float64, type Int, normalizeInt, Uint, type Value } from '../values.ts';
 
 /**
  * Integer functions as in confd; results beyond 2^53 are rejected. Go templates have their own arithmetic, which wraps

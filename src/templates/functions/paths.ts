@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { define } from '../function.js';
+import { define } from '../function.ts';
 
 /** @section Text */
 export const pathFunctions = [

@@ -1,10 +1,10 @@
-import { bytesOf, hasLoneBytes, parseLongInteger } from '../../lib/text/index.js';
-import { formatPlain } from '../fmt/format.js';
-import { sprintf } from '../fmt/printf.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
-import { phrase } from '../phrase.js';
-import { Float64, type Value } from '../values.js';
-import { toInteger } from './numbers.js';
+import { bytesOf, hasLoneBytes, parseLongInteger } from '../../lib/text/index.ts';
+import { formatPlain } from '../fmt/format.ts';
+import { sprintf } from '../fmt/printf.ts';
+import { define, type FunctionContext, FunctionError } from '../function.ts';
+import { phrase } from '../phrase.ts';
+import { Float64, type Value } from '../values.ts';
+import { toInteger } from './numbers.ts';
 
 /**
  * Go's printing and escaping functions for Handlebars; Go templates have their own (engines/gotemplate/builtins).

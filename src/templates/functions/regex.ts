@@ -1,6 +1,6 @@
 import type { RE2JS as Pattern } from 're2js';
-import { loadPackage, messageOf } from '../../lib/index.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
+import { loadPackage, messageOf } from '../../lib/index.ts';
+import { define, type FunctionContext, FunctionError } from '../function.ts';
 
 /**
  * Regular expressions in RE2's syntax, as in Go. Matching takes linear time, so no user's pattern can block a render.

@@ -1,23 +1,23 @@
-import type { TemplateFunction } from '../function.js';
-import { collectionFunctions } from './collections.js';
-import { acceptingParsed } from './conversions.js';
-import { encodingFunctions } from './encoding.js';
-import { environmentFunctions } from './environment.js';
-import { checkingPath } from './key-arguments.js';
-import { treeFunctions } from './key-trees.js';
-import { listFunctions } from './lists.js';
-import { logicFunctions } from './logic.js';
-import { addressFunctions, networkFunctions } from './network.js';
-import { numberFunctions } from './numbers.js';
-import { pathFunctions } from './paths.js';
-import { printFunctions } from './print.js';
-import { regexFunctions } from './regex.js';
-import { sortingFunctions } from './sorting.js';
-import { storeFunctions } from './store.js';
-import { stringFunctions } from './strings.js';
-import { typedFunctions } from './typed.js';
-import { validationFunctions } from './validation.js';
-import { whereFunctions } from './where.js';
+import type { TemplateFunction } from '../function.ts';
+import { collectionFunctions } from './collections.ts';
+import { acceptingParsed } from './conversions.ts';
+import { encodingFunctions } from './encoding.ts';
+import { environmentFunctions } from './environment.ts';
+import { checkingPath } from './key-arguments.ts';
+import { treeFunctions } from './key-trees.ts';
+import { listFunctions } from './lists.ts';
+import { logicFunctions } from './logic.ts';
+import { addressFunctions, networkFunctions } from './network.ts';
+import { numberFunctions } from './numbers.ts';
+import { pathFunctions } from './paths.ts';
+import { printFunctions } from './print.ts';
+import { regexFunctions } from './regex.ts';
+import { sortingFunctions } from './sorting.ts';
+import { storeFunctions } from './store.ts';
+import { stringFunctions } from './strings.ts';
+import { typedFunctions } from './typed.ts';
+import { validationFunctions } from './validation.ts';
+import { whereFunctions } from './where.ts';
 
 const PURE = [
   ...stringFunctions,

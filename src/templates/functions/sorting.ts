@@ -1,7 +1,7 @@
-import { compareBytes, parseLongInteger } from '../../lib/text/index.js';
-import { sortedEntries } from '../fmt/format.js';
-import { define, FunctionError } from '../function.js';
-import { phrase } from '../phrase.js';
+import { compareBytes, parseLongInteger } from '../../lib/text/index.ts';
+import { sortedEntries } from '../fmt/format.ts';
+import { define, FunctionError } from '../function.ts';
+import { phrase } from '../phrase.ts';
 import {
   describeValue,
   Float64,
@@ -12,8 +12,8 @@ import {
   SrvRecord,
   typedList,
   type Value,
-} from '../values.js';
-import { isDecimal } from './numbers.js';
+} from '../values.ts';
+import { isDecimal } from './numbers.ts';
 
 /** @section Lists and maps */
 export const sortingFunctions = [

@@ -1,12 +1,12 @@
-import type { Pair } from '../../backends/index.js';
-import { compileGlob, messageOf } from '../../lib/index.js';
-import { sortAsBytes } from '../../lib/text/index.js';
-import { variableAdvice, variableToSet } from '../error-keys.js';
-import { argument, define, type FunctionContext, FunctionError, hint } from '../function.js';
-import { numbersFirst } from '../key-order.js';
-import { phrase, plain } from '../phrase.js';
-import { KvPair } from '../values.js';
-import { outsideKeys } from './key-arguments.js';
+import type { Pair } from '../../backends/index.ts';
+import { compileGlob, messageOf } from '../../lib/index.ts';
+import { sortAsBytes } from '../../lib/text/index.ts';
+import { variableAdvice, variableToSet } from '../error-keys.ts';
+import { argument, define, type FunctionContext, FunctionError, hint } from '../function.ts';
+import { numbersFirst } from '../key-order.ts';
+import { phrase, plain } from '../phrase.ts';
+import { KvPair } from '../values.ts';
+import { outsideKeys } from './key-arguments.ts';
 
 /**
  * Functions that read the store. `context.keys` records each lookup as a dependency, including those that find nothing.

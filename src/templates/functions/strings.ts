@@ -1,8 +1,8 @@
-import { bytesOf, byteText, goQuote, wellFormed } from '../../lib/text/index.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
-import { phrase } from '../phrase.js';
-import { describeValue, Float64, isList, isMap, newMap, type Value } from '../values.js';
-import { toText } from './print.js';
+import { bytesOf, byteText, goQuote, wellFormed } from '../../lib/text/index.ts';
+import { define, type FunctionContext, FunctionError } from '../function.ts';
+import { phrase } from '../phrase.ts';
+import { describeValue, Float64, isList, isMap, newMap, type Value } from '../values.ts';
+import { toText } from './print.ts';
 
 /** The characters of Go's unicode.IsSpace, for a character class. */
 const SPACES = String.raw`\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000`;

@@ -1,4 +1,4 @@
-import { didYouMean } from '../../lib/text/index.js';
+import { didYouMean } from '../../lib/text/index.ts';
 
 /** Functions of consul-template, Sprig and Helm that have another name here. */
 const EQUIVALENTS: ReadonlyMap<string, string> = new Map([

@@ -1,7 +1,7 @@
-import { define, type FunctionContext } from '../function.js';
-import { inheritOrigin } from '../key-copies.js';
-import { isParsed, markParsed, withoutFinalBreak } from '../line-breaks.js';
-import { Float64, isList, isMap, newMap, type Value } from '../values.js';
+import { define, type FunctionContext } from '../function.ts';
+import { inheritOrigin } from '../key-copies.ts';
+import { isParsed, markParsed, withoutFinalBreak } from '../line-breaks.ts';
+import { Float64, isList, isMap, newMap, type Value } from '../values.ts';
 
 /** @section Data formats */
 export const typedFunctions = [

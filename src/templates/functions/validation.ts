@@ -1,10 +1,10 @@
-import { describeKey } from '../error-keys.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
-import { numbersFirst } from '../key-order.js';
-import { plain } from '../phrase.js';
-import { NAME, type OnNearMiss, parseDataType, parseValueType } from '../value-types.js';
-import { isList, KvPair, type Value } from '../values.js';
-import { globPairs, missingKeyError } from './store.js';
+import { describeKey } from '../error-keys.ts';
+import { define, type FunctionContext, FunctionError } from '../function.ts';
+import { numbersFirst } from '../key-order.ts';
+import { plain } from '../phrase.ts';
+import { NAME, type OnNearMiss, parseDataType, parseValueType } from '../value-types.ts';
+import { isList, KvPair, type Value } from '../values.ts';
+import { globPairs, missingKeyError } from './store.ts';
 
 /**
  * Functions that read the store like `gets`, `getv`, `ls` and `lsdir`, but skip or refuse what isn't safe to print.

@@ -1,9 +1,9 @@
-import { unmarshalJson } from '../encoding/json.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
-import { inheritOrigin, useEntries, useField } from '../key-copies.js';
-import { withoutFinalBreak } from '../line-breaks.js';
-import { phrase } from '../phrase.js';
-import { isTrueOperand } from '../switches.js';
+import { unmarshalJson } from '../encoding/json.ts';
+import { define, type FunctionContext, FunctionError } from '../function.ts';
+import { inheritOrigin, useEntries, useField } from '../key-copies.ts';
+import { withoutFinalBreak } from '../line-breaks.ts';
+import { phrase } from '../phrase.ts';
+import { isTrueOperand } from '../switches.ts';
 import {
   describeValue,
   isAbsent,
@@ -15,9 +15,9 @@ import {
   typedList,
   type Value,
   type ValueMap,
-} from '../values.js';
-import { scalarText } from './conversions.js';
-import { fieldOf } from './sorting.js';
+} from '../values.ts';
+import { scalarText } from './conversions.ts';
+import { fieldOf } from './sorting.ts';
 
 /** What `where` leaves of a map if nothing matches. Unlike other maps, it is false in Handlebars, as an empty list is. */
 export const NO_ENTRIES: ValueMap = Object.freeze(newMap([]));

@@ -1,11 +1,11 @@
 import { basename, dirname, extname } from 'node:path';
 import { types } from 'node:util';
 import { compileFunction } from 'node:vm';
-import { ConfetdError, type ErrorPosition } from '../../lib/index.js';
-import { RESERVED_NAMES } from '../functions/reserved-names.js';
-import { type CallStack, Helper, type HelperCode } from './helper.js';
-import { describeThrown, type HelperSource, lineOfError } from './source.js';
-import { runWithTimeout } from './watchdog.js';
+import { ConfetdError, type ErrorPosition } from '../../lib/index.ts';
+import { RESERVED_NAMES } from '../functions/reserved-names.ts';
+import { type CallStack, Helper, type HelperCode } from './helper.ts';
+import { describeThrown, type HelperSource, lineOfError } from './source.ts';
+import { runWithTimeout } from './watchdog.ts';
 
 /** The names that one of the languages has besides the shared functions. */
 const KEYWORDS: ReadonlySet<string> = new Set([

@@ -1,10 +1,10 @@
-import { ConfetdError, type ErrorPosition } from '../../lib/index.js';
-import { define, type FunctionContext, FunctionError, phraseOf, type TemplateFunction } from '../function.js';
-import { MissingLookups } from '../lookups.js';
-import { phrase, plain } from '../phrase.js';
-import type { Value } from '../values.js';
-import { fromPlain, toPlain } from './plain-data.js';
-import { describeThrown, type HelperSource, lineOfError, lineOfFunction } from './source.js';
+import { ConfetdError, type ErrorPosition } from '../../lib/index.ts';
+import { define, type FunctionContext, FunctionError, phraseOf, type TemplateFunction } from '../function.ts';
+import { MissingLookups } from '../lookups.ts';
+import { phrase, plain } from '../phrase.ts';
+import type { Value } from '../values.ts';
+import { fromPlain, toPlain } from './plain-data.ts';
+import { describeThrown, type HelperSource, lineOfError, lineOfFunction } from './source.ts';
 
 /** A function as a file exports it. */
 export type HelperCode = (this: unknown, ...args: unknown[]) => unknown;

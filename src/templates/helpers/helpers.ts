@@ -1,11 +1,11 @@
-import { ConfetdError } from '../../lib/index.js';
-import type { TemplateFunction } from '../function.js';
-import { functions as builtIn } from '../functions/registry.js';
-import type { CompileOptions, TemplateEngine } from '../template-engine.js';
-import type { RenderContext, RenderResult, Template } from '../types.js';
-import type { CallStack, Helper } from './helper.js';
-import { failedFile, type HelperFailure, helperError, loadHelperFile } from './helper-file.js';
-import { runWithTimeout } from './watchdog.js';
+import { ConfetdError } from '../../lib/index.ts';
+import type { TemplateFunction } from '../function.ts';
+import { functions as builtIn } from '../functions/registry.ts';
+import type { CompileOptions, TemplateEngine } from '../template-engine.ts';
+import type { RenderContext, RenderResult, Template } from '../types.ts';
+import type { CallStack, Helper } from './helper.ts';
+import { failedFile, type HelperFailure, helperError, loadHelperFile } from './helper-file.ts';
+import { runWithTimeout } from './watchdog.ts';
 
 /** Lets an engine notice the deadline first, because it knows the position in the template. */
 const GRACE_MS = 100;

@@ -1,9 +1,9 @@
 // Converts between the values of templates and the plain JavaScript data of own helpers.
 
 import { types } from 'node:util';
-import { type FunctionContext, FunctionError } from '../function.js';
-import { useWhole } from '../key-copies.js';
-import { phrase, plain } from '../phrase.js';
+import { type FunctionContext, FunctionError } from '../function.ts';
+import { useWhole } from '../key-copies.ts';
+import { phrase, plain } from '../phrase.ts';
 import {
   Float64,
   isList,
@@ -15,7 +15,7 @@ import {
   Time,
   Uint,
   type Value,
-} from '../values.js';
+} from '../values.ts';
 
 /** Maximum nesting of a result, which may contain itself. */
 const MAX_DEPTH = 100;

@@ -1,7 +1,7 @@
 // Finds lines in a file of helpers, for errors.
 
 import { inspect, types } from 'node:util';
-import { positionAt, truncated } from '../../lib/text/index.js';
+import { positionAt, truncated } from '../../lib/text/index.ts';
 
 const MAX_MESSAGE_LENGTH = 1000;
 

@@ -1,9 +1,9 @@
 // Finds the place of each value in a finished output, and tests whether the file's reader takes the value literally there.
-import type { FileSyntax } from '../../lib/syntax/index.js';
-import { type Phrase, phrase, plain } from '../phrase.js';
-import { GRAMMARS } from './grammars.js';
-import type { Mark } from './marks.js';
-import { CODE, type Encoder, findSyntax, type Place, type Spot } from './place.js';
+import type { FileSyntax } from '../../lib/syntax/index.ts';
+import { type Phrase, phrase, plain } from '../phrase.ts';
+import { GRAMMARS } from './grammars.ts';
+import type { Mark } from './marks.ts';
+import { CODE, type Encoder, findSyntax, type Place, type Spot } from './place.ts';
 
 /** The length of the text around a value that its test can see. */
 const CONTEXT_LENGTH = 200;

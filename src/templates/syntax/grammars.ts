@@ -1,13 +1,13 @@
-import type { Syntax } from '../../lib/syntax/index.js';
-import { haproxy, haproxyList, haproxyMap } from './haproxy.js';
-import { json } from './json.js';
-import { nginx } from './nginx.js';
-import type { Grammar, Place } from './place.js';
-import { properties } from './properties.js';
-import { shell } from './shell.js';
-import { toml } from './toml.js';
-import { xml } from './xml.js';
-import { yaml } from './yaml.js';
+import type { Syntax } from '../../lib/syntax/index.ts';
+import { haproxy, haproxyList, haproxyMap } from './haproxy.ts';
+import { json } from './json.ts';
+import { nginx } from './nginx.ts';
+import type { Grammar, Place } from './place.ts';
+import { properties } from './properties.ts';
+import { shell } from './shell.ts';
+import { toml } from './toml.ts';
+import { xml } from './xml.ts';
+import { yaml } from './yaml.ts';
 
 /** What some reader takes for a line break, and NUL, at which others stop reading. */
 const BREAKS = String.raw`\0\n\v\f\r\x85\u2028\u2029`;

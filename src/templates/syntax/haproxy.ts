@@ -1,4 +1,4 @@
-import { tokenize } from '../../lib/syntax/index.js';
+import { tokenize } from '../../lib/syntax/index.ts';
 import {
   type Assign,
   breaksHeader,
@@ -15,7 +15,7 @@ import {
   type Test,
   WORD_OR_ADDRESS,
   withinQuotes,
-} from './place.js';
+} from './place.ts';
 
 /** The words before an argument that HAProxy reads as a log format, in which `%` begins a sample and `%%` is a `%`. */
 const BEFORE_FORMAT =

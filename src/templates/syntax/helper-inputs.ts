@@ -1,5 +1,5 @@
-import type { RenderRun } from '../render-run.js';
-import { isList, isMap, KvPair, traceOf, type Value } from '../values.js';
+import type { RenderRun } from '../render-run.ts';
+import { isList, isMap, KvPair, traceOf, type Value } from '../values.ts';
 
 /**
  * What one call of a block helper has got. A helper sees real texts, so the values in its result are found by searching.

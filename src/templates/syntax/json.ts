@@ -11,7 +11,7 @@ import {
   type Spot,
   type Test,
   unicodeEscape,
-} from './place.js';
+} from './place.ts';
 
 export const DOUBLE_QUOTED = String.raw`"[^"\\]*(?:\\[^][^"\\]*)*"`;
 /** Any other value without quotes may be invalid. */

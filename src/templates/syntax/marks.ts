@@ -1,8 +1,8 @@
 // While a template runs, its output is marked text: a placeholder stands for each value that needs a check. A placeholder
 // is the value's number between two NULs. Any other NUL gets a placeholder too, so nothing can forge one.
-import { withoutByteOrderMark } from '../../lib/text/index.js';
-import { type KvPair, Traced } from '../values.js';
-import type { Encoder } from './place.js';
+import { withoutByteOrderMark } from '../../lib/text/index.ts';
+import { type KvPair, Traced } from '../values.ts';
+import type { Encoder } from './place.ts';
 
 /** Where a value was printed, or became a part of a text. `position` is the same object for each run of a tag. */
 export interface Origin {

@@ -1,4 +1,4 @@
-import { embeddedLanguage, luaTokens, type NginxToken, nginxToken } from '../../lib/syntax/index.js';
+import { embeddedLanguage, luaTokens, type NginxToken, nginxToken } from '../../lib/syntax/index.ts';
 import {
   type Assign,
   breaksHeader,
@@ -15,7 +15,7 @@ import {
   type Test,
   WORD_OR_ADDRESS,
   withinQuotes,
-} from './place.js';
+} from './place.ts';
 
 /** nginx leaves any other backslash as it is, so regular expressions pass. */
 const DECODED = /\\(?=["'\\trn]|$)/;

@@ -1,5 +1,5 @@
 // Java's properties files.
-import { LONG_ESCAPE } from './json.js';
+import { LONG_ESCAPE } from './json.ts';
 import {
   type Assign,
   COMMENT,
@@ -11,7 +11,7 @@ import {
   type Spot,
   type Test,
   unicodeEscape,
-} from './place.js';
+} from './place.ts';
 
 /** Only ASCII is written, because readers differ in their encodings. */
 function escaped({ text }: Spot, syntax: RegExp): string {

@@ -1,4 +1,4 @@
-import { shellQuote } from '../../lib/text/index.js';
+import { shellQuote } from '../../lib/text/index.ts';
 import {
   type Assign,
   CODE,
@@ -9,7 +9,7 @@ import {
   type Place,
   type Test,
   withinQuotes,
-} from './place.js';
+} from './place.ts';
 
 const NUL = [/\0/];
 /** A space may separate arguments. In an assignment, the words after it would run as a command. */

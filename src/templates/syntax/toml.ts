@@ -7,7 +7,7 @@ import {
   QUOTES_WHOLE,
   SCALAR,
   STRING,
-} from './json.js';
+} from './json.ts';
 import {
   type Assign,
   COMMENT,
@@ -18,7 +18,7 @@ import {
   type Place,
   type Test,
   withinQuotes,
-} from './place.js';
+} from './place.ts';
 
 const LITERAL: Place = { name: 'between single quotes', refuses: [/'/, ...ONE_LINE], ifQuoted: STRING };
 /** A line break directly after the opening quotes is dropped. */

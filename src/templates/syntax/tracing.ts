@@ -1,15 +1,15 @@
 // Follows the template's own text through functions, so that in `printf "listen %s;" port` only the port is checked.
 // Functions get real values. A tracer then builds the same result from the marked texts of the arguments.
 
-import { sprintf } from '../fmt/printf.js';
-import { FunctionError } from '../function.js';
-import { coerceForVerb, toText } from '../functions/print.js';
-import { PURE_FUNCTIONS } from '../functions/registry.js';
-import { argumentUse } from '../key-copies.js';
-import { phrase } from '../phrase.js';
-import type { RenderRun } from '../render-run.js';
-import { Float64, isList, isMap, newMap, type Operand, Traced, type Value } from '../values.js';
-import type { Encoder } from './place.js';
+import { sprintf } from '../fmt/printf.ts';
+import { FunctionError } from '../function.ts';
+import { coerceForVerb, toText } from '../functions/print.ts';
+import { PURE_FUNCTIONS } from '../functions/registry.ts';
+import { argumentUse } from '../key-copies.ts';
+import { phrase } from '../phrase.ts';
+import type { RenderRun } from '../render-run.ts';
+import { Float64, isList, isMap, newMap, type Operand, Traced, type Value } from '../values.ts';
+import type { Encoder } from './place.ts';
 
 /** What is known about each argument; undefined for one that is a plain value. */
 type Traces = readonly (Traced | undefined)[];

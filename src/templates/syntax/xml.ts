@@ -7,7 +7,7 @@ import {
   NOT_UTF8,
   type Place,
   type Spot,
-} from './place.js';
+} from './place.ts';
 
 const UNWRITABLE = [/[^\t\n\r\x20-\ufffd]/, NOT_UTF8];
 const reference = (char: string): string => `&#${char.charCodeAt(0)};`;

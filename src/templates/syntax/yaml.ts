@@ -1,5 +1,5 @@
 // The lexer of the package `yaml` would take ten times as long as a render, and joins whole lines of values to one scalar.
-import { asList, DOUBLE_QUOTED, jsonString, STRING } from './json.js';
+import { asList, DOUBLE_QUOTED, jsonString, STRING } from './json.ts';
 import {
   type Assign,
   BREAK,
@@ -14,7 +14,7 @@ import {
   type Spot,
   type Test,
   withinQuotes,
-} from './place.js';
+} from './place.ts';
 
 const SINGLE: Place = {
   name: 'between single quotes',

@@ -1,4 +1,4 @@
-import { ALL_KEYS, type ByteString, isInRange, type KeyRange, RESERVED } from '../../lib/index.js';
+import { ALL_KEYS, type ByteString, isInRange, type KeyRange, RESERVED } from '../../lib/index.ts';
 
 export interface Permission extends KeyRange {
   readonly read: boolean;

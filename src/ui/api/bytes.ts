@@ -1,4 +1,4 @@
-import type { ByteString } from '../../lib/index.js';
+import type { ByteString } from '../../lib/index.ts';
 
 /** The gateway's JSON encodes bytes in base64. As in the daemon, a ByteString has one character for each byte. */
 export const fromBase64 = (text = ''): ByteString => atob(text);

@@ -13,19 +13,19 @@ import {
   patternFor,
   SHARED_SCOPE,
   scopePrefix,
-} from '../../fleet/index.js';
-import { prefixEnd } from '../../lib/index.js';
-import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.js';
+} from '../../fleet/index.ts';
+import { prefixEnd } from '../../lib/index.ts';
+import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.ts';
 import type {
   RenderAcceptResponse,
   RenderPauseResponse,
   RenderRetryResponse,
-} from '../../proto/generated/render.js';
-import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.js';
-import { decode } from './decode.js';
-import { call, GRPC_CODE, RpcError } from './gateway.js';
-import { readRanges, txn } from './kv.js';
-import { fetchRenderStatus } from './render.js';
+} from '../../proto/generated/render.ts';
+import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.ts';
+import { decode } from './decode.ts';
+import { call, GRPC_CODE, RpcError } from './gateway.ts';
+import { readRanges, txn } from './kv.ts';
+import { fetchRenderStatus } from './render.ts';
 
 /** `confetctl ACTION DEST --hosts HOSTS`. `dest` is undefined for all files and hooks. */
 export interface HostControl {

@@ -1,8 +1,8 @@
 // Converts the gateway's JSON to the generated types, for the code that the page shares with the daemon and confetctl.
 
-import { snakeName } from '../../lib/text/index.js';
-import { PAGE_ENUMS, PAGE_MESSAGES, type PageMessages } from '../../proto/generated/descriptors.js';
-import type { GatewayJson } from './gateway.js';
+import { snakeName } from '../../lib/text/index.ts';
+import { PAGE_ENUMS, PAGE_MESSAGES, type PageMessages } from '../../proto/generated/descriptors.ts';
+import type { GatewayJson } from './gateway.ts';
 
 /** Gets undefined for a field that the gateway has omitted, because it has its default value. */
 type Decoder = (json: unknown) => unknown;

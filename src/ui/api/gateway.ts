@@ -1,4 +1,4 @@
-import { USER_HEADER } from '../../lib/index.js';
+import { USER_HEADER } from '../../lib/index.ts';
 
 /** The gRPC status codes that the page handles specially. */
 export const GRPC_CODE = {

@@ -1,10 +1,10 @@
-import type { ByteString, KeyRange } from '../../lib/index.js';
-import type { NamedAuthor } from '../../lib/text/index.js';
-import type { ChangeOrigin, ChangesResponse, KeyChange } from '../../proto/generated/history.js';
-import type { EveryField } from '../../proto/index.js';
-import { fromBase64 } from './bytes.js';
-import { call, type GatewayJson, toNumber } from './gateway.js';
-import { rangeRequest } from './kv.js';
+import type { ByteString, KeyRange } from '../../lib/index.ts';
+import type { NamedAuthor } from '../../lib/text/index.ts';
+import type { ChangeOrigin, ChangesResponse, KeyChange } from '../../proto/generated/history.ts';
+import type { EveryField } from '../../proto/index.ts';
+import { fromBase64 } from './bytes.ts';
+import { call, type GatewayJson, toNumber } from './gateway.ts';
+import { rangeRequest } from './kv.ts';
 
 /** One change of one key. */
 export interface HistoryChange {

@@ -1,8 +1,8 @@
-import { type ByteString, changeMessageHeaders, type KeyRange } from '../../lib/index.js';
-import type * as etcd from '../../proto/generated/etcd_kv.js';
-import type { RangeResponse, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { fromBase64, toBase64 } from './bytes.js';
-import { call, type GatewayJson, toNumber } from './gateway.js';
+import { type ByteString, changeMessageHeaders, type KeyRange } from '../../lib/index.ts';
+import type * as etcd from '../../proto/generated/etcd_kv.ts';
+import type { RangeResponse, ResponseHeader } from '../../proto/generated/etcd_rpc.ts';
+import { fromBase64, toBase64 } from './bytes.ts';
+import { call, type GatewayJson, toNumber } from './gateway.ts';
 
 /** A key with its current value. */
 export interface KeyValue {

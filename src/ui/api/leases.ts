@@ -1,12 +1,12 @@
-import { type ByteString, type KeyRange, mapConcurrently } from '../../lib/index.js';
+import { type ByteString, type KeyRange, mapConcurrently } from '../../lib/index.ts';
 import type {
   LeaseTimeToLiveResponse,
   RangeResponse,
   StatusResponse,
-} from '../../proto/generated/etcd_rpc.js';
-import { fromBase64 } from './bytes.js';
-import { call, toNumber } from './gateway.js';
-import { rangeRequest } from './kv.js';
+} from '../../proto/generated/etcd_rpc.ts';
+import { fromBase64 } from './bytes.ts';
+import { call, toNumber } from './gateway.ts';
+import { rangeRequest } from './kv.ts';
 
 export interface Lease {
   /** In hexadecimal, as confetctl prints it. */

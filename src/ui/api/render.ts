@@ -8,13 +8,13 @@ import {
   type RenderWhyResponse,
   type Status,
   Status_State,
-} from '../../proto/generated/render.js';
-import { type State, stateName } from '../../proto/index.js';
-import { type Finding, fails, findingsOfCheck } from '../../success/index.js';
-import { toBase64 } from './bytes.js';
-import { decode } from './decode.js';
-import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.js';
-import type { KeyWrite } from './kv.js';
+} from '../../proto/generated/render.ts';
+import { type State, stateName } from '../../proto/index.ts';
+import { type Finding, fails, findingsOfCheck } from '../../success/index.ts';
+import { toBase64 } from './bytes.ts';
+import { decode } from './decode.ts';
+import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.ts';
+import type { KeyWrite } from './kv.ts';
 
 /** The status of the renderer on the host that serves this page. */
 export async function fetchRenderStatus(): Promise<RenderStatusResponse> {

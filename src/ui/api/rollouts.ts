@@ -1,9 +1,9 @@
-import { afterAction, ROLLOUTS_PREFIX, type Rollout, type RolloutAction } from '../../fleet/index.js';
-import type { RangeResponse } from '../../proto/generated/etcd_rpc.js';
-import { encodeUtf8, toBase64 } from './bytes.js';
-import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './gateway.js';
-import { compareAndSwap } from './kv.js';
-import { pageAuthor } from './session.js';
+import { afterAction, ROLLOUTS_PREFIX, type Rollout, type RolloutAction } from '../../fleet/index.ts';
+import type { RangeResponse } from '../../proto/generated/etcd_rpc.ts';
+import { encodeUtf8, toBase64 } from './bytes.ts';
+import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './gateway.ts';
+import { compareAndSwap } from './kv.ts';
+import { pageAuthor } from './session.ts';
 
 /** Pauses, resumes or aborts a rollout. Fails if its record is no longer the one that the page shows. */
 export async function sendRolloutAction(rollout: Rollout, action: RolloutAction): Promise<void> {

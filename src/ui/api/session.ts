@@ -1,23 +1,23 @@
-import { ALL_KEYS } from '../../lib/index.js';
-import type { Permission as PermissionMessage } from '../../proto/generated/etcd_auth.js';
+import { ALL_KEYS } from '../../lib/index.ts';
+import type { Permission as PermissionMessage } from '../../proto/generated/etcd_auth.ts';
 import type {
   AuthenticateResponse,
   AuthRoleGetResponse,
   AuthStatusResponse,
   AuthUserGetResponse,
   StatusResponse,
-} from '../../proto/generated/etcd_rpc.js';
+} from '../../proto/generated/etcd_rpc.ts';
 import {
   type Access,
   accessFromPermissions,
   FULL_ACCESS,
   type Permission,
   READ_ONLY_ACCESS,
-} from './access.js';
-import { fromBase64 } from './bytes.js';
-import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setUser } from './gateway.js';
-import { readRange } from './kv.js';
-import { pageTokenHeader, verifyPageToken } from './page-token.js';
+} from './access.ts';
+import { fromBase64 } from './bytes.ts';
+import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setUser } from './gateway.ts';
+import { readRange } from './kv.ts';
+import { pageTokenHeader, verifyPageToken } from './page-token.ts';
 
 export interface Session {
   readonly isAuthEnabled: boolean;

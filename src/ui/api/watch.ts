@@ -1,8 +1,8 @@
-import type { ByteString, KeyRange } from '../../lib/index.js';
-import type { WatchResponse } from '../../proto/generated/etcd_rpc.js';
-import { fromBase64, toBase64 } from './bytes.js';
-import { type GatewayJson, GRPC_CODE, post, RpcError } from './gateway.js';
-import { type KeyValue, toKeyValue } from './kv.js';
+import type { ByteString, KeyRange } from '../../lib/index.ts';
+import type { WatchResponse } from '../../proto/generated/etcd_rpc.ts';
+import { fromBase64, toBase64 } from './bytes.ts';
+import { type GatewayJson, GRPC_CODE, post, RpcError } from './gateway.ts';
+import { type KeyValue, toKeyValue } from './kv.ts';
 
 export interface KeyEvent {
   readonly key: ByteString;

@@ -1,4 +1,4 @@
-import type { HostState } from '../../fleet/index.js';
+import type { HostState } from '../../fleet/index.ts';
 
 /**
  * The state that the page displays for a file or a host. Each has its own icon, and a CSS class of the same name. That of

@@ -1,4 +1,4 @@
-import { displayOutput } from '../api/bytes.js';
+import { displayOutput } from '../api/bytes.ts';
 
 /** A line of a diff. `tag` is its HTML element: `span` for context, and `hr` between hunks. */
 export interface DiffLine {

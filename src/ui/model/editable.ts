@@ -1,6 +1,6 @@
-import type { ByteString } from '../../lib/index.js';
-import { decodeUtf8 } from '../api/bytes.js';
-import { lineEndingOf } from './line-endings.js';
+import type { ByteString } from '../../lib/index.ts';
+import { decodeUtf8 } from '../api/bytes.ts';
+import { lineEndingOf } from './line-endings.ts';
 
 /** Longer values are truncated, because a browser takes seconds to lay out megabytes. */
 export const MAX_SHOWN_BYTES = 20_000;

@@ -1,8 +1,8 @@
-import { groupBy, groupsOf } from '../../lib/index.js';
-import { BADGES_BY_SEVERITY, type Badge, mostSevere } from './badges.js';
-import { fileBadge, type HostView, hostBadge } from './host.js';
-import { declaredPath } from './paths.js';
-import { MAX_COLUMNS, type Place, placeFiles, placeKey } from './places.js';
+import { groupBy, groupsOf } from '../../lib/index.ts';
+import { BADGES_BY_SEVERITY, type Badge, mostSevere } from './badges.ts';
+import { fileBadge, type HostView, hostBadge } from './host.ts';
+import { declaredPath } from './paths.ts';
+import { MAX_COLUMNS, type Place, placeFiles, placeKey } from './places.ts';
 
 /** A column of the grid: one file, or a directory of files. */
 export interface Column {

@@ -1,6 +1,6 @@
-import { allOccurrences, type Cause, isOfHost, isUnconfirmed } from '../../fleet/index.js';
-import { describeHidden, type HostView, isOffline } from './host.js';
-import { countingTitle, type Findings, hostsOf, titleText } from './problems.js';
+import { allOccurrences, type Cause, isOfHost, isUnconfirmed } from '../../fleet/index.ts';
+import { describeHidden, type HostView, isOffline } from './host.ts';
+import { countingTitle, type Findings, hostsOf, titleText } from './problems.ts';
 
 /**
  * Summarizes all hosts in a few words: a single problem is described, and several are counted. `isRollingOut` is true

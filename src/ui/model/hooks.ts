@@ -1,5 +1,5 @@
-import { BADGES_BY_SEVERITY, type Badge } from './badges.js';
-import type { HostView } from './host.js';
+import { BADGES_BY_SEVERITY, type Badge } from './badges.ts';
+import type { HostView } from './host.ts';
 
 /** A hook, and the hosts on which it is in each state. */
 export interface FleetHook {

@@ -1,4 +1,4 @@
-import { cleanKey, inKeyRanges } from '../../backends/index.js';
+import { cleanKey, inKeyRanges } from '../../backends/index.ts';
 import {
   countedState,
   type HostResources,
@@ -8,12 +8,12 @@ import {
   isSkipped,
   type JoinedHost,
   type Problem,
-} from '../../fleet/index.js';
-import { plural } from '../../lib/text/index.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import { stateName } from '../../proto/index.js';
-import type { Badge } from './badges.js';
-import { declaredPath, isDeclared } from './paths.js';
+} from '../../fleet/index.ts';
+import { plural } from '../../lib/text/index.ts';
+import type { RenderStatusResponse } from '../../proto/generated/render.ts';
+import { stateName } from '../../proto/index.ts';
+import type { Badge } from './badges.ts';
+import { declaredPath, isDeclared } from './paths.ts';
 
 /** A host's records, prepared for display. */
 export interface HostView extends JoinedHost {

@@ -1,12 +1,12 @@
-import { inKeyRanges } from '../../backends/index.js';
-import type { ByteString } from '../../lib/index.js';
-import { decodeUtf8 } from '../api/bytes.js';
-import type { HistoryChange } from '../api/history.js';
-import type { KeyWrite } from '../api/kv.js';
-import type { PreviewedFile } from '../api/render.js';
-import type { HostView } from './host.js';
-import { findFile } from './paths.js';
-import { copiesOf } from './places.js';
+import { inKeyRanges } from '../../backends/index.ts';
+import type { ByteString } from '../../lib/index.ts';
+import { decodeUtf8 } from '../api/bytes.ts';
+import type { HistoryChange } from '../api/history.ts';
+import type { KeyWrite } from '../api/kv.ts';
+import type { PreviewedFile } from '../api/render.ts';
+import type { HostView } from './host.ts';
+import { findFile } from './paths.ts';
+import { copiesOf } from './places.ts';
 
 type File = Pick<PreviewedFile, 'dest' | 'subtrees' | 'effect'>;
 type Write = Pick<KeyWrite, 'key' | 'value'>;

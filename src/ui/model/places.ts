@@ -1,8 +1,8 @@
 // Decides under which heading and name the grid shows a file. Files of different hosts with the same place are copies.
 
-import { groupsOf } from '../../lib/index.js';
-import type { HostView } from './host.js';
-import { declaredPath, withPattern } from './paths.js';
+import { groupsOf } from '../../lib/index.ts';
+import type { HostView } from './host.ts';
+import { declaredPath, withPattern } from './paths.ts';
 
 /** Where a file is in the two header rows, such as `/etc/nginx` and `sites/a.conf`. */
 export interface Place {

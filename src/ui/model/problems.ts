@@ -8,13 +8,13 @@ import {
   type HostProblem,
   isOfHost,
   problemsOfDetails,
-} from '../../fleet/index.js';
-import { plural } from '../../lib/text/index.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import { warningLabel } from '../../proto/index.js';
-import { fails } from '../../success/index.js';
-import { type HostView, isCritical } from './host.js';
-import { baseName, capitalize, shortPath } from './text.js';
+} from '../../fleet/index.ts';
+import { plural } from '../../lib/text/index.ts';
+import type { RenderStatusResponse } from '../../proto/generated/render.ts';
+import { warningLabel } from '../../proto/index.ts';
+import { fails } from '../../success/index.ts';
+import { type HostView, isCritical } from './host.ts';
+import { baseName, capitalize, shortPath } from './text.ts';
 
 /** What gets a card. The most severe causes come first. */
 export interface Findings {

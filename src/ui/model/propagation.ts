@@ -1,14 +1,14 @@
-import { inKeyRanges, inSubtrees } from '../../backends/index.js';
-import { type HostProblem, isUnconfirmed, missedSubtrees } from '../../fleet/index.js';
-import type { ByteString } from '../../lib/index.js';
-import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import { fails, findingOf } from '../../success/index.js';
-import { decodeUtf8 } from '../api/bytes.js';
-import { type HostView, readsKey } from './host.js';
-import { findFile } from './paths.js';
-import { copiesOf } from './places.js';
-import { isFile } from './problems.js';
-import { baseName } from './text.js';
+import { inKeyRanges, inSubtrees } from '../../backends/index.ts';
+import { type HostProblem, isUnconfirmed, missedSubtrees } from '../../fleet/index.ts';
+import type { ByteString } from '../../lib/index.ts';
+import type { RenderStatusResponse } from '../../proto/generated/render.ts';
+import { fails, findingOf } from '../../success/index.ts';
+import { decodeUtf8 } from '../api/bytes.ts';
+import { type HostView, readsKey } from './host.ts';
+import { findFile } from './paths.ts';
+import { copiesOf } from './places.ts';
+import { isFile } from './problems.ts';
+import { baseName } from './text.ts';
 
 /** How far a change has propagated to the hosts. */
 export interface Propagation {

@@ -1,5 +1,5 @@
-import { type Rollout, rolloutState } from '../../fleet/index.js';
-import { formatList } from './text.js';
+import { type Rollout, rolloutState } from '../../fleet/index.ts';
+import { formatList } from './text.ts';
 
 /** Whether a rollout is displayed: it is paused or halted, or hosts are in its queue. */
 export function isActiveRollout({ record, changing, waiting }: Rollout): boolean {

@@ -1,12 +1,12 @@
 // Translates the next steps of a cause into what the page's buttons do. Steps arrive in the reports of other hosts,
 // which aren't trusted, so a button's label is made from the command and never from the step's text.
 
-import { listedHosts } from '../../fleet/index.js';
-import { groupsOf } from '../../lib/index.js';
-import type { Step } from '../../proto/index.js';
-import type { HostControl } from '../api/controls.js';
-import { countDests } from './problems.js';
-import { capitalize, formatList, shortPath } from './text.js';
+import { listedHosts } from '../../fleet/index.ts';
+import { groupsOf } from '../../lib/index.ts';
+import type { Step } from '../../proto/index.ts';
+import type { HostControl } from '../api/controls.ts';
+import { countDests } from './problems.ts';
+import { capitalize, formatList, shortPath } from './text.ts';
 
 /** Steps that share one text and one button. */
 export type StepGroup = readonly [Step, ...Step[]];

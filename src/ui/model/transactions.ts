@@ -1,5 +1,5 @@
-import { type ByteString, groupsOf } from '../../lib/index.js';
-import type { HistoryChange } from '../api/history.js';
+import { type ByteString, groupsOf } from '../../lib/index.ts';
+import type { HistoryChange } from '../api/history.ts';
 
 /** etcd's default for the number of operations in a transaction (--max-txn-ops). */
 export const MAX_TXN_KEYS = 128;

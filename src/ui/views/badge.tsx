@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import type { Badge } from '../model/badges.js';
+import type { Badge } from '../model/badges.ts';
 
 const STROKED = { fill: 'none', stroke: 'currentColor', 'stroke-width': 1.6 } as const;
 const FILLED = { fill: 'currentColor', 'fill-rule': 'evenodd' } as const;

@@ -1,13 +1,13 @@
-import { stateName } from '../../proto/index.js';
-import { fails } from '../../success/index.js';
-import { decodeUtf8, displayOutput } from '../api/bytes.js';
-import { fetchChangedFiles } from '../changed-files.js';
-import { hostsThatSkip } from '../model/host.js';
-import { changePropagation, describeObjection, describePropagation } from '../model/propagation.js';
-import { formatList } from '../model/text.js';
-import { MAX_TXN_KEYS, type Transaction } from '../model/transactions.js';
-import { hosts, localStatus, servingHost } from '../state.js';
-import { useAsync } from './hooks.js';
+import { stateName } from '../../proto/index.ts';
+import { fails } from '../../success/index.ts';
+import { decodeUtf8, displayOutput } from '../api/bytes.ts';
+import { fetchChangedFiles } from '../changed-files.ts';
+import { hostsThatSkip } from '../model/host.ts';
+import { changePropagation, describeObjection, describePropagation } from '../model/propagation.ts';
+import { formatList } from '../model/text.ts';
+import { MAX_TXN_KEYS, type Transaction } from '../model/transactions.ts';
+import { hosts, localStatus, servingHost } from '../state.ts';
+import { useAsync } from './hooks.ts';
 
 /** A host renders every item of a `for_each` to answer, so one with more files is only asked after a click on Diff. */
 const MAX_HOST_FILES = 200;

@@ -1,4 +1,4 @@
-import { type DiffLine, findUnchangedParts } from '../model/diff.js';
+import { type DiffLine, findUnchangedParts } from '../model/diff.ts';
 
 /** Longer diffs are truncated, because the browser would take seconds to lay them out. */
 const MAX_LINES = 400;

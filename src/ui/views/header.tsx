@@ -1,18 +1,18 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { stateText } from '../../proto/index.js';
-import { reconnect } from '../live.js';
-import { type Badge, mostSevere } from '../model/badges.js';
-import { problemCount, warningCount } from '../model/headline.js';
-import { hasCritical } from '../model/problems.js';
-import { clockTime } from '../model/time.js';
-import { route } from '../route.js';
-import { signOut } from '../sign-out.js';
-import { cluster, clusterView, connection, findings, hosts, servingHost, session } from '../state.js';
-import { StatusBadge } from './badge.js';
-import { hasModifier } from './controls.js';
-import { Rollouts } from './hosts/rollouts.js';
-import { ReadOnlyButton } from './read-only.js';
+import { stateText } from '../../proto/index.ts';
+import { reconnect } from '../live.ts';
+import { type Badge, mostSevere } from '../model/badges.ts';
+import { problemCount, warningCount } from '../model/headline.ts';
+import { hasCritical } from '../model/problems.ts';
+import { clockTime } from '../model/time.ts';
+import { route } from '../route.ts';
+import { signOut } from '../sign-out.ts';
+import { cluster, clusterView, connection, findings, hosts, servingHost, session } from '../state.ts';
+import { StatusBadge } from './badge.tsx';
+import { hasModifier } from './controls.tsx';
+import { Rollouts } from './hosts/rollouts.tsx';
+import { ReadOnlyButton } from './read-only.tsx';
 
 /** The navigation, the current user and the help button. */
 export function Header() {

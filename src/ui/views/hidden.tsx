@@ -1,8 +1,8 @@
 // Says what the page doesn't show to this user, and what would change that.
 
-import { REPORTS_PERMISSION, RESERVED } from '../../lib/index.js';
-import { describeHidden, type HostView } from '../model/host.js';
-import { session } from '../state.js';
+import { REPORTS_PERMISSION, RESERVED } from '../../lib/index.ts';
+import { describeHidden, type HostView } from '../model/host.ts';
+import { session } from '../state.ts';
 
 /** Stands for the text or the diff of a file that the daemon hides from this user, although the file isn't sensitive. */
 export function privateTextNotice(): string {

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { RpcError } from '../api/gateway.js';
-import { capitalize } from '../model/text.js';
+import { RpcError } from '../api/gateway.ts';
+import { capitalize } from '../model/text.ts';
 
 export interface AsyncResult<Value> {
   /** The previous value is kept while a new one is loading. */

@@ -1,6 +1,6 @@
-import type { ByteString } from '../../lib/index.js';
-import { displayLine } from '../api/bytes.js';
-import { linkTo } from '../route.js';
+import type { ByteString } from '../../lib/index.ts';
+import { displayLine } from '../api/bytes.ts';
+import { linkTo } from '../route.ts';
 
 /** A link to a key's value and history. */
 export function KeyLink({ name }: { readonly name: ByteString }) {

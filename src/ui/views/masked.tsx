@@ -1,8 +1,8 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import type { ByteString } from '../../lib/index.js';
-import { displayLine } from '../api/bytes.js';
-import { isMasked, overlapsSensitive, setMasked } from '../masking.js';
+import type { ByteString } from '../../lib/index.ts';
+import { displayLine } from '../api/bytes.ts';
+import { isMasked, overlapsSensitive, setMasked } from '../masking.ts';
 
 /** Every value has the same mask, so that it doesn't reveal the value's length. */
 export const MASK = '••••••';

@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import { session } from '../state.js';
+import { session } from '../state.ts';
 
 const CREATE_ROOT = 'confetctl user add root\nconfetctl user grant-role root root\nconfetctl auth enable';
 

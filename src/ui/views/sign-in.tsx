@@ -1,9 +1,9 @@
-import { signIn } from '../api/session.js';
-import { reconnect } from '../live.js';
-import { startSession } from '../sign-out.js';
-import { isSignInDown, session } from '../state.js';
-import { ErrorAlert } from './controls.js';
-import { errorMessage, useAction } from './hooks.js';
+import { signIn } from '../api/session.ts';
+import { reconnect } from '../live.ts';
+import { startSession } from '../sign-out.ts';
+import { isSignInDown, session } from '../state.ts';
+import { ErrorAlert } from './controls.tsx';
+import { errorMessage, useAction } from './hooks.ts';
 
 /** Replaces the page's content while authentication is on and nobody is signed in. */
 export function SignIn() {

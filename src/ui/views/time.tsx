@@ -1,5 +1,5 @@
-import { clockTime, relativeTime } from '../model/time.js';
-import { now } from '../state.js';
+import { clockTime, relativeTime } from '../model/time.ts';
+import { now } from '../state.ts';
 
 interface TimeProps {
   /** Unix time in milliseconds. */

@@ -1,5 +1,5 @@
-import type { HistoryChange } from '../api/history.js';
-import { ShortValue } from './masked.js';
+import type { HistoryChange } from '../api/history.ts';
+import { ShortValue } from './masked.tsx';
 
 /** Longer values are truncated; the key's own view shows them in full. */
 const MAX_VALUE_BYTES = 60;

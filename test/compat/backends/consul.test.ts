@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
-import { type DevServer, startConsul } from '../../support/hashicorp.js';
-import { KEYS_FORBIDDEN } from '../../support/messages.js';
-import { hashicorp } from '../../support/peers.js';
-import { reasonPattern } from '../../support/reasons.js';
-import { replayServer } from '../../unit/backends/replay-server.js';
+import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.ts';
+import { type DevServer, startConsul } from '../../support/hashicorp.ts';
+import { KEYS_FORBIDDEN } from '../../support/messages.ts';
+import { hashicorp } from '../../support/peers.ts';
+import { reasonPattern } from '../../support/reasons.ts';
+import { replayServer } from '../../unit/backends/replay-server.ts';
 
 const program = hashicorp('consul');
 

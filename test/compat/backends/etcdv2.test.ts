@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { Child, run } from '../../support/child.js';
-import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
-import { claimPort, scratch } from '../../support/daemon.js';
-import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
-import { NEEDS_CLIENT_CERTIFICATE, UNTRUSTED_CERTIFICATE } from '../../support/messages.js';
-import { confd, etcdWithV2 } from '../../support/peers.js';
-import { Certificates } from '../../unit/server/certificates.js';
-import { Rpc } from '../etcd/rpc.js';
-import { startServer } from '../etcd/servers.js';
+import { Child, run } from '../../support/child.ts';
+import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.ts';
+import { claimPort, scratch } from '../../support/daemon.ts';
+import { type RealEtcd, startEtcdProgram } from '../../support/etcd.ts';
+import { NEEDS_CLIENT_CERTIFICATE, UNTRUSTED_CERTIFICATE } from '../../support/messages.ts';
+import { confd, etcdWithV2 } from '../../support/peers.ts';
+import { Certificates } from '../../unit/server/certificates.ts';
+import { Rpc } from '../etcd/rpc.ts';
+import { startServer } from '../etcd/servers.ts';
 
 const program = etcdWithV2();
 const release = confd();

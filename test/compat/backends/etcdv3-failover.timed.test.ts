@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { EtcdV3Source } from '../../../src/backends/etcdv3/source.js';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
-import { peer } from '../../support/peers.js';
-import { expectFasterThan } from '../../support/timing.js';
-import { Recorder } from '../../unit/backends/recorder.js';
-import { etcdV3Source } from './relayed-source.js';
+import type { EtcdV3Source } from '../../../src/backends/etcdv3/source.ts';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.ts';
+import { peer } from '../../support/peers.ts';
+import { expectFasterThan } from '../../support/timing.ts';
+import { Recorder } from '../../unit/backends/recorder.ts';
+import { etcdV3Source } from './relayed-source.ts';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const bytes = (text: string) => Buffer.from(text, 'utf8');

@@ -1,15 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import { cp, rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
-import { etcdWithV2, peer } from '../../support/peers.js';
-import { claimPort } from '../../support/ports.js';
-import { Recorder } from '../../unit/backends/recorder.js';
-import { etcdV3Source } from './relayed-source.js';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { PutRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { type RealEtcd, startEtcdProgram } from '../../support/etcd.ts';
+import { etcdWithV2, peer } from '../../support/peers.ts';
+import { claimPort } from '../../support/ports.ts';
+import { Recorder } from '../../unit/backends/recorder.ts';
+import { etcdV3Source } from './relayed-source.ts';
 
 const deps = { clock: new NodeClock(), random: new NodeRandom() };
 const programs = [...new Set([peer('etcd'), etcdWithV2()])].filter((path) => path !== undefined);

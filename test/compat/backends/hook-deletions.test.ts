@@ -3,13 +3,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
-import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
-import { startEtcdProgram } from '../../support/etcd.js';
-import { startConsul } from '../../support/hashicorp.js';
-import { HOOK_BLOCKED } from '../../support/messages.js';
-import { etcdWithV2, hashicorp, peer } from '../../support/peers.js';
-import { startRedis } from '../../support/redis.js';
+import { confetctl } from '../../support/confetctl.ts';
+import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { startEtcdProgram } from '../../support/etcd.ts';
+import { startConsul } from '../../support/hashicorp.ts';
+import { HOOK_BLOCKED } from '../../support/messages.ts';
+import { etcdWithV2, hashicorp, peer } from '../../support/peers.ts';
+import { startRedis } from '../../support/redis.ts';
 
 /** Starts a daemon with a hook on /app. */
 async function hookOn(...args: readonly string[]) {

@@ -2,8 +2,8 @@
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ctl, spawn } from '../../e2e/render/etcd-host.js';
-import { run } from '../../support/child.js';
+import { ctl, spawn } from '../../e2e/render/etcd-host.ts';
+import { run } from '../../support/child.ts';
 import {
   directoryWith,
   eventually,
@@ -11,12 +11,12 @@ import {
   runConfetd,
   scratch,
   writeFiles,
-} from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { startConsul, startVault } from '../../support/hashicorp.js';
-import { hashicorp, peer } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
-import { startRedis } from '../../support/redis.js';
+} from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { startConsul, startVault } from '../../support/hashicorp.ts';
+import { hashicorp, peer } from '../../support/peers.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { startRedis } from '../../support/redis.ts';
 
 /** `kept`: the file stays and the hook is blocked. `taken`: both go on with the keys as they are. */
 type Verdict = 'kept' | 'taken';

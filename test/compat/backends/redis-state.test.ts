@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openSource } from '../../../src/backends/registry.js';
-import type { Source } from '../../../src/backends/source.js';
-import { QuickClock } from '../../support/clocks.js';
-import { claimPort, eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { type Redis, startRedis } from '../../support/redis.js';
-import { deps } from '../../unit/backends/deps.js';
-import { Recorder } from '../../unit/backends/recorder.js';
+import { openSource } from '../../../src/backends/registry.ts';
+import type { Source } from '../../../src/backends/source.ts';
+import { QuickClock } from '../../support/clocks.ts';
+import { claimPort, eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { type Redis, startRedis } from '../../support/redis.ts';
+import { deps } from '../../unit/backends/deps.ts';
+import { Recorder } from '../../unit/backends/recorder.ts';
 
 const { signal } = new AbortController();
 

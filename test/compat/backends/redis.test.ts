@@ -1,12 +1,12 @@
 import { createClient } from '@redis/client';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { openSource } from '../../../src/backends/registry.js';
-import type { Source } from '../../../src/backends/source.js';
-import { bytesOf } from '../../../src/lib/text/byte-text.js';
-import { peer } from '../../support/peers.js';
-import { type Redis, startRedis } from '../../support/redis.js';
-import { deps } from '../../unit/backends/deps.js';
-import { Recorder } from '../../unit/backends/recorder.js';
+import { openSource } from '../../../src/backends/registry.ts';
+import type { Source } from '../../../src/backends/source.ts';
+import { bytesOf } from '../../../src/lib/text/byte-text.ts';
+import { peer } from '../../support/peers.ts';
+import { type Redis, startRedis } from '../../support/redis.ts';
+import { deps } from '../../unit/backends/deps.ts';
+import { Recorder } from '../../unit/backends/recorder.ts';
 
 const { signal } = new AbortController();
 

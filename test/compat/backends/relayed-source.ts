@@ -1,7 +1,7 @@
-import { sourceClient } from '../../../src/backends/etcdv3/open-client.js';
-import { RelayedClient, RelayServer } from '../../../src/backends/etcdv3/relay.js';
-import { EtcdV3Source } from '../../../src/backends/etcdv3/source.js';
-import type { ClientOptions } from '../../../src/client/pool.js';
+import { sourceClient } from '../../../src/backends/etcdv3/open-client.ts';
+import { RelayedClient, RelayServer } from '../../../src/backends/etcdv3/relay.ts';
+import { EtcdV3Source } from '../../../src/backends/etcdv3/source.ts';
+import type { ClientOptions } from '../../../src/client/pool.ts';
 
 /** A source that reads through the relay, as in a daemon. Whatever passes between threads there is cloned here. */
 export function etcdV3Source(options: ClientOptions & { readonly pageSize?: number }): EtcdV3Source {

@@ -1,10 +1,10 @@
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
-import { eventually, writeFiles } from '../../support/daemon.js';
-import { type DevServer, startVault } from '../../support/hashicorp.js';
-import { hashicorp } from '../../support/peers.js';
+import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.ts';
+import { eventually, writeFiles } from '../../support/daemon.ts';
+import { type DevServer, startVault } from '../../support/hashicorp.ts';
+import { hashicorp } from '../../support/peers.ts';
 
 const program = hashicorp('vault');
 

@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { WatchMonitor } from '../../../src/client/watch-monitor.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { Child, run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch } from '../../support/daemon.js';
-import { startEtcdProgram } from '../../support/etcd.js';
-import { etcdWithV2, peer } from '../../support/peers.js';
+import { Client } from '../../../src/client/client.ts';
+import { WatchMonitor } from '../../../src/client/watch-monitor.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch } from '../../support/daemon.ts';
+import { startEtcdProgram } from '../../support/etcd.ts';
+import { etcdWithV2, peer } from '../../support/peers.ts';
 
 const programs = [...new Set([peer('etcd'), etcdWithV2(), 'confetd'])].filter((path) => path !== undefined);
 

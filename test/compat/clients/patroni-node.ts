@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { chownSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Child, run } from '../../support/child.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
 
 const isRoot = process.getuid?.() === 0;
 

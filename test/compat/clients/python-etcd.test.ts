@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { pythonWith } from '../../support/peers.js';
+import { Child } from '../../support/child.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { pythonWith } from '../../support/peers.ts';
 
 const python = pythonWith('etcd');
 

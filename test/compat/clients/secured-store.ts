@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Child } from '../../support/child.js';
+import type { Child } from '../../support/child.ts';
 import {
   claimPort,
   eventually,
@@ -9,7 +9,7 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
+} from '../../support/daemon.ts';
 
 export const USER = 'web';
 export const PASSWORD = 'p:w ö';

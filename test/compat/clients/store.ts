@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { Child, run } from '../../support/child.js';
-import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { KINDS, type Kind } from '../etcd/servers.js';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { KINDS, type Kind } from '../etcd/servers.ts';
 
 /** With `https`, the store also requires a client certificate. */
 export type Scheme = 'http' | 'https';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { confdir, confetd, rendered } from '../../support/confd-directory.js';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { confdir, confetd, rendered } from '../../support/confd-directory.ts';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 
 describe('the command line', () => {
   test('an unknown flag: standard error, exit 2; -h and -version: standard output, exit 0', async () => {

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { Child, run } from '../../support/child.js';
-import { confdir, confetd, rendered } from '../../support/confd-directory.js';
-import { claimPort, eventually, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
-import { peer, peers } from '../../support/peers.js';
-import { Rpc } from '../etcd/rpc.js';
+import { Child, run } from '../../support/child.ts';
+import { confdir, confetd, rendered } from '../../support/confd-directory.ts';
+import { claimPort, eventually, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { type RealEtcd, startEtcd } from '../../support/etcd.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { Rpc } from '../etcd/rpc.ts';
 
 describe.skipIf(!peers('etcd', 'etcdctl'))('a real etcd with authentication enabled', () => {
   let etcd: RealEtcd;

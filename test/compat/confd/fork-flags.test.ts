@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { confdir, confetd, rendered } from '../../support/confd-directory.js';
+import { confdir, confetd, rendered } from '../../support/confd-directory.ts';
 import {
   claimPort,
   Daemon,
@@ -10,9 +10,9 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
-import { PORT_IN_USE } from '../../support/messages.js';
-import { checkFailed } from '../../support/reasons.js';
+} from '../../support/daemon.ts';
+import { PORT_IN_USE } from '../../support/messages.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 describe("the validation flags of confd's active fork", () => {
   test('--check-config reports the errors in each file, including a missing directory', async () => {

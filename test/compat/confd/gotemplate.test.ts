@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { renderDeps } from '../../../src/main/adapters/render-deps.js';
-import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.js';
-import type { RenderSetup } from '../../unit/templates/support.js';
-import { type RenderResult, recordedLookups, renderTemplate } from './render-template.js';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { renderDeps } from '../../../src/main/adapters/render-deps.ts';
+import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.ts';
+import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.ts';
+import type { RenderSetup } from '../../unit/templates/support.ts';
+import { type RenderResult, recordedLookups, renderTemplate } from './render-template.ts';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
 const parseJsonLines = <T>(text: string): T[] =>

@@ -1,12 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type Child, killChildren } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
-import { DNS_UNANSWERED, FILE_KEPT } from '../../support/messages.js';
-import { confd, peer } from '../../support/peers.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { type Child, killChildren } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.ts';
+import { DNS_UNANSWERED, FILE_KEPT } from '../../support/messages.ts';
+import { confd, peer } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD } from '../../support/programs.ts';
 
 const CONFD = confd();
 const DNSMASQ = peer('dnsmasq');

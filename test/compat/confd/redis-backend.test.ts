@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confdir, confetd, rendered } from '../../support/confd-directory.js';
-import { spawnConfetd, waitForFile } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { type Redis, startRedis } from '../../support/redis.js';
+import { confdir, confetd, rendered } from '../../support/confd-directory.ts';
+import { spawnConfetd, waitForFile } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { type Redis, startRedis } from '../../support/redis.ts';
 
 describe.skipIf(peer('redis-server') === undefined)('confetd redis', () => {
   let redis: Redis;

@@ -1,7 +1,7 @@
-import { messageOf } from '../../../src/lib/index.js';
-import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.js';
-import { LookupCache } from '../../../src/templates/lookups.js';
-import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/templates/support.js';
+import { messageOf } from '../../../src/lib/index.ts';
+import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.ts';
+import { LookupCache } from '../../../src/templates/lookups.ts';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/templates/support.ts';
 
 export interface RenderResult {
   readonly out: string | null;

@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { SEED } from '../../support/nightly.js';
-import { confd } from '../../support/peers.js';
-import { Rpc } from '../etcd/rpc.js';
-import { type Server, startServer } from '../etcd/servers.js';
-import { BACKENDS, type Backend, PAIRS, type ResourceCase, randomCases } from './random-resources.js';
-import { type ResourceResult, runWithConfd, runWithConfetd } from './run-resources.js';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { SEED } from '../../support/nightly.ts';
+import { confd } from '../../support/peers.ts';
+import { Rpc } from '../etcd/rpc.ts';
+import { type Server, startServer } from '../etcd/servers.ts';
+import { BACKENDS, type Backend, PAIRS, type ResourceCase, randomCases } from './random-resources.ts';
+import { type ResourceResult, runWithConfd, runWithConfetd } from './run-resources.ts';
 
 const RECORDED = 'test/support/fixtures/confd-directories.json';
 const COUNT = 60;

@@ -1,9 +1,9 @@
 import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD } from '../../support/programs.js';
-import { type Backend, type ResourceCase, VARIABLES, YAML } from './random-resources.js';
+import { run } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { type Backend, type ResourceCase, VARIABLES, YAML } from './random-resources.ts';
 
 /** The file that a run has produced for a resource. `text` and `mode` are null if there is no file. */
 export interface ResourceResult {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { renderTemplate } from './render-template.js';
+import { renderTemplate } from './render-template.ts';
 
 /**
  * Each line has a template and its output with Sprig 3.3.0 and Go 1.26.8, or null if it failed. `splitHostPort` and

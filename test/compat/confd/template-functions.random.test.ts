@@ -2,13 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { bytesOf } from '../../../src/lib/text/byte-text.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { SEED } from '../../support/nightly.js';
-import { confd } from '../../support/peers.js';
-import { randomTemplates } from './random-templates.js';
-import { type RenderResult, renderTemplate } from './render-template.js';
+import { bytesOf } from '../../../src/lib/text/byte-text.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { SEED } from '../../support/nightly.ts';
+import { confd } from '../../support/peers.ts';
+import { randomTemplates } from './random-templates.ts';
+import { type RenderResult, renderTemplate } from './render-template.ts';
 
 const COUNT = Number(process.env.TEST_CONFD ?? 2_000);
 const { keys, env } = JSON.parse(

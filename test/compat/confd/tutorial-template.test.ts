@@ -1,11 +1,11 @@
 import { readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD, fileOf } from '../../support/programs.js';
-import { Rpc } from '../etcd/rpc.js';
-import { KINDS, type Server, startServer } from '../etcd/servers.js';
+import { run } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETD, fileOf } from '../../support/programs.ts';
+import { Rpc } from '../etcd/rpc.ts';
+import { KINDS, type Server, startServer } from '../etcd/servers.ts';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
 /** The tutorial's own dest. */

@@ -1,21 +1,21 @@
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import type { RangeResponse, TxnResponse } from '../../../src/proto/generated/etcd_rpc.js';
-import { anyText } from '../../support/any-text.js';
-import { confetctl, RunningCommand } from '../../support/confetctl.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import type { RangeResponse, TxnResponse } from '../../../src/proto/generated/etcd_rpc.ts';
+import { anyText } from '../../support/any-text.ts';
+import { confetctl, RunningCommand } from '../../support/confetctl.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.ts';
 import {
   CONCURRENT_CHANGE,
   DUPLICATE_IN_LINE,
   NO_RENDERER,
   VALUE_AND_CHILDREN,
-} from '../../support/messages.js';
-import { etcdWithV2, peers } from '../../support/peers.js';
+} from '../../support/messages.ts';
+import { etcdWithV2, peers } from '../../support/peers.ts';
 
 const ALL = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 

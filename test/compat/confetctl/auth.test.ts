@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confetctl, program, type Run } from '../../support/confetctl.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
-import { peer, peers } from '../../support/peers.js';
-import { CONFETCTL, inShell } from '../../support/programs.js';
-import { hasTerminals, onTerminal } from '../../support/terminal.js';
-import { normalize } from './normalize.js';
+import { confetctl, program, type Run } from '../../support/confetctl.ts';
+import { type RealEtcd, startEtcd } from '../../support/etcd.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { CONFETCTL, inShell } from '../../support/programs.ts';
+import { hasTerminals, onTerminal } from '../../support/terminal.ts';
+import { normalize } from './normalize.ts';
 
 const LOGIN_ADVICE = 'The store requires a login: pass --user NAME, or set ETCDCTL_USER=NAME:PASSWORD.';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { confetctl, program, type Run, RunningCommand } from '../../support/confetctl.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
-import { NO_RENDERER } from '../../support/messages.js';
-import { peer, peers } from '../../support/peers.js';
+import { confetctl, program, type Run, RunningCommand } from '../../support/confetctl.ts';
+import { type RealEtcd, startEtcd } from '../../support/etcd.ts';
+import { NO_RENDERER } from '../../support/messages.ts';
+import { peer, peers } from '../../support/peers.ts';
 
 describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () => {
   let etcd: RealEtcd;

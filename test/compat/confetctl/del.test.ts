@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { hasNoNeighbours } from '../../../src/cli/confetctl/keys/neighbours.js';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { confetctl } from '../../support/confetctl.js';
-import { Daemon, directoryWith, scratch } from '../../support/daemon.js';
-import { eachStore } from '../../support/stores.js';
+import { hasNoNeighbours } from '../../../src/cli/confetctl/keys/neighbours.ts';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { Daemon, directoryWith, scratch } from '../../support/daemon.ts';
+import { eachStore } from '../../support/stores.ts';
 
 const KEYS = ['/tenants/acme-eu/host', '/tenants/acme/host', '/tenants/zeta/host'];
 const REFUSAL =

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { localTime } from '../../../src/cli/output/time.js';
-import { confetctl } from '../../support/confetctl.js';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { eachEtcd } from '../../support/stores.js';
+import { localTime } from '../../../src/cli/output/time.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { eachEtcd } from '../../support/stores.ts';
 
 const startProxy = (backendFlags: readonly string[]) =>
   Daemon.start({ args: [...backendFlags, '--proxy', 'on', '--report=false', '--confdir', scratch()] });

@@ -1,11 +1,11 @@
 import { userInfo } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { deleteOp, putOp } from '../../../src/proto/operations.js';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { eachStore, type Store } from '../../support/stores.js';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { deleteOp, putOp } from '../../../src/proto/operations.ts';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
 
 interface Listed {
   readonly changes?: readonly Record<string, string | number | undefined>[];

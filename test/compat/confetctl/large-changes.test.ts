@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nestedTransaction } from '../../../src/cli/confetctl/keys/nested-transaction.js';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { putOp } from '../../../src/proto/operations.js';
-import { RunningCommand } from '../../support/confetctl.js';
-import { CONCURRENT_CHANGE } from '../../support/messages.js';
-import { eachStore, type Store } from '../../support/stores.js';
+import { nestedTransaction } from '../../../src/cli/confetctl/keys/nested-transaction.ts';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { putOp } from '../../../src/proto/operations.ts';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { CONCURRENT_CHANGE } from '../../support/messages.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
 
 const keysIn = (directory: string, count: number, first = 0): string[] =>
   Array.from({ length: count }, (_, index) => `${directory}/${first + index}`);

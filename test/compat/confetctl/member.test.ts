@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confetctl, program, type Run } from '../../support/confetctl.js';
-import { maskDurations } from '../../support/durations.js';
-import { EtcdCluster } from '../../support/etcd-cluster.js';
-import { peer, peers } from '../../support/peers.js';
-import { Harness } from '../../unit/server/harness.js';
+import { confetctl, program, type Run } from '../../support/confetctl.ts';
+import { maskDurations } from '../../support/durations.ts';
+import { EtcdCluster } from '../../support/etcd-cluster.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { Harness } from '../../unit/server/harness.ts';
 
 const FORMATS = ['simple', 'json', 'fields', 'table'];
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { MESSAGE_NOT_KEPT } from '../../../src/lib/change-message.js';
-import { confetctl } from '../../support/confetctl.js';
+import { MESSAGE_NOT_KEPT } from '../../../src/lib/change-message.ts';
+import { confetctl } from '../../support/confetctl.ts';
 import {
   Daemon,
   directoryWith,
@@ -9,8 +9,8 @@ import {
   runConfetctl,
   scratch,
   spawnConfetctl,
-} from '../../support/daemon.js';
-import { eachEtcd } from '../../support/stores.js';
+} from '../../support/daemon.ts';
+import { eachEtcd } from '../../support/stores.ts';
 
 const HOSTILE = 'größer 日本語 100%\r\n\x1b[2Jsecond\u202e line\n';
 

@@ -1,5 +1,5 @@
-import type { Run } from '../../support/confetctl.js';
-import { maskDurations } from '../../support/durations.js';
+import type { Run } from '../../support/confetctl.ts';
+import { maskDurations } from '../../support/durations.ts';
 
 /** Masks what differs between two runs: revisions, Raft indexes, times, lease IDs, and etcdctl's log lines. */
 export function normalize({ exitCode, stdout, stderr }: Run): Run {

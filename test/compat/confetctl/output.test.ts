@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confetctl, printedBefore, program, type Run, RunningCommand } from '../../support/confetctl.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
-import { peer, peers } from '../../support/peers.js';
-import { normalize } from './normalize.js';
+import { confetctl, printedBefore, program, type Run, RunningCommand } from '../../support/confetctl.ts';
+import { type RealEtcd, startEtcd } from '../../support/etcd.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { normalize } from './normalize.ts';
 
 const FORMATS = ['simple', 'fields', 'json', 'table'];
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { listSyncKey } from '../../../src/fleet/keys.js';
-import { confetctl } from '../../support/confetctl.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
-import { peers } from '../../support/peers.js';
+import { listSyncKey } from '../../../src/fleet/keys.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { type RealEtcd, startEtcd } from '../../support/etcd.ts';
+import { peers } from '../../support/peers.ts';
 
 describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
   let etcd: RealEtcd;

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { EXPOSED_PORT } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { Certificates } from '../../unit/server/certificates.js';
+import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { EXPOSED_PORT } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { Certificates } from '../../unit/server/certificates.ts';
 
 /** A common way to start etcd. DIR, CLIENT, PEER and METRICS are placeholders for a directory and free ports. */
 interface Deployment {

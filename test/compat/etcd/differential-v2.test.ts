@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { startEtcdProgram } from '../../support/etcd.js';
-import { etcdWithV2 } from '../../support/peers.js';
-import { startServer } from './servers.js';
-import { type Group, type Response, replay } from './v2-recording.js';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { startEtcdProgram } from '../../support/etcd.ts';
+import { etcdWithV2 } from '../../support/peers.ts';
+import { startServer } from './servers.ts';
+import { type Group, type Response, replay } from './v2-recording.ts';
 
 /** Set TEST_SEEDS=7 to repeat one seed, or TEST_SEEDS=1,2,3 for several. */
 const SEEDS = (process.env.TEST_SEEDS ?? '1,2').split(',').map(Number);

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/store/raft/prng.js';
-import type { RealEtcd } from '../../support/etcd.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { etcdVersion, peer } from '../../support/peers.js';
-import { avoidExceptions, EXCEPTIONS, ROWS } from './exceptions.js';
-import { format, History } from './history.js';
-import { RequestGenerator, type Revisions, type Step } from './request-generator.js';
-import { type Server, startReference, startServer } from './servers.js';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import type { RealEtcd } from '../../support/etcd.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { etcdVersion, peer } from '../../support/peers.ts';
+import { avoidExceptions, EXCEPTIONS, ROWS } from './exceptions.ts';
+import { format, History } from './history.ts';
+import { RequestGenerator, type Revisions, type Step } from './request-generator.ts';
+import { type Server, startReference, startServer } from './servers.ts';
 
 const FIXED_SEEDS = [1, 2];
 /** Set TEST_SEEDS=7 to repeat one seed, or TEST_SEEDS=1,2,3 for several. Even seeds enable authentication. */

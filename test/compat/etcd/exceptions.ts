@@ -1,16 +1,16 @@
 /** All that the differential test doesn't compare. Each exception names the beginning of its row in docs/reference/compatibility/etcd.md. */
-import { Permission_Type } from '../../../src/proto/generated/etcd_auth.js';
-import { type Event, Event_EventType } from '../../../src/proto/generated/etcd_kv.js';
+import { Permission_Type } from '../../../src/proto/generated/etcd_auth.ts';
+import { type Event, Event_EventType } from '../../../src/proto/generated/etcd_kv.ts';
 import {
   type RangeRequest,
   type RequestOp,
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
   type TxnRequest,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { type Call, type Revisions, ROLES, type Step } from './request-generator.js';
-import { bytes, put, range } from './rpc.js';
-import { txn } from './txn-ops.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { type Call, type Revisions, ROLES, type Step } from './request-generator.ts';
+import { bytes, put, range } from './rpc.ts';
+import { txn } from './txn-ops.ts';
 
 /** Requests that are answered differently. */
 interface Exception {

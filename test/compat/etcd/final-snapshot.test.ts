@@ -1,16 +1,16 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { SourcePosition } from '../../../src/backends/source.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { predecessorKey } from '../../../src/lib/store-history.js';
-import { run } from '../../support/child.js';
-import { Daemon, runConfetctl, scratch } from '../../support/daemon.js';
-import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
-import { STORE_FROZEN } from '../../support/messages.js';
-import { newestEtcd, peer } from '../../support/peers.js';
-import { Recorder } from '../../unit/backends/recorder.js';
-import { etcdV3Source } from '../backends/relayed-source.js';
+import type { SourcePosition } from '../../../src/backends/source.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { predecessorKey } from '../../../src/lib/store-history.ts';
+import { run } from '../../support/child.ts';
+import { Daemon, runConfetctl, scratch } from '../../support/daemon.ts';
+import { type RealEtcd, startEtcdProgram } from '../../support/etcd.ts';
+import { STORE_FROZEN } from '../../support/messages.ts';
+import { newestEtcd, peer } from '../../support/peers.ts';
+import { Recorder } from '../../unit/backends/recorder.ts';
+import { etcdV3Source } from '../backends/relayed-source.ts';
 
 const VERSIONS = [
   { name: '3.6', program: peer('etcd'), tool: peer('etcdutl') },

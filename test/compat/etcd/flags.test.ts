@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { ETCD_IGNORED_REASONS } from '../../../src/config/etcd-ignored-flags.js';
-import { DAEMON_FLAGS } from '../../../src/config/flags.js';
-import { parseFlagValue } from '../../../src/lib/flags/parse.js';
-import type { FlagSet, FlagSpec } from '../../../src/lib/flags/spec.js';
-import { run } from '../../support/child.js';
-import { peer } from '../../support/peers.js';
+import { ETCD_IGNORED_REASONS } from '../../../src/config/etcd-ignored-flags.ts';
+import { DAEMON_FLAGS } from '../../../src/config/flags.ts';
+import { parseFlagValue } from '../../../src/lib/flags/parse.ts';
+import type { FlagSet, FlagSpec } from '../../../src/lib/flags/spec.ts';
+import { run } from '../../support/child.ts';
+import { peer } from '../../support/peers.ts';
 
 /**
  * Flags whose default differs from etcd's. docs/reference/compatibility/etcd.md lists those that change a member's behaviour; the

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
-import { type Server, startServer } from './servers.js';
+import { type Server, startServer } from './servers.ts';
 
 /** One step of `etcd-gateway.jsonl`: a request to etcd 3.4.23 and its response. */
 interface Step {

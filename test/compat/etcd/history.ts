@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { Permission_Type } from '../../../src/proto/generated/etcd_auth.js';
-import type { Event } from '../../../src/proto/generated/etcd_kv.js';
+import { Permission_Type } from '../../../src/proto/generated/etcd_auth.ts';
+import type { Event } from '../../../src/proto/generated/etcd_kv.ts';
 import {
   AuthService,
   AuthUserAddRequest,
@@ -9,12 +9,12 @@ import {
   MaintenanceService,
   type WatchCreateRequest,
   type WatchResponse,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { eventually } from '../../support/daemon.js';
-import { lastChanges } from './exceptions.js';
-import { type Revisions, ROLES, type Step, USER } from './request-generator.js';
-import { bytes, type Outcome, Rpc, type WatchStream } from './rpc.js';
-import type { Kind, Server } from './servers.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { eventually } from '../../support/daemon.ts';
+import { lastChanges } from './exceptions.ts';
+import { type Revisions, ROLES, type Step, USER } from './request-generator.ts';
+import { bytes, type Outcome, Rpc, type WatchStream } from './rpc.ts';
+import type { Kind, Server } from './servers.ts';
 
 const ALL_KEYS = { key: bytes('\0'), rangeEnd: bytes('\0') };
 

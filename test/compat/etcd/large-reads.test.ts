@@ -9,14 +9,14 @@ import {
   WatchRequest,
   WatchResponse,
   WatchService,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { framed, MESSAGE_PREFIX_BYTES, MessageReader } from '../../../src/proto/grpc-framing.js';
-import { MAX_UNSENT_BYTES } from '../../../src/server/http2/backlog.js';
-import { Child } from '../../support/child.js';
-import { claimPort, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { bytes, put, range } from './rpc.js';
-import { KINDS, type Kind } from './servers.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { framed, MESSAGE_PREFIX_BYTES, MessageReader } from '../../../src/proto/grpc-framing.ts';
+import { MAX_UNSENT_BYTES } from '../../../src/server/http2/backlog.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, eventually, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { bytes, put, range } from './rpc.ts';
+import { KINDS, type Kind } from './servers.ts';
 
 const KEYS = 100;
 const VALUE = 'v'.repeat(50_000);

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Child, run } from '../../support/child.js';
-import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
-import { EXPOSED_PORT } from '../../support/messages.js';
-import { peer, peers } from '../../support/peers.js';
-import { KINDS, type Kind, output, spawnEtcdctl } from './servers.js';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { EXPOSED_PORT } from '../../support/messages.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { KINDS, type Kind, output, spawnEtcdctl } from './servers.ts';
 
 const CURL = ['-qskN', '--noproxy', '*'];
 

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { eventually, runConfetctl, runConfetd, scratch } from '../../support/daemon.js';
-import { MEMBER_REMOVED } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { KINDS } from './servers.js';
+import { Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { eventually, runConfetctl, runConfetd, scratch } from '../../support/daemon.ts';
+import { MEMBER_REMOVED } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { KINDS } from './servers.ts';
 
 /** The tests build on each other: the cluster has three members, and a fourth is added and removed. */
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { KVService, PutRequest, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { Child } from '../../support/child.js';
-import { Cluster } from '../../support/cluster.js';
-import type { ClusterKind, ClusterMember } from '../../support/cluster-member.js';
-import { eventually } from '../../support/daemon.js';
-import { type Metrics, type Sample, samplesOf, scrape, total } from '../../support/metrics.js';
-import { peer } from '../../support/peers.js';
+import { KVService, PutRequest, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Child } from '../../support/child.ts';
+import { Cluster } from '../../support/cluster.ts';
+import type { ClusterKind, ClusterMember } from '../../support/cluster-member.ts';
+import { eventually } from '../../support/daemon.ts';
+import { type Metrics, type Sample, samplesOf, scrape, total } from '../../support/metrics.ts';
+import { peer } from '../../support/peers.ts';
 
 /** The series that Grafana's dashboard 3070 and the dashboards and alerts in etcd's repository query. */
 const QUERIED: readonly (readonly [name: string, labels?: Readonly<Record<string, RegExp>>])[] = [

@@ -1,6 +1,6 @@
 import { Client, credentials, Metadata, type MethodDefinition, type ServiceError } from '@grpc/grpc-js';
-import * as rpc from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put, range } from './rpc.js';
+import * as rpc from '../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put, range } from './rpc.ts';
 
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } = rpc;
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { CALLERS, callAll, connect, prepare } from './permission-calls.js';
-import { KINDS, startServer } from './servers.js';
+import { CALLERS, callAll, connect, prepare } from './permission-calls.ts';
+import { KINDS, startServer } from './servers.ts';
 
 /** The response of etcd 3.6.17 for each call and caller. `TEST_RECORD=1 TEST_NIGHTLY=1` records it again. */
 const FIXTURE = new URL('../../support/fixtures/permissions.json', import.meta.url);

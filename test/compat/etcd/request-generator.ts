@@ -18,9 +18,9 @@ import {
   type TxnRequest,
   type WatchCancelRequest,
   WatchCreateRequest,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import { bytes } from './rpc.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import { bytes } from './rpc.ts';
 
 /** One request of a random history; both servers get the same. Without authentication, all callers are the same. */
 export type Step = Call & { readonly caller: 'root' | 'user' };

@@ -21,7 +21,7 @@ import {
   type WatchRequest,
   type WatchResponse,
   WatchService,
-} from '../../../src/proto/generated/etcd_rpc.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
 
 /** The response to a request, or its gRPC error status. Comparable with toEqual. */
 export type Outcome<R> = { readonly response: R } | { readonly code: number; readonly details: string };

@@ -5,9 +5,9 @@ import {
   AuthRoleGrantPermissionRequest,
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes, Rpc } from './rpc.js';
-import { etcdctl, KINDS, startServer } from './servers.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, Rpc } from './rpc.ts';
+import { etcdctl, KINDS, startServer } from './servers.ts';
 
 const OK = 'ok';
 const NO_USER = '9 etcdserver: user name not found';

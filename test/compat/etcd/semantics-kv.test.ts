@@ -1,9 +1,9 @@
 import { Metadata } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ClusterService, KVService, type TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put, Rpc, range } from './rpc.js';
-import { KINDS, type Server, startServer } from './servers.js';
-import { compareBytes, delOp, putOp, rangeOp, txn } from './txn-ops.js';
+import { ClusterService, KVService, type TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put, Rpc, range } from './rpc.ts';
+import { KINDS, type Server, startServer } from './servers.ts';
+import { compareBytes, delOp, putOp, rangeOp, txn } from './txn-ops.ts';
 
 const FROM_KEY = { rangeEnd: bytes('\0') };
 

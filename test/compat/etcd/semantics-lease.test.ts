@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { LeaseService } from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes, Rpc } from './rpc.js';
-import { KINDS, type Server, startServer } from './servers.js';
+import { LeaseService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, Rpc } from './rpc.ts';
+import { KINDS, type Server, startServer } from './servers.ts';
 
 /** Lease semantics that clients depend on. Each test also passes against a real etcd. */
 describe.each(KINDS)('leases on %s', (kind) => {

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { samplesOf, scrape, total } from '../../support/metrics.js';
-import { bytes, Rpc } from './rpc.js';
-import { KINDS, MEMBER_ID, type Server, startServer } from './servers.js';
-import { delOp, putOp, rangeOp, txnOp } from './txn-ops.js';
+import { eventually } from '../../support/daemon.ts';
+import { samplesOf, scrape, total } from '../../support/metrics.ts';
+import { bytes, Rpc } from './rpc.ts';
+import { KINDS, MEMBER_ID, type Server, startServer } from './servers.ts';
+import { delOp, putOp, rangeOp, txnOp } from './txn-ops.ts';
 
 const ID = MEMBER_ID.toString(16);
 

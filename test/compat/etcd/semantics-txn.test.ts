@@ -6,10 +6,10 @@ import {
   Compare_CompareTarget as Of,
   type RequestOp,
   type TxnRequest,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put, Rpc, range } from './rpc.js';
-import { KINDS, type Server, startServer } from './servers.js';
-import { delOp, putOp, rangeOp, txn, txnOp } from './txn-ops.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put, Rpc, range } from './rpc.ts';
+import { KINDS, type Server, startServer } from './servers.ts';
+import { delOp, putOp, rangeOp, txn, txnOp } from './txn-ops.ts';
 
 const EMPTY = bytes('');
 const DUPLICATE = '3 etcdserver: duplicate key given in txn request';

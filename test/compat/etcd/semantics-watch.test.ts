@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startEtcd } from '../../support/etcd.js';
-import { postForChunks } from '../../support/http-chunks.js';
-import { bytes, Rpc } from './rpc.js';
-import { KINDS, startServer } from './servers.js';
-import { compareBytes, putOp } from './txn-ops.js';
+import { startEtcd } from '../../support/etcd.ts';
+import { postForChunks } from '../../support/http-chunks.ts';
+import { bytes, Rpc } from './rpc.ts';
+import { KINDS, startServer } from './servers.ts';
+import { compareBytes, putOp } from './txn-ops.ts';
 
 const EMPTY = bytes('');
 const FREQUENT_PROGRESS = '--watch-progress-notify-interval=100ms';

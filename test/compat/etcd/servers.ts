@@ -1,8 +1,8 @@
-import { Child, type ChildOptions, type Result, run } from '../../support/child.js';
-import { Daemon } from '../../support/daemon.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { peer } from '../../support/peers.js';
+import { Child, type ChildOptions, type Result, run } from '../../support/child.ts';
+import { Daemon } from '../../support/daemon.ts';
+import { type RealEtcd, startEtcd } from '../../support/etcd.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { peer } from '../../support/peers.ts';
 
 /** The implementation under test. A test that a real etcd fails is not a valid compatibility test. */
 export type Kind = 'etcd' | 'confetd';

@@ -1,12 +1,12 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Child, type Result, run } from '../../support/child.js';
-import { Daemon, eventually, runConfetctl, scratch } from '../../support/daemon.js';
-import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
-import { etcdVersion, newestEtcd, type PeerName, peer, peers } from '../../support/peers.js';
-import { Rpc } from './rpc.js';
-import { delOp, putOp } from './txn-ops.js';
+import { Child, type Result, run } from '../../support/child.ts';
+import { Daemon, eventually, runConfetctl, scratch } from '../../support/daemon.ts';
+import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.ts';
+import { etcdVersion, newestEtcd, type PeerName, peer, peers } from '../../support/peers.ts';
+import { Rpc } from './rpc.ts';
+import { delOp, putOp } from './txn-ops.ts';
 
 const etcdctl = (...args: readonly string[]): Promise<Result> =>
   run(peer('etcdctl') as string, args, { env: { ETCDCTL_API: '3' } });

@@ -1,5 +1,5 @@
-import type { RequestOp, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put, range } from './rpc.js';
+import type { RequestOp, TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put, range } from './rpc.ts';
 
 /** Builds a transaction whose omitted lists are empty. */
 export function txn(request: Partial<TxnRequest>): TxnRequest {

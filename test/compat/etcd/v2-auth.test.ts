@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runConfetctl } from '../../support/daemon.js';
-import { type Server, startServer } from './servers.js';
+import { runConfetctl } from '../../support/daemon.ts';
+import { type Server, startServer } from './servers.ts';
 
 const ROOT = 'root:r';
 const WEB = 'web:w';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { CompactionRequest, KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { Rpc } from './rpc.js';
-import { type Server, startServer } from './servers.js';
-import { type Group, readRecording, replay } from './v2-recording.js';
+import { CompactionRequest, KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Rpc } from './rpc.ts';
+import { type Server, startServer } from './servers.ts';
+import { type Group, readRecording, replay } from './v2-recording.ts';
 
 let server: Server & { stop(): Promise<void> };
 beforeAll(async () => {

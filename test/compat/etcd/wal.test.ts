@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../../src/lib/fs/disk.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { Wal } from '../../../src/store/wal/wal.js';
-import { startEtcd } from '../../support/etcd.js';
-import { peer, peers } from '../../support/peers.js';
+import { NodeDisk } from '../../../src/lib/fs/disk.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { Wal } from '../../../src/store/wal/wal.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { peer, peers } from '../../support/peers.ts';
 
 describe.skipIf(!peers('etcd', 'etcdctl'))('the WAL format', () => {
   const etcdctl = (endpoint: string, ...args: string[]) =>

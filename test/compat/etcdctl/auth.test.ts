@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { Daemon, eventually, scratch } from '../../support/daemon.js';
-import { etcdctlWithApi2, peer } from '../../support/peers.js';
+import { run } from '../../support/child.ts';
+import { Daemon, eventually, scratch } from '../../support/daemon.ts';
+import { etcdctlWithApi2, peer } from '../../support/peers.ts';
 
 const ROLE =
   'Role r\nKV Read:\n\t[bar, bas) (prefix bar)\n\tfoo\n\t[z, <open ended>\nKV Write:\n\t[a, c)\n\tfoo\n';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { maskDurations } from '../../support/durations.js';
-import { etcdVersion, peer } from '../../support/peers.js';
-import { CLUSTER_ID, etcdctl, KINDS, MEMBER_ID, output, type Server, startServer } from '../etcd/servers.js';
+import { maskDurations } from '../../support/durations.ts';
+import { etcdVersion, peer } from '../../support/peers.ts';
+import { CLUSTER_ID, etcdctl, KINDS, MEMBER_ID, output, type Server, startServer } from '../etcd/servers.ts';
 
 const MEMBER = '8e9e05c52164694d';
 

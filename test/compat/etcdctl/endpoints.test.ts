@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { Daemon } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { etcdctlWithApi2, peer } from '../../support/peers.js';
-import { etcdctl, KINDS, output, type Server, spawnEtcdctl } from '../etcd/servers.js';
+import { run } from '../../support/child.ts';
+import { Daemon } from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { etcdctlWithApi2, peer } from '../../support/peers.ts';
+import { etcdctl, KINDS, output, type Server, spawnEtcdctl } from '../etcd/servers.ts';
 
 /** Starts a server that advertises the URL it listens on, which `--cluster` needs. */
 async function start(kind: Server['kind']): Promise<Server & { stop(): Promise<void> }> {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { peer } from '../../support/peers.js';
-import { CLUSTER_ID, etcdctl, KINDS, MEMBER_ID, output, type Server, startServer } from '../etcd/servers.js';
+import { peer } from '../../support/peers.ts';
+import { CLUSTER_ID, etcdctl, KINDS, MEMBER_ID, output, type Server, startServer } from '../etcd/servers.ts';
 
 const IDS = `"cluster_id":${CLUSTER_ID},"member_id":${MEMBER_ID}`;
 

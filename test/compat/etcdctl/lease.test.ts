@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { LockService } from '../../../src/proto/generated/etcd_lock.js';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { bytes, Rpc } from '../etcd/rpc.js';
-import { etcdctl, KINDS, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.js';
+import { LockService } from '../../../src/proto/generated/etcd_lock.ts';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { bytes, Rpc } from '../etcd/rpc.ts';
+import { etcdctl, KINDS, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.ts';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   'etcdctl on %s: leases, locks, elections',

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { etcdctl, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.js';
+import { RangeResponse } from '../../../src/proto/generated/etcd_rpc.ts';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { etcdctl, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.ts';
 
 describe.skipIf(peer('etcdctl') === undefined)(
   'commands that only stock etcdctl has',

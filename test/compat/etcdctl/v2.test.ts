@@ -1,11 +1,11 @@
 import { readFileSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { etcdctlWithApi2 } from '../../support/peers.js';
-import { CONFETCTL, fileOf } from '../../support/programs.js';
+import { Child } from '../../support/child.ts';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { etcdctlWithApi2 } from '../../support/peers.ts';
+import { CONFETCTL, fileOf } from '../../support/programs.ts';
 
 interface CommandResult {
   readonly out: string;

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { peer } from '../../support/peers.js';
-import { KINDS, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.js';
+import { peer } from '../../support/peers.ts';
+import { KINDS, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.ts';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch', (kind) => {
   let server: Server & { stop(): Promise<void> };

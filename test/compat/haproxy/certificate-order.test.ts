@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseVersion } from '../../../src/services/drivers/haproxy/configuration/version.js';
-import { issue } from '../../support/certificates.js';
-import { claimPort } from '../../support/daemon.js';
-import { Instance } from './instance.js';
-import { haproxyPrograms } from './programs.js';
+import { parseVersion } from '../../../src/services/drivers/haproxy/configuration/version.ts';
+import { issue } from '../../support/certificates.ts';
+import { claimPort } from '../../support/daemon.ts';
+import { Instance } from './instance.ts';
+import { haproxyPrograms } from './programs.ts';
 
 async function pem(name: string): Promise<string> {
   const { crt, key } = await issue(name, { hosts: ['shop.test'] });

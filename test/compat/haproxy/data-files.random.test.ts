@@ -10,15 +10,15 @@ import {
   type DetailedPeerCertificate,
 } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../src/lib/net/x509.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { WAIT_MS } from '../../support/child.js';
-import { scratch } from '../../support/daemon.js';
-import { KEY_MISMATCH, UPDATE_FAILED } from '../../support/messages.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { compareWithReload } from './differential.js';
-import { type Files, Instance } from './instance.js';
-import { haproxyPrograms } from './programs.js';
+import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../src/lib/net/x509.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { WAIT_MS } from '../../support/child.ts';
+import { scratch } from '../../support/daemon.ts';
+import { KEY_MISMATCH, UPDATE_FAILED } from '../../support/messages.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { compareWithReload } from './differential.ts';
+import { type Files, Instance } from './instance.ts';
+import { haproxyPrograms } from './programs.ts';
 
 const ROUNDS = NIGHTLY ? 5 : 1;
 /** Only a bound for a hang. */

@@ -10,9 +10,9 @@
  * - A new server without a check may serve requests that were already queued (queues.test.ts).
  */
 import { expect } from 'vitest';
-import type { ServiceResult } from '../../../src/services/types.js';
-import { type Files, Instance } from './instance.js';
-import type { Program } from './programs.js';
+import type { ServiceResult } from '../../../src/services/types.ts';
+import { type Files, Instance } from './instance.ts';
+import type { Program } from './programs.ts';
 
 export interface Scenario {
   /** The files to start with, followed by those after each change. */

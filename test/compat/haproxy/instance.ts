@@ -1,16 +1,16 @@
 import { rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { processList } from '../../../src/services/drivers/haproxy/runtime/command-socket.js';
-import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
-import type { Preparation, Service } from '../../../src/services/service.js';
-import { createServices } from '../../../src/services/services.js';
-import type { FileChange, ServiceResult, ServiceSpec } from '../../../src/services/types.js';
-import { activate, type TestChange } from '../../support/activate.js';
-import { Child, WAIT_MS } from '../../support/child.js';
-import { eventually, scratch, writeFiles } from '../../support/daemon.js';
-import type { Program } from './programs.js';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { processList } from '../../../src/services/drivers/haproxy/runtime/command-socket.ts';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.ts';
+import type { Preparation, Service } from '../../../src/services/service.ts';
+import { createServices } from '../../../src/services/services.ts';
+import type { FileChange, ServiceResult, ServiceSpec } from '../../../src/services/types.ts';
+import { activate, type TestChange } from '../../support/activate.ts';
+import { Child, WAIT_MS } from '../../support/child.ts';
+import { eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import type { Program } from './programs.ts';
 
 /**
  * Texts by their paths, which are relative to HAProxy's working directory. The main file is `haproxy.cfg`. HAProxy also

@@ -1,13 +1,13 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { findListeners } from '../../../src/services/drivers/haproxy/configuration/listeners.js';
-import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { claimPort } from '../../support/daemon.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { source } from '../../unit/services/drivers/haproxy/sources.js';
-import { Instance } from './instance.js';
-import { haproxyPrograms } from './programs.js';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { findListeners } from '../../../src/services/drivers/haproxy/configuration/listeners.ts';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { claimPort } from '../../support/daemon.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { source } from '../../unit/services/drivers/haproxy/sources.ts';
+import { Instance } from './instance.ts';
+import { haproxyPrograms } from './programs.ts';
 
 const { sockets } = linuxOs(new NodeClock());
 const SECTIONS = 12;

@@ -1,6 +1,6 @@
-import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { peer } from '../../support/peers.js';
+import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { peer } from '../../support/peers.ts';
 
 export interface Program {
   readonly path: string;

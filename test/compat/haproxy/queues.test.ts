@@ -1,11 +1,11 @@
 // The differential test with requests that wait for servers with `maxconn`. None of them may fail.
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { compareWithReload, type Method } from './differential.js';
-import { Instance } from './instance.js';
-import { haproxyPrograms } from './programs.js';
-import { configuration, queued, request, serverScenario } from './server-scenario.js';
-import { type Answer, Upstreams } from './upstreams.js';
+import { eventually } from '../../support/daemon.ts';
+import { compareWithReload, type Method } from './differential.ts';
+import { Instance } from './instance.ts';
+import { haproxyPrograms } from './programs.ts';
+import { configuration, queued, request, serverScenario } from './server-scenario.ts';
+import { type Answer, Upstreams } from './upstreams.ts';
 
 const HEAD = 'balance roundrobin\ntimeout queue 15s\ndefault-server maxconn 1\n';
 const [A, B, C] = ['server a @0', 'server b @1', 'server c @2'];

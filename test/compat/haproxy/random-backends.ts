@@ -1,4 +1,4 @@
-import type { Prng } from '../../../src/store/raft/prng.js';
+import type { Prng } from '../../../src/store/raft/prng.ts';
 
 interface Server {
   readonly name: string;

@@ -1,9 +1,9 @@
 import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { claimPort, eventually } from '../../support/daemon.js';
-import { Instance, type Setup } from './instance.js';
-import { haproxyPrograms, type Program } from './programs.js';
-import { SLOW_LOADING } from './slow-loading.js';
+import { claimPort, eventually } from '../../support/daemon.ts';
+import { Instance, type Setup } from './instance.ts';
+import { haproxyPrograms, type Program } from './programs.ts';
+import { SLOW_LOADING } from './slow-loading.ts';
 
 /** Passes `haproxy -c`. */
 const UNBINDABLE = 'bind "/missing/$SECRET.sock"';

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import type { Scenario } from './differential.js';
-import type { Files, Instance } from './instance.js';
-import type { Answer, Upstreams } from './upstreams.js';
+import { eventually } from '../../support/daemon.ts';
+import type { Scenario } from './differential.ts';
+import type { Files, Instance } from './instance.ts';
+import type { Answer, Upstreams } from './upstreams.ts';
 
 type Row = Readonly<Record<string, string>>;
 

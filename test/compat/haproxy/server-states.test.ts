@@ -1,11 +1,11 @@
 // The differential test with servers whose state depends on more than their lines: on checks, time or open connections.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { compareWithReload } from './differential.js';
-import type { Files, Instance } from './instance.js';
-import { haproxyPrograms } from './programs.js';
-import { configuration, request, stats } from './server-scenario.js';
-import { Upstreams } from './upstreams.js';
+import { eventually } from '../../support/daemon.ts';
+import { compareWithReload } from './differential.ts';
+import type { Files, Instance } from './instance.ts';
+import { haproxyPrograms } from './programs.ts';
+import { configuration, request, stats } from './server-scenario.ts';
+import { Upstreams } from './upstreams.ts';
 
 const [A, B] = ['server a @0', 'server b @1'];
 const CLOSES = 'default-server check on-marked-down shutdown-sessions';

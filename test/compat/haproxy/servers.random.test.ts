@@ -2,18 +2,18 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import {
   allowlistOf,
   SERVER_KEYWORDS,
-} from '../../../src/services/drivers/haproxy/configuration/allowlist.js';
-import { parseVersion } from '../../../src/services/drivers/haproxy/configuration/version.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { run } from '../../support/child.js';
-import { eventually } from '../../support/daemon.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { compareWithReload, type Method } from './differential.js';
-import { Instance } from './instance.js';
-import { haproxyPrograms } from './programs.js';
-import { randomBackends } from './random-backends.js';
-import { configuration, queued, request, serverScenario } from './server-scenario.js';
-import { Upstreams } from './upstreams.js';
+} from '../../../src/services/drivers/haproxy/configuration/allowlist.ts';
+import { parseVersion } from '../../../src/services/drivers/haproxy/configuration/version.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { run } from '../../support/child.ts';
+import { eventually } from '../../support/daemon.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { compareWithReload, type Method } from './differential.ts';
+import { Instance } from './instance.ts';
+import { haproxyPrograms } from './programs.ts';
+import { randomBackends } from './random-backends.ts';
+import { configuration, queued, request, serverScenario } from './server-scenario.ts';
+import { Upstreams } from './upstreams.ts';
 
 const BACKENDS = Number(process.env.TEST_BACKENDS ?? (NIGHTLY ? 150 : 6));
 const CHANGES_PER_BACKEND = 8;

@@ -4,13 +4,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Load } from '../../e2e/services/load.js';
-import { Child, run } from '../../support/child.js';
-import { claimPort, eventually, runConfetd, scratch } from '../../support/daemon.js';
-import { SERVICE_RELOAD_FAILED } from '../../support/messages.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { haproxyPrograms } from './programs.js';
-import { SLOW_LOADING } from './slow-loading.js';
+import { Load } from '../../e2e/services/load.ts';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, eventually, runConfetd, scratch } from '../../support/daemon.ts';
+import { SERVICE_RELOAD_FAILED } from '../../support/messages.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
+import { haproxyPrograms } from './programs.ts';
+import { SLOW_LOADING } from './slow-loading.ts';
 
 describe.each(await haproxyPrograms())('`confetd init haproxy` with HAProxy $version', (program) => {
   test('adds a server and rolls back a rejected change, and no request fails', async () => {

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { askHaproxy } from '../../support/ask-haproxy.js';
-import { Instance, type Setup } from './instance.js';
-import { haproxyPrograms } from './programs.js';
+import { askHaproxy } from '../../support/ask-haproxy.ts';
+import { Instance, type Setup } from './instance.ts';
+import { haproxyPrograms } from './programs.ts';
 
 const files = (servers: string, scope = 'global') => ({
   'haproxy.cfg': `global

@@ -5,11 +5,11 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { linuxProcesses } from '../../../src/services/os/linux/processes.js';
-import { HAPROXY, resourceFiles } from '../../e2e/services/proxies.js';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { haproxyPrograms } from './programs.js';
+import { linuxProcesses } from '../../../src/services/os/linux/processes.ts';
+import { HAPROXY, resourceFiles } from '../../e2e/services/proxies.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { haproxyPrograms } from './programs.ts';
 
 const MODES = {
   'a master socket': ['-W', '-S', 'master.sock'],

@@ -4,7 +4,7 @@ import * as http2 from 'node:http2';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { issueKeyPair } from '../../e2e/services/tls.js';
+import { issueKeyPair } from '../../e2e/services/tls.ts';
 
 /** What an upstream has seen of a request. */
 export interface Answer {

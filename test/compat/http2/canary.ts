@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { frame, WINDOW_UPDATE } from '../../unit/server/http2-wire.js';
-import { Connection } from './connection.js';
-import { request } from './request.js';
+import { frame, WINDOW_UPDATE } from '../../unit/server/http2-wire.ts';
+import { Connection } from './connection.ts';
+import { request } from './request.ts';
 
 /** A well-behaved client, which must get correct responses whatever other clients do on their connections. */
 export class Canary {

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startEtcd } from '../../support/etcd.js';
-import { Harness } from '../../unit/server/harness.js';
-import { frame, WINDOW_UPDATE } from '../../unit/server/http2-wire.js';
-import type { Kind } from '../etcd/servers.js';
-import { Canary } from './canary.js';
-import { Connection } from './connection.js';
-import { request } from './request.js';
+import { startEtcd } from '../../support/etcd.ts';
+import { Harness } from '../../unit/server/harness.ts';
+import { frame, WINDOW_UPDATE } from '../../unit/server/http2-wire.ts';
+import type { Kind } from '../etcd/servers.ts';
+import { Canary } from './canary.ts';
+import { Connection } from './connection.ts';
+import { request } from './request.ts';
 
 type Setting = readonly [name: number, value: number];
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { KVService, PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { Harness } from '../../unit/server/harness.js';
+import { KVService, PutRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Harness } from '../../unit/server/harness.ts';
 import {
   ACK,
   DATA,
@@ -13,9 +13,9 @@ import {
   SETTINGS,
   settings,
   WINDOW_UPDATE,
-} from '../../unit/server/http2-wire.js';
-import { Connection, ENABLE_PUSH, END_STREAM, INITIAL_WINDOW_SIZE, MAX_FRAME_SIZE } from './connection.js';
-import { headers, RANGE, request } from './request.js';
+} from '../../unit/server/http2-wire.ts';
+import { Connection, ENABLE_PUSH, END_STREAM, INITIAL_WINDOW_SIZE, MAX_FRAME_SIZE } from './connection.ts';
+import { headers, RANGE, request } from './request.ts';
 
 const VALUE_BYTES = 100_000;
 const DEFAULT_WINDOW = 65_535;

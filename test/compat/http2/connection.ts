@@ -14,8 +14,8 @@ import {
   RST_STREAM,
   SETTINGS,
   settings,
-} from '../../unit/server/http2-wire.js';
-import { HeaderDecoder } from './header-decoder.js';
+} from '../../unit/server/http2-wire.ts';
+import { HeaderDecoder } from './header-decoder.ts';
 
 export const END_STREAM = 1;
 export const END_HEADERS = 4;

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { WatchRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { Harness } from '../../unit/server/harness.js';
+import { WatchRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { Harness } from '../../unit/server/harness.ts';
 import {
   CONTINUATION,
   DATA,
@@ -13,11 +13,11 @@ import {
   RST_STREAM,
   settings,
   WINDOW_UPDATE,
-} from '../../unit/server/http2-wire.js';
-import { Canary } from './canary.js';
-import { Connection, END_HEADERS, END_STREAM, INITIAL_WINDOW_SIZE } from './connection.js';
-import { usedBytes } from './memory.js';
-import { block, fields, headers, message, RANGE, request } from './request.js';
+} from '../../unit/server/http2-wire.ts';
+import { Canary } from './canary.ts';
+import { Connection, END_HEADERS, END_STREAM, INITIAL_WINDOW_SIZE } from './connection.ts';
+import { usedBytes } from './memory.ts';
+import { block, fields, headers, message, RANGE, request } from './request.ts';
 
 const MiB = 2 ** 20;
 const FLOOD_BYTES = (NIGHTLY ? 20 : 4) * MiB;

@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { Harness } from '../../unit/server/harness.js';
-import { Canary } from './canary.js';
-import { Connection } from './connection.js';
-import { usedBytes } from './memory.js';
-import { fields, message, request } from './request.js';
-import { SessionGenerator } from './session-generator.js';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { PutRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { Harness } from '../../unit/server/harness.ts';
+import { Canary } from './canary.ts';
+import { Connection } from './connection.ts';
+import { usedBytes } from './memory.ts';
+import { fields, message, request } from './request.ts';
+import { SessionGenerator } from './session-generator.ts';
 
 /** A session has 24 frames on average, so the nightly run sends more than two million. */
 const SESSIONS = NIGHTLY ? 90_000 : 300;

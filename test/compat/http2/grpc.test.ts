@@ -1,13 +1,13 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { KVService, PutRequest, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { Harness } from '../../unit/server/harness.js';
-import { DATA, frame, RST_STREAM } from '../../unit/server/http2-wire.js';
-import { KINDS } from '../etcd/servers.js';
-import { type ConformanceCase, describeCases, OK } from './conformance.js';
-import { Connection, END_HEADERS, END_STREAM } from './connection.js';
-import { fields, headers, message, RANGE, RANGE_K, request } from './request.js';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { KVService, PutRequest, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Harness } from '../../unit/server/harness.ts';
+import { DATA, frame, RST_STREAM } from '../../unit/server/http2-wire.ts';
+import { KINDS } from '../etcd/servers.ts';
+import { type ConformanceCase, describeCases, OK } from './conformance.ts';
+import { Connection, END_HEADERS, END_STREAM } from './connection.ts';
+import { fields, headers, message, RANGE, RANGE_K, request } from './request.ts';
 
 const RANGE_OF_K = RANGE_K.subarray(5);
 const WATCH = fields({ ':path': '/etcdserverpb.Watch/Watch' });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import http2, { type IncomingHttpHeaders } from 'node:http2';
 import { Duplex } from 'node:stream';
-import { ACK, frame, HEADERS, settings } from '../../unit/server/http2-wire.js';
+import { ACK, frame, HEADERS, settings } from '../../unit/server/http2-wire.ts';
 
 const END_STREAM = 1;
 const END_HEADERS = 4;

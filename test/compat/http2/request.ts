@@ -1,5 +1,5 @@
-import { DATA, frame, HEADERS } from '../../unit/server/http2-wire.js';
-import { END_HEADERS, END_STREAM } from './connection.js';
+import { DATA, frame, HEADERS } from '../../unit/server/http2-wire.ts';
+import { END_HEADERS, END_STREAM } from './connection.ts';
 
 export type Field = readonly [name: string, value: string];
 

@@ -1,4 +1,4 @@
-import { Prng } from '../../../src/store/raft/prng.js';
+import { Prng } from '../../../src/store/raft/prng.ts';
 import {
   ACK,
   CONTINUATION,
@@ -12,9 +12,9 @@ import {
   RST_STREAM,
   settings,
   WINDOW_UPDATE,
-} from '../../unit/server/http2-wire.js';
-import { END_HEADERS, END_STREAM, INITIAL_WINDOW_SIZE, PADDED } from './connection.js';
-import { block, fields, integer, message, RANGE_K } from './request.js';
+} from '../../unit/server/http2-wire.ts';
+import { END_HEADERS, END_STREAM, INITIAL_WINDOW_SIZE, PADDED } from './connection.ts';
+import { block, fields, integer, message, RANGE_K } from './request.ts';
 
 const PATHS = [
   'KV/Range',

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { DEFAULT_HTTP2_LIMITS } from '../../../src/server/http2/limits.js';
-import { Harness } from '../../unit/server/harness.js';
-import { frame, GOAWAY, PING, RST_STREAM, SETTINGS, settings } from '../../unit/server/http2-wire.js';
-import { Canary } from './canary.js';
-import { Connection, INITIAL_WINDOW_SIZE } from './connection.js';
-import { fields, headers } from './request.js';
+import { DEFAULT_HTTP2_LIMITS } from '../../../src/server/http2/limits.ts';
+import { Harness } from '../../unit/server/harness.ts';
+import { frame, GOAWAY, PING, RST_STREAM, SETTINGS, settings } from '../../unit/server/http2-wire.ts';
+import { Canary } from './canary.ts';
+import { Connection, INITIAL_WINDOW_SIZE } from './connection.ts';
+import { fields, headers } from './request.ts';
 
 /** All but one of the streams that a connection may have by default. */
 const STREAMS = DEFAULT_HTTP2_LIMITS.maxConcurrentStreams - 1;

@@ -3,14 +3,14 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { findListens, socketKey, socketsOf } from '../../../src/services/drivers/nginx/listeners.js';
-import { linuxSockets } from '../../../src/services/os/linux/sockets.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { Child } from '../../support/child.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { readNginx } from '../../support/nginx-configuration.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { peer } from '../../support/peers.js';
+import { findListens, socketKey, socketsOf } from '../../../src/services/drivers/nginx/listeners.ts';
+import { linuxSockets } from '../../../src/services/os/linux/sockets.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { readNginx } from '../../support/nginx-configuration.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { peer } from '../../support/peers.ts';
 
 const HAS_IPV6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),

@@ -1,10 +1,10 @@
 // Gives random values to a real reader through templates. Each value must arrive intact, or be refused.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Syntax } from '../../../src/lib/syntax/index.js';
-import { repeats, SEED } from '../../support/nightly.js';
-import { compile as compileGo } from '../../unit/templates/engines/gotemplate/support.js';
-import { compile as compileHandlebars, renderContext } from '../../unit/templates/support.js';
+import type { Syntax } from '../../../src/lib/syntax/index.ts';
+import { repeats, SEED } from '../../support/nightly.ts';
+import { compile as compileGo } from '../../unit/templates/engines/gotemplate/support.ts';
+import { compile as compileHandlebars, renderContext } from '../../unit/templates/support.ts';
 
 /** Returns what a program reads in each of the files. */
 export type Reader = (files: readonly string[]) => readonly unknown[] | Promise<readonly unknown[]>;

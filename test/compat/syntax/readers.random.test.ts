@@ -1,9 +1,9 @@
 // The other readers are in test/nightly/peers/syntax.
 import { spawnSync } from 'node:child_process';
 import { describe } from 'vitest';
-import { pythonWith } from '../../support/peers.js';
-import { type Reader, testReader } from './property.js';
-import { directoryOf, OUTPUT, pythonReader } from './readers.js';
+import { pythonWith } from '../../support/peers.ts';
+import { type Reader, testReader } from './property.ts';
+import { directoryOf, OUTPUT, pythonReader } from './readers.ts';
 
 const readJson: Reader = (files) =>
   files.map((file) => {

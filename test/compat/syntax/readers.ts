@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { Reader } from './property.js';
+import type { Reader } from './property.ts';
 
 export const OUTPUT = { encoding: 'utf8', maxBuffer: 2 ** 30 } as const;
 

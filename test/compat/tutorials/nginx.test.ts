@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { scratch } from '../../support/daemon.js';
-import { canEnterMachine, onNewMachine, scriptFor } from '../../support/new-machine.js';
-import { peer } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
+import { scratch } from '../../support/daemon.ts';
+import { canEnterMachine, onNewMachine, scriptFor } from '../../support/new-machine.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETD } from '../../support/programs.ts';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
 const nginx = peer('nginx');

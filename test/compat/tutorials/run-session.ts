@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { scratch } from '../../support/daemon.js';
-import { onNewMachine, scriptFor } from '../../support/new-machine.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
-import type { Command, Session } from './transcript.js';
+import { scratch } from '../../support/daemon.ts';
+import { onNewMachine, scriptFor } from '../../support/new-machine.ts';
+import { CONFETCTL, CONFETD } from '../../support/programs.ts';
+import type { Command, Session } from './transcript.ts';
 
 /** The preamble of the script that runs the commands. */
 const DRIVER = `set -m

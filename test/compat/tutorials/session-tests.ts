@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { runSession } from './run-session.js';
-import { type Command, outputPattern, parseSessions } from './transcript.js';
+import { runSession } from './run-session.ts';
+import { type Command, outputPattern, parseSessions } from './transcript.ts';
 
 export const sessions = parseSessions(readFileSync('test/compat/tutorials/README.md', 'utf8'));
 

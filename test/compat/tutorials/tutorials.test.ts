@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { canEnterMachine } from '../../support/new-machine.js';
-import { sessions, testSessions } from './session-tests.js';
+import { canEnterMachine } from '../../support/new-machine.ts';
+import { sessions, testSessions } from './session-tests.ts';
 
 test('test/compat/tutorials/README.md has all 52 items', () => {
   const numbers = sessions.flatMap(({ items }) => items.map(({ number }) => number));

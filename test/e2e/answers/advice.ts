@@ -1,8 +1,8 @@
 // Does what confetd advises, and judges whether that helps.
-import { eventually } from '../../support/daemon.js';
-import { failedIn, isAtRest, type StatusAnswer, summaryOf, type TargetStatus } from './answers.js';
-import type { Operator } from './operator.js';
-import { conditionsOf } from './truth.js';
+import { eventually } from '../../support/daemon.ts';
+import { failedIn, isAtRest, type StatusAnswer, summaryOf, type TargetStatus } from './answers.ts';
+import type { Operator } from './operator.ts';
+import { conditionsOf } from './truth.ts';
 
 /** Each round ends with an attempt by confetd, and all causes are gone, so few are needed. */
 const MAX_ROUNDS = 10;

@@ -9,13 +9,13 @@
 //
 // A seed fixes the choices, but not confetd's timers, so a failure may take a few runs to repeat.
 import { test } from 'vitest';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { peers } from '../../support/peers.js';
-import { Dice } from './dice.js';
-import { dealTroubles, runEpisode } from './episode.js';
-import { startHost } from './host.js';
-import { Operator } from './operator.js';
-import { RunRecord } from './record.js';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { peers } from '../../support/peers.ts';
+import { Dice } from './dice.ts';
+import { dealTroubles, runEpisode } from './episode.ts';
+import { startHost } from './host.ts';
+import { Operator } from './operator.ts';
+import { RunRecord } from './record.ts';
 
 const EPISODES = 9;
 const SEED_COUNT = NIGHTLY ? 30 : 3;

@@ -1,6 +1,6 @@
 // What confetctl says, read from its exit code and its JSON. The wording of messages plays no part.
-import type { Result } from '../../support/child.js';
-import type { Target } from './targets.js';
+import type { Result } from '../../support/child.ts';
+import type { Target } from './targets.ts';
 
 /** A reason or a warning. */
 export interface Problem {

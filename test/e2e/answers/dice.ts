@@ -1,4 +1,4 @@
-import { Prng } from '../../../src/store/raft/prng.js';
+import { Prng } from '../../../src/store/raft/prng.ts';
 
 /** The random choices of a seed. */
 export class Dice extends Prng {

@@ -1,9 +1,9 @@
 // An episode begins up to three troubles, makes changes, ends the troubles, and expects the host to recover.
-import { followRollbacks, recover } from './advice.js';
-import type { Dice } from './dice.js';
-import type { Operator } from './operator.js';
-import { serversIn, type Target } from './targets.js';
-import { type Repair, TROUBLES, type Trouble } from './troubles.js';
+import { followRollbacks, recover } from './advice.ts';
+import type { Dice } from './dice.ts';
+import type { Operator } from './operator.ts';
+import { serversIn, type Target } from './targets.ts';
+import { type Repair, TROUBLES, type Trouble } from './troubles.ts';
 
 const MAX_TROUBLES = 3;
 const MAX_STEPS = 3;

@@ -1,12 +1,12 @@
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { onFinished } from '../../support/cleanups.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { NGINX } from '../services/proxies.js';
-import { get, SAYS, Servers } from './http.js';
-import { readIfPresent, Service } from './services.js';
-import { createTargets, createTls, type Keys, SNIPPET, type Target, TLS_NAME } from './targets.js';
+import { onFinished } from '../../support/cleanups.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { NGINX } from '../services/proxies.ts';
+import { get, SAYS, Servers } from './http.ts';
+import { readIfPresent, Service } from './services.ts';
+import { createTargets, createTls, type Keys, SNIPPET, type Target, TLS_NAME } from './targets.ts';
 
 /** The line of nginx.conf that includes the sites. */
 export const INCLUDE_SITES = 'include sites-enabled/*;';

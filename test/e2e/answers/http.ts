@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener, request, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { connect } from 'node:tls';
-import type { Issued } from '../../support/certificates.js';
+import type { Issued } from '../../support/certificates.ts';
 
 /** The header in which each site, frontend and backend says what it is configured with. */
 export const SAYS = 'x-says';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { Result } from '../../support/child.js';
-import { eventually } from '../../support/daemon.js';
-import { exportedProblems } from '../../support/metrics.js';
+import type { Result } from '../../support/child.ts';
+import { eventually } from '../../support/daemon.ts';
+import { exportedProblems } from '../../support/metrics.ts';
 import {
   isAtRest,
   readStatus,
@@ -10,19 +10,19 @@ import {
   summaryOf,
   type TargetStatus,
   type WaitAnswer,
-} from './answers.js';
-import type { Dice } from './dice.js';
-import type { Host } from './host.js';
-import { get } from './http.js';
-import { judgeAgreement } from './judge/agreement.js';
-import { Harms } from './judge/harms.js';
-import type { Question } from './judge/question.js';
-import { judgeStatus } from './judge/status.js';
-import { judgeWait } from './judge/wait.js';
-import type { RunRecord } from './record.js';
-import type { Service } from './services.js';
-import { serversIn, type Target } from './targets.js';
-import { Evidence, isNginxValid, observe } from './truth.js';
+} from './answers.ts';
+import type { Dice } from './dice.ts';
+import type { Host } from './host.ts';
+import { get } from './http.ts';
+import { judgeAgreement } from './judge/agreement.ts';
+import { Harms } from './judge/harms.ts';
+import type { Question } from './judge/question.ts';
+import { judgeStatus } from './judge/status.ts';
+import { judgeWait } from './judge/wait.ts';
+import type { RunRecord } from './record.ts';
+import type { Service } from './services.ts';
+import { serversIn, type Target } from './targets.ts';
+import { Evidence, isNginxValid, observe } from './truth.ts';
 
 /** A bound for what hangs. */
 const WAIT_TIMEOUT = '--timeout=90s';

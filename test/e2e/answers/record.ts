@@ -1,6 +1,6 @@
-import type { Exemption } from './judge/exemptions.js';
-import { type Verdict, WRONG_ANSWERS, type WrongAnswer } from './judge/verdict.js';
-import type { Evidence } from './truth.js';
+import type { Exemption } from './judge/exemptions.ts';
+import { type Verdict, WRONG_ANSWERS, type WrongAnswer } from './judge/verdict.ts';
+import type { Evidence } from './truth.ts';
 
 /** What has happened in one seed: a trace for people to read, and the counts. */
 export class RunRecord {

@@ -1,9 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { HAPROXY, NGINX, type ProxyKind } from '../services/proxies.js';
-import { get } from './http.js';
+import { eventually } from '../../support/daemon.ts';
+import { HAPROXY, NGINX, type ProxyKind } from '../services/proxies.ts';
+import { get } from './http.ts';
 
 const PID_FILES = { nginx: 'run/nginx.pid', haproxy: 'haproxy.pid' };
 const RELOAD_SIGNALS = { nginx: 'SIGHUP', haproxy: 'SIGUSR2' };

@@ -1,10 +1,10 @@
 // What confetd manages on the host: four sites and a certificate of nginx, HAProxy's configuration with a map and a CA
 // file, and a hook. Each of these targets reads the keys below /NAME/, and shows their values to whoever asks the service.
-import { type Issued, issue } from '../../support/certificates.js';
-import { claimPort } from '../../support/daemon.js';
-import { HAPROXY } from '../services/proxies.js';
-import { get, HEALTH_PATH, SAYS, type Servers, subjectAt } from './http.js';
-import { readIfPresent, type Service } from './services.js';
+import { type Issued, issue } from '../../support/certificates.ts';
+import { claimPort } from '../../support/daemon.ts';
+import { HAPROXY } from '../services/proxies.ts';
+import { get, HEALTH_PATH, SAYS, type Servers, subjectAt } from './http.ts';
+import { readIfPresent, type Service } from './services.ts';
 
 /** A target's keys, without /NAME/. Each has `text`, which may have any value or be missing. */
 export type Keys = ReadonlyMap<string, string>;

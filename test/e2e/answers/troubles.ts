@@ -1,13 +1,13 @@
 // The ordinary things that go wrong on a host, and how an operator ends them without `retry` or `accept`.
 import { relative } from 'node:path';
 import { expect } from 'vitest';
-import { claimPort, eventually } from '../../support/daemon.js';
-import { NGINX } from '../services/proxies.js';
-import { type Host, INCLUDE_SITES } from './host.js';
-import { SAYS } from './http.js';
-import type { Operator } from './operator.js';
-import { BAD_LIMIT, HOOK_FAILS, SNIPPET, type Target } from './targets.js';
-import { conditionsOf, EDIT, FOREIGN_SITE, NEW_RESOURCE } from './truth.js';
+import { claimPort, eventually } from '../../support/daemon.ts';
+import { NGINX } from '../services/proxies.ts';
+import { type Host, INCLUDE_SITES } from './host.ts';
+import { SAYS } from './http.ts';
+import type { Operator } from './operator.ts';
+import { BAD_LIMIT, HOOK_FAILS, SNIPPET, type Target } from './targets.ts';
+import { conditionsOf, EDIT, FOREIGN_SITE, NEW_RESOURCE } from './truth.ts';
 
 /** Ends a trouble. */
 export type Repair = () => unknown;

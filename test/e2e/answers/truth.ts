@@ -1,8 +1,8 @@
 // What is really the case on the host, from requests, processes and the disk. Nothing here asks confetd.
-import { NGINX } from '../services/proxies.js';
-import { type Host, INCLUDE_SITES } from './host.js';
-import { readIfPresent } from './services.js';
-import { BAD_LIMIT, HOOK_FAILS, SNIPPET, serversIn, type Target } from './targets.js';
+import { NGINX } from '../services/proxies.ts';
+import { type Host, INCLUDE_SITES } from './host.ts';
+import { readIfPresent } from './services.ts';
+import { BAD_LIMIT, HOOK_FAILS, SNIPPET, serversIn, type Target } from './targets.ts';
 
 /** An invalid file that confetd doesn't manage. */
 export const FOREIGN_SITE = 'sites-enabled/foreign';

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { pausedBy, reasonPattern } from '../../support/reasons.js';
-import { eachStore, type Store } from '../../support/stores.js';
+import type { Child } from '../../support/child.ts';
+import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { pausedBy, reasonPattern } from '../../support/reasons.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
 
 const TIMEOUT_MS = 120_000;
 

@@ -2,9 +2,9 @@
 
 import { mkdir, readdir } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { Daemon, directoryWith, eventually, spawnConfetd } from '../../support/daemon.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { Daemon, directoryWith, eventually, spawnConfetd } from '../../support/daemon.ts';
 
 function confdir(): string {
   const dest = `${directoryWith({})}/web.conf`;

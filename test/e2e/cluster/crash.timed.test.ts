@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { CONNECTIONS_CUT } from '../../support/messages.js';
-import { expectFasterThan } from '../../support/timing.js';
-import { MemberHistory } from './member-history.js';
-import { verify } from './verify.js';
-import { Workload } from './workload.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { CONNECTIONS_CUT } from '../../support/messages.ts';
+import { expectFasterThan } from '../../support/timing.ts';
+import { MemberHistory } from './member-history.ts';
+import { verify } from './verify.ts';
+import { Workload } from './workload.ts';
 
 /** After a graceful shutdown, etcd re-raises the signal that it received. */
 const GRACEFUL_EXIT = CLUSTER_KIND === 'etcd' ? { code: null, signal: 'SIGTERM' } : { code: 0, signal: null };

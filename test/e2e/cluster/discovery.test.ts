@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
-import { etcdWithV2 } from '../../support/peers.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { etcdWithV2 } from '../../support/peers.ts';
 
 const etcd = etcdWithV2();
 

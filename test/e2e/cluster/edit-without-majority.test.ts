@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { eventually, scratch, writeFiles } from '../../support/daemon.ts';
 
 test('an edit without a majority stays until its keys change', {
   timeout: CLUSTER_TEST_TIMEOUT_MS,

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child, type Result } from '../../support/child.js';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { eventually, runConfetctl } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import { Child, type Result } from '../../support/child.ts';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { eventually, runConfetctl } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
 
 describe.skipIf(peer('etcdctl') === undefined)(
   'etcdctl works against any member of a cluster',

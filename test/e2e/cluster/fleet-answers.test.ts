@@ -1,21 +1,21 @@
 // What confetctl prints for the answers of hosts, and its exit code. The hosts are responders with fixed answers.
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { packageVersion } from '../../../src/cli/version.js';
-import { Client } from '../../../src/client/client.js';
-import { clientApi } from '../../../src/fleet/api.js';
-import { NO_DETAILS } from '../../../src/fleet/hosts/details.js';
-import type { Problem } from '../../../src/fleet/index.js';
-import { ProcessLeases } from '../../../src/fleet/leases/process-leases.js';
-import type { FleetAnswer } from '../../../src/fleet/requests/records.js';
-import { Responder } from '../../../src/fleet/requests/responder.js';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { RunningCommand } from '../../support/confetctl.js';
-import { Daemon, eventually, runConfetctl } from '../../support/daemon.js';
-import { type FakeHost, fakeKeys } from '../../support/fleet-records.js';
-import { STORE_AT_REVISION } from '../../support/messages.js';
+import { packageVersion } from '../../../src/cli/version.ts';
+import { Client } from '../../../src/client/client.ts';
+import { clientApi } from '../../../src/fleet/api.ts';
+import { NO_DETAILS } from '../../../src/fleet/hosts/details.ts';
+import type { Problem } from '../../../src/fleet/index.ts';
+import { ProcessLeases } from '../../../src/fleet/leases/process-leases.ts';
+import type { FleetAnswer } from '../../../src/fleet/requests/records.ts';
+import { Responder } from '../../../src/fleet/requests/responder.ts';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { Daemon, eventually, runConfetctl } from '../../support/daemon.ts';
+import { type FakeHost, fakeKeys } from '../../support/fleet-records.ts';
+import { STORE_AT_REVISION } from '../../support/messages.ts';
 
 type Answer = FleetAnswer<'wait'>;
 

@@ -1,11 +1,11 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { eventually, scratch, spawnConfetctl, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { NOTHING_TO_ACCEPT, UNKNOWN_TARGET } from '../../support/messages.js';
-import { checkFailed } from '../../support/reasons.js';
-import { eachStore, type Store } from '../../support/stores.js';
+import type { Child } from '../../support/child.ts';
+import { eventually, scratch, spawnConfetctl, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { NOTHING_TO_ACCEPT, UNKNOWN_TARGET } from '../../support/messages.ts';
+import { checkFailed } from '../../support/reasons.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
 
 const TEST_TIMEOUT_MS = 120_000;
 /** More sites than any list in a record has room for. */

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { checkFailed } from '../../support/reasons.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 const directories = new Map<string, string>();
 let cluster: Cluster;

@@ -2,14 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { KVService, MaintenanceService, StatusRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { put } from '../../compat/etcd/rpc.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { smallDisk } from '../../support/small-disk.js';
-import { channelTo, unary } from '../../support/unary.js';
-import { verify } from './verify.js';
-import { Workload } from './workload.js';
+import { KVService, MaintenanceService, StatusRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { smallDisk } from '../../support/small-disk.ts';
+import { channelTo, unary } from '../../support/unary.ts';
+import { verify } from './verify.ts';
+import { Workload } from './workload.ts';
 
 const disk = smallDisk(300);
 

@@ -4,12 +4,12 @@ import {
   LeaseGrantRequest,
   LeaseService,
   type RangeResponse,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { put, Rpc, range } from '../../compat/etcd/rpc.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { eventually } from '../../support/daemon.js';
-import { expectFasterThan } from '../../support/timing.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { put, Rpc, range } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { eventually } from '../../support/daemon.ts';
+import { expectFasterThan } from '../../support/timing.ts';
 
 const TTL = 2;
 

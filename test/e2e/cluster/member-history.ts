@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import * as mvcc from '../../../src/proto/generated/etcd_kv.js';
-import { bytes, Rpc, type WatchStream } from '../../compat/etcd/rpc.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import type { Value } from '../../support/linearizability/history.js';
+import * as mvcc from '../../../src/proto/generated/etcd_kv.ts';
+import { bytes, Rpc, type WatchStream } from '../../compat/etcd/rpc.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import type { Value } from '../../support/linearizability/history.ts';
 
 /** A change as reported by a watch. */
 export interface Change {

@@ -2,11 +2,11 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { eventually, scratch, spawnConfetctl, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { Backend, Balancer } from '../fleet/balancers.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { eventually, scratch, spawnConfetctl, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { Backend, Balancer } from '../fleet/balancers.ts';
 
 /** A file whose check rejects `bad`, and hangs while the file `hold` exists. */
 const gatedFiles = (directory: string) => ({

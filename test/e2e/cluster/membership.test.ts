@@ -1,14 +1,14 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { ClusterService, KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { put } from '../../compat/etcd/rpc.js';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { verify } from './verify.js';
-import { Workload } from './workload.js';
+import { ClusterService, KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { verify } from './verify.ts';
+import { Workload } from './workload.ts';
 
 describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;

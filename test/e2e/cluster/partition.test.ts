@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { put, range } from '../../compat/etcd/rpc.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { eventually } from '../../support/daemon.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { verify } from './verify.js';
-import { Workload } from './workload.js';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put, range } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { eventually } from '../../support/daemon.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { verify } from './verify.ts';
+import { Workload } from './workload.ts';
 
 describe.skipIf(process.platform !== 'linux')(
   'network partitions',

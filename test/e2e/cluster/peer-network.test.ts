@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { PeerNetwork } from '../../support/peer-network.js';
+import { PeerNetwork } from '../../support/peer-network.ts';
 
 /** This process dials as member `a`. Member `b` echoes each byte, incremented by one. */
 describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {

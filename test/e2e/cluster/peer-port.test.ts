@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import https from 'node:https';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { enumName } from '../../../src/proto/enum-name.js';
-import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
-import { MemberChange, MemberChange_Kind } from '../../../src/proto/generated/member.js';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { enumName } from '../../../src/proto/enum-name.ts';
+import { ClusterService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { MemberChange, MemberChange_Kind } from '../../../src/proto/generated/member.ts';
 import {
   HandshakeResult,
   Hello,
@@ -14,16 +14,16 @@ import {
   PeerRequest,
   PeerService,
   SnapshotChunk,
-} from '../../../src/proto/generated/peer.js';
-import { memberId } from '../../../src/store/cluster/identity.js';
-import { parseMembers } from '../../../src/store/cluster/initial-cluster.js';
-import { dial } from '../../../src/store/transport/calls/dial.js';
-import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
-import { killChildren, run } from '../../support/child.js';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
-import { foreignCall } from '../../support/foreign-call.js';
+} from '../../../src/proto/generated/peer.ts';
+import { memberId } from '../../../src/store/cluster/identity.ts';
+import { parseMembers } from '../../../src/store/cluster/initial-cluster.ts';
+import { dial } from '../../../src/store/transport/calls/dial.ts';
+import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.ts';
+import { killChildren, run } from '../../support/child.ts';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { foreignCall } from '../../support/foreign-call.ts';
 
 const LEARNER_URL = 'http://127.0.0.1:1';
 const WARNING = 'the peer port does not require a certificate';

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { LockService } from '../../../src/proto/generated/etcd_lock.js';
-import { KVService, LeaseService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { prepare } from '../../compat/etcd/permission-calls.js';
-import { bytes, put, Rpc, range } from '../../compat/etcd/rpc.js';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
+import { LockService } from '../../../src/proto/generated/etcd_lock.ts';
+import { KVService, LeaseService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { prepare } from '../../compat/etcd/permission-calls.ts';
+import { bytes, put, Rpc, range } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 const DENIED = { code: 7, details: 'etcdserver: permission denied' };
 

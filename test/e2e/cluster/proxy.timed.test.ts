@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { KINDS } from '../../compat/etcd/servers.js';
-import { Child } from '../../support/child.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster, type ClusterOptions } from '../../support/cluster.js';
+import { KINDS } from '../../compat/etcd/servers.ts';
+import { Child } from '../../support/child.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster, type ClusterOptions } from '../../support/cluster.ts';
 import {
   claimPort,
   Daemon,
@@ -14,10 +14,10 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
-import { PROXY_CUT_OFF, STILL_A_PROXY } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { expectFasterThan } from '../../support/timing.js';
+} from '../../support/daemon.ts';
+import { PROXY_CUT_OFF, STILL_A_PROXY } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { expectFasterThan } from '../../support/timing.ts';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   'a proxy in front of three members of %s',

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { MaintenanceService } from '../../../src/proto/generated/etcd_rpc.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { SEED } from '../../support/nightly.js';
-import { verify } from './verify.js';
-import { Workload } from './workload.js';
+import { MaintenanceService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { SEED } from '../../support/nightly.ts';
+import { verify } from './verify.ts';
+import { Workload } from './workload.ts';
 
 const FAULTS = Number(process.env.TEST_FAULTS ?? '5');
 

@@ -1,12 +1,12 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { put } from '../../compat/etcd/rpc.js';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { claimPort, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { NEW_MEMBER } from '../../support/messages.js';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { claimPort, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { NEW_MEMBER } from '../../support/messages.ts';
 
 /** Creates a host's configuration directory, and returns it with the destination of its file. */
 function host(): { confdir: string; file: string } {

@@ -1,12 +1,12 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { KVService, MaintenanceService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { put } from '../../compat/etcd/rpc.js';
-import { Child } from '../../support/child.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { eventually } from '../../support/daemon.js';
-import { buildGoProgram, GO_BUILD_TIMEOUT_MS } from '../../support/go-program.js';
-import { goCompiler } from '../../support/peers.js';
+import { KVService, MaintenanceService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put } from '../../compat/etcd/rpc.ts';
+import { Child } from '../../support/child.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { eventually } from '../../support/daemon.ts';
+import { buildGoProgram, GO_BUILD_TIMEOUT_MS } from '../../support/go-program.ts';
+import { goCompiler } from '../../support/peers.ts';
 
 describe.skipIf(goCompiler() === undefined)('under a writing and watching Go client,', () => {
   let program: string;

@@ -1,14 +1,14 @@
 import { closeSync, openSync, readFileSync, watch, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { SEGMENT_BYTES } from '../../../src/store/wal/index.js';
-import { put, range } from '../../compat/etcd/rpc.js';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { channelTo, unary } from '../../support/unary.js';
-import { verify } from './verify.js';
-import { Workload } from './workload.js';
+import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { SEGMENT_BYTES } from '../../../src/store/wal/index.ts';
+import { put, range } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { channelTo, unary } from '../../support/unary.ts';
+import { verify } from './verify.ts';
+import { Workload } from './workload.ts';
 
 const RETAINED_ENTRIES = 500;
 /** etcd always retains 5,000 log entries; confetd retains as many as --snapshot-count says. */

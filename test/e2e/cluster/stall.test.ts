@@ -3,18 +3,18 @@ import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { put, range } from '../../compat/etcd/rpc.js';
-import { killChildren } from '../../support/child.js';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put, range } from '../../compat/etcd/rpc.ts';
+import { killChildren } from '../../support/child.ts';
 import {
   CLUSTER_KIND,
   CLUSTER_TEST_TIMEOUT_MS,
   Cluster,
   type ClusterOptions,
-} from '../../support/cluster.js';
-import { eventually, spawnConfetctl } from '../../support/daemon.js';
-import { DISK_FULL } from '../../support/messages.js';
-import { smallDisk } from '../../support/small-disk.js';
+} from '../../support/cluster.ts';
+import { eventually, spawnConfetctl } from '../../support/daemon.ts';
+import { DISK_FULL } from '../../support/messages.ts';
+import { smallDisk } from '../../support/small-disk.ts';
 
 const TTL = 3;
 /** Longer than the TTL, so every lease would expire if the stall counted against it. */

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { put, range } from '../../compat/etcd/rpc.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { channelTo, unary } from '../../support/unary.js';
-import { verify } from './verify.js';
-import { Workload } from './workload.js';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put, range } from '../../compat/etcd/rpc.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { channelTo, unary } from '../../support/unary.ts';
+import { verify } from './verify.ts';
+import { Workload } from './workload.ts';
 
 describe('SIGSTOP of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;

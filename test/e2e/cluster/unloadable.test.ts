@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { eachStore, type Store } from '../../support/stores.js';
+import type { Child } from '../../support/child.ts';
+import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
 
 const TEST_TIMEOUT_MS = 120_000;
 const MAY_BE_MEANT = /may be meant for a template or resource that can't be loaded on app\b/;

@@ -4,14 +4,14 @@ import {
   KVService,
   MaintenanceService,
   RangeRequest,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { bytes } from '../../compat/etcd/rpc.js';
-import type { Cluster } from '../../support/cluster.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { eventually } from '../../support/daemon.js';
-import { checkLinearizable } from '../../support/linearizability/check.js';
-import { type Change, MemberHistory } from './member-history.js';
-import type { Workload } from './workload.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { bytes } from '../../compat/etcd/rpc.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { eventually } from '../../support/daemon.ts';
+import { checkLinearizable } from '../../support/linearizability/check.ts';
+import { type Change, MemberHistory } from './member-history.ts';
+import type { Workload } from './workload.ts';
 
 /**
  * Verifies a finished workload, and prints its statistics. The history must be linearizable, every running member must

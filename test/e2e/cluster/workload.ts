@@ -5,19 +5,19 @@ import {
   Compare_CompareTarget,
   KVService,
   TxnRequest,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { bytes, put, range } from '../../compat/etcd/rpc.js';
-import type { Cluster } from '../../support/cluster.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { bytes, put, range } from '../../compat/etcd/rpc.ts';
+import type { Cluster } from '../../support/cluster.ts';
 import {
   type Action,
   History,
   type Output,
   type PendingCall,
   type Value,
-} from '../../support/linearizability/history.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { channelTo, type UnaryResult, unary } from '../../support/unary.js';
+} from '../../support/linearizability/history.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { channelTo, type UnaryResult, unary } from '../../support/unary.ts';
 
 /** A write that was acknowledged to a client, and so must be in every member's history. */
 export interface Acknowledged {

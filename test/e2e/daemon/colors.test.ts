@@ -2,9 +2,9 @@
 import { chmodSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { hasTerminals, onTerminal } from '../../support/terminal.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
+import { hasTerminals, onTerminal } from '../../support/terminal.ts';
 
 const red = (text: string): string => `\x1b[31m${text}\x1b[39m`;
 const green = (text: string): string => `\x1b[32m${text}\x1b[39m`;

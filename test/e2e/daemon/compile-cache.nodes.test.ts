@@ -1,8 +1,8 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { scratch } from '../../support/daemon.js';
+import { run } from '../../support/child.ts';
+import { scratch } from '../../support/daemon.ts';
 
 const NODES = [process.execPath, process.env.TEST_OLDEST_NODE ?? []].flat();
 const CONFETCTL = join(import.meta.dirname, '../../../bin/confetctl.cjs');

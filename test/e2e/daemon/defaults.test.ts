@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { CONFETD } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { runConfetctl, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { CONFETD } from '../../support/programs.ts';
 
 /** Returns whether the port is free. */
 async function isFree(port: number): Promise<boolean> {

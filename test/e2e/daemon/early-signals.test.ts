@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, scratch, withArguments, writeFiles } from '../../support/daemon.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, scratch, withArguments, writeFiles } from '../../support/daemon.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 /** Makes the daemon send itself a signal just before its largest module is loaded. */
 function signalWhileLoading(signal: NodeJS.Signals): Readonly<Record<string, string>> {

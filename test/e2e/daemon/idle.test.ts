@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 /** Raft's ticks alone would be 10 a second, and the sampling of the event loop 100. */
 const MAX_WAKE_UPS = 3;

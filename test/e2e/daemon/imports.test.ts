@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { bundledModules } from '../../support/bundle.js';
-import { Child } from '../../support/child.js';
-import { confetctl } from '../../support/confetctl.js';
+import { bundledModules } from '../../support/bundle.ts';
+import { Child } from '../../support/child.ts';
+import { confetctl } from '../../support/confetctl.ts';
 import {
   claimPort,
   Daemon,
@@ -12,8 +12,8 @@ import {
   waitForFile,
   withArguments,
   writeFiles,
-} from '../../support/daemon.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+} from '../../support/daemon.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 /** Runs in each thread, and appends the files and the modules of Node.js that it loads to a file of that thread. */
 const RECORDER = `const Module = require('node:module');

@@ -1,10 +1,10 @@
 import { chownSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
-import { peers } from '../../support/peers.js';
-import { CONFETD, inShell } from '../../support/programs.js';
+import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.ts';
+import { peers } from '../../support/peers.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
 
 const USER = 65_534;
 

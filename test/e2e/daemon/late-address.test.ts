@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { afterEach, describe, expect, test } from 'vitest';
-import { Child, killChildren } from '../../support/child.js';
-import { scratch } from '../../support/daemon.js';
-import { CONFETD } from '../../support/programs.js';
+import { Child, killChildren } from '../../support/child.ts';
+import { scratch } from '../../support/daemon.ts';
+import { CONFETD } from '../../support/programs.ts';
 
 const WAIT_MS = 30_000;
 const hasNamespaces = process.getuid?.() === 0 && spawnSync('unshare', ['--net', 'ip', 'link']).status === 0;

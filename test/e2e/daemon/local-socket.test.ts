@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { confetctl } from '../../support/confetctl.js';
+import { run } from '../../support/child.ts';
+import { confetctl } from '../../support/confetctl.ts';
 import {
   claimPort,
   Daemon,
@@ -12,9 +12,9 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { NEW_MEMBER, PROXY_IGNORED } from '../../support/messages.js';
-import { CONFETCTL, inShell } from '../../support/programs.js';
+} from '../../support/daemon.ts';
+import { NEW_MEMBER, PROXY_IGNORED } from '../../support/messages.ts';
+import { CONFETCTL, inShell } from '../../support/programs.ts';
 
 /** A configuration with one file, and a directory for sockets that by default no other daemon shares. */
 function newHost(runtime = scratch()) {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { fencesOf } from '../docs/resource-page.js';
+import { run } from '../../support/child.ts';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { fencesOf } from '../docs/resource-page.ts';
 
 /** Runs the search command from docs/how-to/keys.md on a log file instead of the journal. */
 async function search(log: string): Promise<string> {

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
+import { run } from '../../support/child.ts';
 import {
   canRunContainers,
   childrenOf,
@@ -10,7 +10,7 @@ import {
   readOnlyRoot,
   signalInit,
   WITHOUT_PROC,
-} from '../../support/container.js';
+} from '../../support/container.ts';
 import {
   claimPort,
   Daemon,
@@ -19,9 +19,9 @@ import {
   waitForFile,
   withArguments,
   writeFiles,
-} from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { CONFETD, fileOf, NPM_CONFETD } from '../../support/programs.js';
+} from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETD, fileOf, NPM_CONFETD } from '../../support/programs.ts';
 
 const hasContainers = canRunContainers();
 const ONE_SHOT = ['env', '--onetime', '--confdir', '.'];

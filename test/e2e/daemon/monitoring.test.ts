@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { perSecond, readUsage } from '../../../bench/footprint/usage.js';
-import { issue } from '../../support/certificates.js';
-import { Child, run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { exportedProblems, type Metrics, samplesOf, scrape } from '../../support/metrics.js';
-import { peer } from '../../support/peers.js';
-import { RULES, startPrometheus } from '../../support/prometheus.js';
+import { perSecond, readUsage } from '../../../bench/footprint/usage.ts';
+import { issue } from '../../support/certificates.ts';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { exportedProblems, type Metrics, samplesOf, scrape } from '../../support/metrics.ts';
+import { peer } from '../../support/peers.ts';
+import { RULES, startPrometheus } from '../../support/prometheus.ts';
 
 interface Group {
   readonly rules: readonly { readonly expr: string }[];

@@ -1,9 +1,9 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { DAY_MS } from '../../../src/lib/net/index.js';
-import { issue } from '../../support/certificates.js';
-import { confetctl } from '../../support/confetctl.js';
+import { DAY_MS } from '../../../src/lib/net/index.ts';
+import { issue } from '../../support/certificates.ts';
+import { confetctl } from '../../support/confetctl.ts';
 import {
   claimPort,
   Daemon,
@@ -12,8 +12,8 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
-import { samplesOf, scrape } from '../../support/metrics.js';
+} from '../../support/daemon.ts';
+import { samplesOf, scrape } from '../../support/metrics.ts';
 
 const FILES = { 'templates/a': '', 'conf.d/a.toml': '[template]\nsrc = "a"\ndest = "a"\n' };
 

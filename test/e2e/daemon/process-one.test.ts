@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Child, type ChildOptions } from '../../support/child.js';
-import { canRunContainers, childrenOf, inContainer, initOf, signalInit } from '../../support/container.js';
-import { Daemon, eventually, scratch, waitForFile, withArguments, writeFiles } from '../../support/daemon.js';
-import { CONFETCTL, CONFETD, type CommandLine, NPM_CONFETD } from '../../support/programs.js';
+import { Child, type ChildOptions } from '../../support/child.ts';
+import { canRunContainers, childrenOf, inContainer, initOf, signalInit } from '../../support/container.ts';
+import { Daemon, eventually, scratch, waitForFile, withArguments, writeFiles } from '../../support/daemon.ts';
+import { CONFETCTL, CONFETD, type CommandLine, NPM_CONFETD } from '../../support/programs.ts';
 
 /** Leaves three orphans, and prints `reaped` when they are gone. kill(2) still finds a zombie. */
 const ORPHANS = `

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
 
 /** A daemon that can't start prints one message that names the file, line or flag, and exits with an error. */
 describe('a daemon fails to start with', () => {

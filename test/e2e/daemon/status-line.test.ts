@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { WAITING_FOR_BACKEND, WAITING_FOR_KEYS } from '../../support/messages.js';
-import { CONFETCTL, CONFETD, type CommandLine, inShell } from '../../support/programs.js';
-import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.js';
+import type { Child } from '../../support/child.ts';
+import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { WAITING_FOR_BACKEND, WAITING_FOR_KEYS } from '../../support/messages.ts';
+import { CONFETCTL, CONFETD, type CommandLine, inShell } from '../../support/programs.ts';
+import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.ts';
 
 const CLEAR = '\r\u001b[2K';
 

@@ -1,9 +1,9 @@
 import { constants, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD, inShell } from '../../support/programs.js';
-import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
+import { confetctl } from '../../support/confetctl.ts';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
+import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.ts';
 
 const [CTRL_S, CTRL_Q] = ['\u0013', '\u0011'];
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { Child } from '../../support/child.ts';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
 
 async function notifySocket(path: string): Promise<Child> {
   const socket = new Child('test/support/notify-socket.pl', [path]);

@@ -7,11 +7,11 @@ import {
   type HostOptions,
   Network,
   SUITES,
-} from '../../support/booted-host.js';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { Page } from '../operations/lan.js';
-import { addReadmeExample, expectServed } from './readme-example.js';
+} from '../../support/booted-host.ts';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { Page } from '../operations/lan.ts';
+import { addReadmeExample, expectServed } from './readme-example.ts';
 
 const clusters = new Page('how-to/cluster.md');
 const installation = new Page('how-to/install.md');

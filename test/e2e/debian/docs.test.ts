@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { BUILD_TIMEOUT_MS, debianPackage, succeed } from '../../support/builds.js';
-import { scratch } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
+import { BUILD_TIMEOUT_MS, debianPackage, succeed } from '../../support/builds.ts';
+import { scratch } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
 
 /** The relative paths of a page's links and pictures. */
 function linksOf(page: string): string[] {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
-import { PROXY_IGNORED } from '../../support/messages.js';
-import { Page } from '../operations/lan.js';
-import { addReadmeExample, expectServed } from './readme-example.js';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.ts';
+import { PROXY_IGNORED } from '../../support/messages.ts';
+import { Page } from '../operations/lan.ts';
+import { addReadmeExample, expectServed } from './readme-example.ts';
 
 const install = new Page('how-to/install.md');
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { BootedHost } from '../../support/booted-host.js';
-import { Page } from '../operations/lan.js';
+import type { BootedHost } from '../../support/booted-host.ts';
+import { Page } from '../operations/lan.ts';
 
 const page = new Page('how-to/nginx.md');
 

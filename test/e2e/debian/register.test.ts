@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
-import { Page } from '../operations/lan.js';
-import { addReadmeExample, expectServed } from './readme-example.js';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.ts';
+import { Page } from '../operations/lan.ts';
+import { addReadmeExample, expectServed } from './readme-example.ts';
 
 const page = new Page('how-to/deploy.md');
 const UNIT = '/etc/systemd/system/app.service';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
-import { Page } from '../operations/lan.js';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.ts';
+import { Page } from '../operations/lan.ts';
 
 const backup = new Page('how-to/recover.md');
 /** Asks the renderer, which needs no certificate. */

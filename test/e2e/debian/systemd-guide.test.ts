@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
-import { expectShown } from '../../support/shown-output.js';
-import { Page } from '../operations/lan.js';
-import { guideSteps, page } from './systemd-guide.js';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { Page } from '../operations/lan.ts';
+import { guideSteps, page } from './systemd-guide.ts';
 
 /** Fails if its file is missing, as it is after each boot. */
 const APP_UNIT = `[Service]

@@ -1,5 +1,5 @@
-import type { BootedHost } from '../../support/booted-host.js';
-import { Page } from '../operations/lan.js';
+import type { BootedHost } from '../../support/booted-host.ts';
+import { Page } from '../operations/lan.ts';
 
 export const page = new Page('how-to/install.md');
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { BootedHost } from '../../support/booted-host.js';
+import type { BootedHost } from '../../support/booted-host.ts';
 
 /** Manages the files of services on a host, which may be booted later. */
 export function wholeFiles(host: () => BootedHost) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { benchmarksChart, benchmarksPage } from '../../../docs/generator/benchmarks/page.js';
-import { Results } from '../../../docs/generator/benchmarks/results.js';
+import { benchmarksChart, benchmarksPage } from '../../../docs/generator/benchmarks/page.ts';
+import { Results } from '../../../docs/generator/benchmarks/results.ts';
 
 const results = new Results(`
 ## Store

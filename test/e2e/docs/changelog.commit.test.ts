@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { documentedNames } from '../../../docs/generator/names.js';
+import { documentedNames } from '../../../docs/generator/names.ts';
 
 const RELEASED_NAMES = 'test/support/fixtures/released-names.txt';
 

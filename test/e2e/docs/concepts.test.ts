@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD, inShell } from '../../support/programs.js';
-import { Page } from '../operations/lan.js';
+import { run } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
+import { Page } from '../operations/lan.ts';
 
 test('the example of docs/concepts.md renders as the page shows', async () => {
   const page = new Page('concepts.md');

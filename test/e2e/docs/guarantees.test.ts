@@ -1,12 +1,12 @@
 // The examples of docs/guarantees.md, and those of the references that use the same host.
 import { chmodSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { claimPort, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { expectShown } from '../../support/shown-output.js';
-import { mainFile } from '../how-to/nginx-host.js';
-import { Reader } from '../how-to/reader.js';
-import { Page } from '../operations/lan.js';
+import { claimPort, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { mainFile } from '../how-to/nginx-host.ts';
+import { Reader } from '../how-to/reader.ts';
+import { Page } from '../operations/lan.ts';
 
 /** The template that the page describes. It doesn't validate the first setting, so that nginx gets a bad value. */
 function template(directory: string, port: number): string {

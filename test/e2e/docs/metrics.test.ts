@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { metricDefinitions } from '../../../docs/generator/metrics.js';
-import { claimPort, Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { scrape } from '../../support/metrics.js';
+import { metricDefinitions } from '../../../docs/generator/metrics.ts';
+import { claimPort, Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { scrape } from '../../support/metrics.ts';
 
 test('docs/reference/metrics.md lists exactly the metrics that a member and a proxy serve', async () => {
   const cwd = scratch();

@@ -1,6 +1,6 @@
 import { parse as parseToml } from '@iarna/toml';
 import { parse as parseYaml } from 'yaml';
-import { type Fence, fencesOf } from './resource-page.js';
+import { type Fence, fencesOf } from './resource-page.ts';
 
 /** One example in test/support/fixtures/confd-examples.md: its input files and keys, its command and its output files. */
 export interface Example {

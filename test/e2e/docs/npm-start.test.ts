@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Child, run } from '../../support/child.js';
-import { claimPort, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.js';
-import { NPM_CONFETCTL, NPM_CONFETD, NPM_PATH } from '../../support/programs.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
-import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.js';
+import { type Child, run } from '../../support/child.ts';
+import { claimPort, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.ts';
+import { NPM_CONFETCTL, NPM_CONFETD, NPM_PATH } from '../../support/programs.ts';
+import { ANY, reasonPattern } from '../../support/reasons.ts';
+import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const COLUMNS = 80;

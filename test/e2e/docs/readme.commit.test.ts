@@ -1,15 +1,15 @@
 import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Result, run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer, peers } from '../../support/peers.js';
-import { NPM_CONFETCTL, NPM_CONFETD } from '../../support/programs.js';
-import { expectShown } from '../../support/shown-output.js';
-import { serve } from '../how-to/nginx-host.js';
-import { Page } from '../operations/lan.js';
-import { fencesOf } from './resource-page.js';
-import { exec, pathWith, Terminal } from './terminal.js';
+import { type Result, run } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { NPM_CONFETCTL, NPM_CONFETD } from '../../support/programs.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { serve } from '../how-to/nginx-host.ts';
+import { Page } from '../operations/lan.ts';
+import { fencesOf } from './resource-page.ts';
+import { exec, pathWith, Terminal } from './terminal.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const page = readFileSync(join(ROOT, 'README.md'), 'utf8');

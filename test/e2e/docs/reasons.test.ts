@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { withGrades, withOutcomes } from '../../../docs/generator/reasons.js';
+import { withGrades, withOutcomes } from '../../../docs/generator/reasons.ts';
 
 const STATES = readFileSync('docs/reference/states.md', 'utf8');
 

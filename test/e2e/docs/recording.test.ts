@@ -3,13 +3,13 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { claimPort, scratch, writeFiles } from '../../support/daemon.js';
-import { maskDurations } from '../../support/durations.js';
-import { peer } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { hasTerminals, onTerminal, pidOf, remainingLines } from '../../support/terminal.js';
-import { PROMPT, type Step, terminalSvg } from '../../support/terminal-svg.js';
+import { run } from '../../support/child.ts';
+import { claimPort, scratch, writeFiles } from '../../support/daemon.ts';
+import { maskDurations } from '../../support/durations.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
+import { hasTerminals, onTerminal, pidOf, remainingLines } from '../../support/terminal.ts';
+import { PROMPT, type Step, terminalSvg } from '../../support/terminal-svg.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const IMAGE = join(ROOT, 'docs/images/put.svg');

@@ -1,14 +1,14 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { SETTINGS } from '../../../docs/generator/conf.d/settings.js';
-import { formatProblem, load } from '../../../src/render/confdir/load.js';
-import type { Problem } from '../../../src/render/confdir/problem.js';
-import type { Configuration, Resource } from '../../../src/render/confdir/types.js';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { parseValid } from '../../support/definitions.js';
-import { EXPECTED_DURATION, EXPECTED_STRINGS, EXPECTED_TABLES } from '../../support/messages.js';
-import { type Fence, fencesOf } from './resource-page.js';
+import { SETTINGS } from '../../../docs/generator/conf.d/settings.ts';
+import { formatProblem, load } from '../../../src/render/confdir/load.ts';
+import type { Problem } from '../../../src/render/confdir/problem.ts';
+import type { Configuration, Resource } from '../../../src/render/confdir/types.ts';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { parseValid } from '../../support/definitions.ts';
+import { EXPECTED_DURATION, EXPECTED_STRINGS, EXPECTED_TABLES } from '../../support/messages.ts';
+import { type Fence, fencesOf } from './resource-page.ts';
 
 const markdown = readFileSync('docs/reference/conf.d.md', 'utf8');
 const fixture = readFileSync('test/support/fixtures/conf.d-examples.md', 'utf8');

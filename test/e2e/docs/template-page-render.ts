@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { host, keys, type Language, renderExample } from '../../../docs/generator/examples.js';
-import { SYNTAXES } from '../../../src/lib/syntax/index.js';
-import type { RenderSetup } from '../../unit/templates/support.js';
-import { readPage } from './template-page.js';
+import { host, keys, type Language, renderExample } from '../../../docs/generator/examples.ts';
+import { SYNTAXES } from '../../../src/lib/syntax/index.ts';
+import type { RenderSetup } from '../../unit/templates/support.ts';
+import { readPage } from './template-page.ts';
 
 export const markdown = readFileSync('docs/reference/templates.md', 'utf8');
 export const fixture = readPage(readFileSync('test/e2e/docs/template-examples.md', 'utf8'));

@@ -1,6 +1,6 @@
 /** Parses the examples in docs/reference/templates.md and template-examples.md. */
-import type { Language } from '../../../docs/generator/examples.js';
-import { fencesOf } from './resource-page.js';
+import type { Language } from '../../../docs/generator/examples.ts';
+import { fencesOf } from './resource-page.ts';
 
 /** A fenced code block, with its info string. */
 export interface Fence {

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { keys, type Language } from '../../../docs/generator/examples.js';
-import { syntaxOfTemplate } from '../../../src/render/confdir/index.js';
-import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
-import { LOOKUP_TIMEOUT_MS } from '../../../src/render/desired/file/file-renderer.js';
-import { peer } from '../../support/peers.js';
-import { files, fixture, markdown, render, renderSetup } from './template-page-render.js';
+import { keys, type Language } from '../../../docs/generator/examples.ts';
+import { syntaxOfTemplate } from '../../../src/render/confdir/index.ts';
+import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.ts';
+import { LOOKUP_TIMEOUT_MS } from '../../../src/render/desired/file/file-renderer.ts';
+import { peer } from '../../support/peers.ts';
+import { files, fixture, markdown, render, renderSetup } from './template-page-render.ts';
 
 /** Returns the value in a row of the table of limits. */
 function limit(what: string): string {

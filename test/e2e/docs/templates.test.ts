@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Language } from '../../../docs/generator/examples.js';
-import { goFunctions } from '../../../src/templates/engines/gotemplate/functions.js';
-import { isKeyword } from '../../../src/templates/engines/gotemplate/parse/tokens.js';
-import { functions } from '../../../src/templates/functions/registry.js';
-import { renderError } from '../../unit/templates/support.js';
-import { blockNames, type Entry, type Example, readPairedExamples, signatures } from './template-page.js';
-import { fixture, markdown, render, renderSetup } from './template-page-render.js';
+import type { Language } from '../../../docs/generator/examples.ts';
+import { goFunctions } from '../../../src/templates/engines/gotemplate/functions.ts';
+import { isKeyword } from '../../../src/templates/engines/gotemplate/parse/tokens.ts';
+import { functions } from '../../../src/templates/functions/registry.ts';
+import { renderError } from '../../unit/templates/support.ts';
+import { blockNames, type Entry, type Example, readPairedExamples, signatures } from './template-page.ts';
+import { fixture, markdown, render, renderSetup } from './template-page-render.ts';
 
 async function outcome(language: Language, text: string, { info }: Example): Promise<Example['outcome']> {
   try {

@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child } from '../../support/child.js';
-import { onFinished } from '../../support/cleanups.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { type CommandLine, inShell } from '../../support/programs.js';
+import { Child } from '../../support/child.ts';
+import { onFinished } from '../../support/cleanups.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { type CommandLine, inShell } from '../../support/programs.ts';
 
 /** A line of shell that runs a program with the script's arguments. */
 export const exec = (program: CommandLine): string => `exec ${inShell(program)} "$@"`;

@@ -2,12 +2,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { claimPort, eventually } from '../../support/daemon.js';
-import { NOTHING_CHANGED } from '../../support/messages.js';
-import { peers } from '../../support/peers.js';
-import { freeLoopbackNetwork } from './terminal.js';
-import { sortLines, Tutorial } from './tutorial.js';
+import { run } from '../../support/child.ts';
+import { claimPort, eventually } from '../../support/daemon.ts';
+import { NOTHING_CHANGED } from '../../support/messages.ts';
+import { peers } from '../../support/peers.ts';
+import { freeLoopbackNetwork } from './terminal.ts';
+import { sortLines, Tutorial } from './tutorial.ts';
 
 /** On a terminal, the progress of a drain is a status line that disappears. */
 const withoutProgress = (output: string): string => output.replace(/^draining .*: waiting for .*\n/gm, '');

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { HOSTS_PREFIX } from '../../../src/fleet/keys.js';
-import { eventually } from '../../support/daemon.js';
-import { eachStore } from '../../support/stores.js';
-import { freeLoopbackNetwork } from './terminal.js';
-import { sortLines, Tutorial } from './tutorial.js';
+import { HOSTS_PREFIX } from '../../../src/fleet/keys.ts';
+import { eventually } from '../../support/daemon.ts';
+import { eachStore } from '../../support/stores.ts';
+import { freeLoopbackNetwork } from './terminal.ts';
+import { sortLines, Tutorial } from './tutorial.ts';
 
 /** Any host may get a request, or go first. Where a message is wrapped depends on the length of its paths. */
 const anyHost = (output: string): string =>

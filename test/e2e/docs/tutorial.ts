@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { scratch } from '../../support/daemon.js';
-import { expectShown } from '../../support/shown-output.js';
-import { Page } from '../operations/lan.js';
-import { fencesOf } from './resource-page.js';
-import { Terminal } from './terminal.js';
+import { scratch } from '../../support/daemon.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { Page } from '../operations/lan.ts';
+import { fencesOf } from './resource-page.ts';
+import { Terminal } from './terminal.ts';
 
 type Env = Readonly<Record<string, string>>;
 

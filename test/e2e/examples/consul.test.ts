@@ -1,9 +1,9 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { claimPort } from '../../support/daemon.js';
-import { startConsul } from '../../support/hashicorp.js';
-import { hashicorp, peers } from '../../support/peers.js';
-import { Example } from './example.js';
-import { followReadme } from './nginx-example.js';
+import { claimPort } from '../../support/daemon.ts';
+import { startConsul } from '../../support/hashicorp.ts';
+import { hashicorp, peers } from '../../support/peers.ts';
+import { Example } from './example.ts';
+import { followReadme } from './nginx-example.ts';
 
 const program = hashicorp('consul') ?? '';
 

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Child, run } from '../../support/child.js';
-import { claimPort } from '../../support/daemon.js';
-import { peer, peers } from '../../support/peers.js';
-import { Example } from './example.js';
-import { followReadme } from './nginx-example.js';
+import { Child, run } from '../../support/child.ts';
+import { claimPort } from '../../support/daemon.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { Example } from './example.ts';
+import { followReadme } from './nginx-example.ts';
 
 const RECORDS = [
   'host-record=a.test,10.0.0.1,fd00::1',

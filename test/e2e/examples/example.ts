@@ -1,14 +1,14 @@
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { Child, type Result, run } from '../../support/child.js';
-import { onFinished } from '../../support/cleanups.js';
-import { claimPort, Daemon, eventually, scratch } from '../../support/daemon.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
-import { expectShown } from '../../support/shown-output.js';
-import { fencesOf } from '../docs/resource-page.js';
-import { exec, pathWith, Terminal } from '../docs/terminal.js';
-import { Page } from '../operations/lan.js';
+import { Child, type Result, run } from '../../support/child.ts';
+import { onFinished } from '../../support/cleanups.ts';
+import { claimPort, Daemon, eventually, scratch } from '../../support/daemon.ts';
+import { CONFETCTL, CONFETD } from '../../support/programs.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { fencesOf } from '../docs/resource-page.ts';
+import { exec, pathWith, Terminal } from '../docs/terminal.ts';
+import { Page } from '../operations/lan.ts';
 
 type Strings = Readonly<Record<string, string>>;
 

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { directoryWith } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
+import { run } from '../../support/child.ts';
+import { directoryWith } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
 
 const files = readdirSync('examples', { recursive: true, encoding: 'utf8' })
   .map((name) => join('examples', name))

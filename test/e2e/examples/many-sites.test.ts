@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { peers } from '../../support/peers.js';
-import { Example } from './example.js';
+import { peers } from '../../support/peers.ts';
+import { Example } from './example.ts';
 
 const installed = peers('nginx', 'jq');
 const copy = (): Promise<Example> => Example.copy('many-sites', [8001, 8002, 8080, 8443]);

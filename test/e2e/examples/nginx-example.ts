@@ -1,11 +1,11 @@
 // What the tests of the examples with a list of servers behind nginx have in common.
 import { expect } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { onFinished } from '../../support/cleanups.js';
-import { eventually } from '../../support/daemon.js';
-import { CONFETD } from '../../support/programs.js';
-import { Load } from '../services/load.js';
-import type { Example } from './example.js';
+import type { Child } from '../../support/child.ts';
+import { onFinished } from '../../support/cleanups.ts';
+import { eventually } from '../../support/daemon.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { Load } from '../services/load.ts';
+import type { Example } from './example.ts';
 
 /** Starts confetd. nginx is stopped after the test, even if that doesn't reach the README's last step. */
 export async function prepare(example: Example, confetd = CONFETD): Promise<void> {

@@ -1,12 +1,12 @@
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { PASSWORD, PatroniNode } from '../../compat/clients/patroni-node.js';
-import { haproxyPrograms } from '../../compat/haproxy/programs.js';
-import { CLUSTER_TEST_TIMEOUT_MS } from '../../support/cluster.js';
-import { Daemon } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { Example } from './example.js';
+import { PASSWORD, PatroniNode } from '../../compat/clients/patroni-node.ts';
+import { haproxyPrograms } from '../../compat/haproxy/programs.ts';
+import { CLUSTER_TEST_TIMEOUT_MS } from '../../support/cluster.ts';
+import { Daemon } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { Example } from './example.ts';
 
 const haproxy = (await haproxyPrograms()).find(({ version }) => /^3\.[24]\./.test(version))?.path ?? '';
 

@@ -2,14 +2,14 @@
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { type CommandSet, findCommand } from '../../../src/cli/command-set.js';
-import { API_2 } from '../../../src/cli/confetctl/etcdctl-v2/registry.js';
-import { API_3 } from '../../../src/cli/confetctl/registry.js';
-import { SUBCOMMAND_SUMMARIES } from '../../../src/config/subcommand-summaries.js';
-import { blankRecord, ROLLOUTS_PREFIX } from '../../../src/fleet/rollout/record.js';
-import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.js';
-import { Child, run } from '../../support/child.js';
-import { claimPort, Daemon, directoryWith, eventually, scratch } from '../../support/daemon.js';
+import { type CommandSet, findCommand } from '../../../src/cli/command-set.ts';
+import { API_2 } from '../../../src/cli/confetctl/etcdctl-v2/registry.ts';
+import { API_3 } from '../../../src/cli/confetctl/registry.ts';
+import { SUBCOMMAND_SUMMARIES } from '../../../src/config/subcommand-summaries.ts';
+import { blankRecord, ROLLOUTS_PREFIX } from '../../../src/fleet/rollout/record.ts';
+import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.ts';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, Daemon, directoryWith, eventually, scratch } from '../../support/daemon.ts';
 
 const CONFETD_COMMANDS: CommandSet = {
   flags: {},

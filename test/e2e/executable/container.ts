@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { debianTree, testedExecutable } from '../../support/builds.js';
-import type { Child, Result } from '../../support/child.js';
-import { scratch } from '../../support/daemon.js';
-import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
-import { missing, peers } from '../../support/peers.js';
-import { inShell } from '../../support/programs.js';
+import { debianTree, testedExecutable } from '../../support/builds.ts';
+import type { Child, Result } from '../../support/child.ts';
+import { scratch } from '../../support/daemon.ts';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.ts';
+import { missing, peers } from '../../support/peers.ts';
+import { inShell } from '../../support/programs.ts';
 
 export function canRunContainers(): boolean {
   return CAN_ISOLATE ? peers('debootstrap') : (missing('only root can run containers') ?? false);

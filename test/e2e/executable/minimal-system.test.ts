@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
-import { eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { ENTRYPOINT_GUIDE, shownFile } from '../how-to/entrypoint-page.js';
-import { Reader } from '../how-to/reader.js';
-import { Page } from '../operations/lan.js';
-import { Container, canRunContainers, initOf } from './container.js';
+import { BUILD_TIMEOUT_MS } from '../../support/builds.ts';
+import { eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { ENTRYPOINT_GUIDE, shownFile } from '../how-to/entrypoint-page.ts';
+import { Reader } from '../how-to/reader.ts';
+import { Page } from '../operations/lan.ts';
+import { Container, canRunContainers, initOf } from './container.ts';
 
 const NGINX_PAGE = readFileSync('docs/how-to/nginx.md', 'utf8');
 const HEALTH = 'confetd ctl endpoint health --dial-timeout 30s --command-timeout 30s';

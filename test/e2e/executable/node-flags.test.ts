@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
-import { run } from '../../support/child.js';
+import { BUILD_TIMEOUT_MS } from '../../support/builds.ts';
+import { run } from '../../support/child.ts';
 
 /** The Node.js that the executable is built from, and the flags that are built in. */
 let node: string;

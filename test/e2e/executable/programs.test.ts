@@ -9,10 +9,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.js';
-import { Child, run } from '../../support/child.js';
-import { Daemon, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.js';
-import { type CommandLine, NPM_CONFETD } from '../../support/programs.js';
+import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.ts';
+import { Child, run } from '../../support/child.ts';
+import { Daemon, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.ts';
+import { type CommandLine, NPM_CONFETD } from '../../support/programs.ts';
 
 let executable: string;
 beforeAll(async () => {

@@ -1,9 +1,9 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { succeed } from '../../support/builds.js';
-import { run } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
+import { succeed } from '../../support/builds.ts';
+import { run } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
 
 /** A repository with the scripts of a release and version 1.2.3, whose commit has these tags. */
 async function repository(...tags: readonly string[]): Promise<string> {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.js';
-import { run } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
+import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.ts';
+import { run } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
 
 const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 

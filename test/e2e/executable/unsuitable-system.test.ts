@@ -1,11 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.js';
-import { run } from '../../support/child.js';
-import { scratch } from '../../support/daemon.js';
-import { Container, canRunContainers } from './container.js';
-import { DAEMON, documented, ONE_SHOT, RESOURCE } from './unsuitable-system.js';
+import { BUILD_TIMEOUT_MS, testedExecutable } from '../../support/builds.ts';
+import { run } from '../../support/child.ts';
+import { scratch } from '../../support/daemon.ts';
+import { Container, canRunContainers } from './container.ts';
+import { DAEMON, documented, ONE_SHOT, RESOURCE } from './unsuitable-system.ts';
 
 describe.skipIf(!canRunContainers())(
   'the executable on an unsuitable system',

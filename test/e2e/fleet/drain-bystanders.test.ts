@@ -1,10 +1,10 @@
 // Files and hooks that have nothing to do with a server's traffic don't fail its drain.
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { RunningCommand } from '../../support/confetctl.js';
-import { Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { Backend, Balancer } from './balancers.js';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { Backend, Balancer } from './balancers.ts';
 
 const server = (address: string): string => JSON.stringify({ address, off: false });
 

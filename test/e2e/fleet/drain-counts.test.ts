@@ -6,12 +6,12 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { RunningCommand } from '../../support/confetctl.js';
-import { Daemon, eventually, writeFiles } from '../../support/daemon.js';
-import { SERVERS_UPDATED } from '../../support/messages.js';
-import { peers } from '../../support/peers.js';
-import { responseOf } from '../services/load.js';
-import { Backend, Balancer } from './balancers.js';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { Daemon, eventually, writeFiles } from '../../support/daemon.ts';
+import { SERVERS_UPDATED } from '../../support/messages.ts';
+import { peers } from '../../support/peers.ts';
+import { responseOf } from '../services/load.ts';
+import { Backend, Balancer } from './balancers.ts';
 
 const WAITING = "1 request that it hasn't passed on yet";
 const POST = 'POST / HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-length: 4\r\n\r\nbody';

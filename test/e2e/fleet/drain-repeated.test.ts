@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { RunningCommand } from '../../support/confetctl.js';
-import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { eachStore } from '../../support/stores.js';
-import { Backend, Balancer } from './balancers.js';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { eachStore } from '../../support/stores.ts';
+import { Backend, Balancer } from './balancers.ts';
 
 const server = ({ address }: Backend): string => JSON.stringify({ address, off: false });
 

@@ -2,9 +2,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { Backend, Balancer } from './balancers.js';
+import { Daemon, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { Backend, Balancer } from './balancers.ts';
 
 const PROXY = 'proxy_pass $forward_scheme://$server:$port$request_uri;';
 const variables = (host: string, port: number | string): string =>

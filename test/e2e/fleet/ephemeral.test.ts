@@ -2,7 +2,7 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Child } from '../../support/child.js';
+import type { Child } from '../../support/child.ts';
 import {
   claimPort,
   Daemon,
@@ -13,10 +13,10 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { peer, peers } from '../../support/peers.js';
-import { Backend, Balancer } from './balancers.js';
+} from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { Backend, Balancer } from './balancers.ts';
 
 type StoreKind = 'confetd' | 'etcd';
 

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Client } from '../../../src/client/index.js';
-import { clientApi } from '../../../src/fleet/api.js';
-import { keyLease } from '../../../src/fleet/list-syncs/key-lease.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { type Child, run } from '../../support/child.js';
-import { RunningCommand } from '../../support/confetctl.js';
+import { Client } from '../../../src/client/index.ts';
+import { clientApi } from '../../../src/fleet/api.ts';
+import { keyLease } from '../../../src/fleet/list-syncs/key-lease.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { type Child, run } from '../../support/child.ts';
+import { RunningCommand } from '../../support/confetctl.ts';
 import {
   Daemon,
   eventually,
@@ -16,10 +16,10 @@ import {
   spawnConfetctl,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { eachStore } from '../../support/stores.js';
-import { Backend, Balancer } from './balancers.js';
+} from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { eachStore } from '../../support/stores.ts';
+import { Backend, Balancer } from './balancers.ts';
 
 function listSync({ endpoint }: { readonly endpoint: string }, ...args: string[]): Child {
   const child = spawnConfetctl(['--endpoints', endpoint, 'apply', '--prefix=/web/', '--prune', ...args], {

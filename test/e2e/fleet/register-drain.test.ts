@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { RunningCommand } from '../../support/confetctl.js';
-import { Daemon } from '../../support/daemon.js';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { Daemon } from '../../support/daemon.ts';
 
 test('a second signal ends the wait of --stop-delay, and cancels its timer', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { eventually, spawnConfetctl } from '../../support/daemon.js';
-import { eachStore } from '../../support/stores.js';
+import { eventually, spawnConfetctl } from '../../support/daemon.ts';
+import { eachStore } from '../../support/stores.ts';
 
 const KEY = '/services/web/a';
 

@@ -1,9 +1,9 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { Child } from '../../support/child.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
+import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Child } from '../../support/child.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
 import {
   claimPort,
   Daemon,
@@ -12,9 +12,9 @@ import {
   spawnConfetctl,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { NPM_PATH } from '../../support/programs.js';
-import { expectFasterThan } from '../../support/timing.js';
+} from '../../support/daemon.ts';
+import { NPM_PATH } from '../../support/programs.ts';
+import { expectFasterThan } from '../../support/timing.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 

@@ -1,8 +1,8 @@
 // A single member is a fleet of one.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
-import { Daemon, directoryWith, eventually } from '../../support/daemon.js';
+import { confetctl } from '../../support/confetctl.ts';
+import { Daemon, directoryWith, eventually } from '../../support/daemon.ts';
 
 const files = (setting = 'check_cmd = "! grep bad {{.src}}"') => ({
   'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "web.conf"\nkeys = ["/web"]\n${setting}\n`,

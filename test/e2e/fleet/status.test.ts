@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
-import { STORE_FULL } from '../../support/messages.js';
-import { eachStore, type Store } from '../../support/stores.js';
+import type { Child } from '../../support/child.ts';
+import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { STORE_FULL } from '../../support/messages.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
 
 const TEST_TIMEOUT_MS = 120_000;
 

@@ -3,14 +3,14 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { REASONS } from '../../../src/render/model/reasons/table.js';
-import { type Child, run } from '../../support/child.js';
-import { confetctl } from '../../support/confetctl.js';
-import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { peer } from '../../support/peers.js';
-import { CONFETCTL, inShell } from '../../support/programs.js';
-import { NGINX, resourceFiles } from '../services/proxies.js';
+import { REASONS } from '../../../src/render/model/reasons/table.ts';
+import { type Child, run } from '../../support/child.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETCTL, inShell } from '../../support/programs.ts';
+import { NGINX, resourceFiles } from '../services/proxies.ts';
 
 /** A daemon with a directory for sockets of its own, as if it had a machine to itself. */
 class Host {

@@ -5,12 +5,12 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { Child } from '../../support/child.js';
-import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { peer, peers } from '../../support/peers.js';
-import { connectTls } from '../services/tls.js';
-import { Reader } from './reader.js';
+import { issue } from '../../support/certificates.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { connectTls } from '../services/tls.ts';
+import { Reader } from './reader.ts';
 
 const DOMAIN = 'localhost';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { peers } from '../../support/peers.js';
-import { Reader } from './reader.js';
+import { peers } from '../../support/peers.ts';
+import { Reader } from './reader.ts';
 
 test.skipIf(!peers('nginx'))('nginx presents the first certificate, and then the renewed one', async () => {
   const reader = await Reader.open('certificates: Store and renew a certificate', [8443]);

@@ -1,9 +1,9 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Child, Result } from '../../support/child.js';
-import { directoryWith, scratch } from '../../support/daemon.js';
-import { IsolatedHost } from '../../support/isolated-host.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
+import type { Child, Result } from '../../support/child.ts';
+import { directoryWith, scratch } from '../../support/daemon.ts';
+import { IsolatedHost } from '../../support/isolated-host.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 

@@ -4,14 +4,14 @@ import { chmodSync, chownSync, cpSync, readdirSync, readFileSync } from 'node:fs
 import { join, resolve } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { killChildren } from '../../support/child.js';
-import { eventually, scratch } from '../../support/daemon.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { peers } from '../../support/peers.js';
-import { expectShown } from '../../support/shown-output.js';
-import { Page } from '../operations/lan.js';
-import { type Container, ContainerNetwork, IMAGE_USER, type Variables } from './container-network.js';
-import { Reader } from './reader.js';
+import { killChildren } from '../../support/child.ts';
+import { eventually, scratch } from '../../support/daemon.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { peers } from '../../support/peers.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { Page } from '../operations/lan.ts';
+import { type Container, ContainerNetwork, IMAGE_USER, type Variables } from './container-network.ts';
+import { Reader } from './reader.ts';
 
 const page = new Page('how-to/containers.md');
 const HEALTH_CHECK: string = JSON.parse(

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { eventually, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { Reader } from './reader.js';
+import { eventually, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { Reader } from './reader.ts';
 
 test.skipIf(!peers('haproxy'))(
   'a rolling deployment and a blue/green switch let requests finish, and a bad release is stopped',

@@ -1,4 +1,4 @@
-import type { Reader } from './reader.js';
+import type { Reader } from './reader.ts';
 
 export const ENTRYPOINT_GUIDE = 'containers: Configure a program from its environment';
 

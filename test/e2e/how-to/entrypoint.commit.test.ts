@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { writeFiles } from '../../support/daemon.js';
-import { expectShown } from '../../support/shown-output.js';
-import { ENTRYPOINT_GUIDE, shownFile } from './entrypoint-page.js';
-import { Reader } from './reader.js';
+import { writeFiles } from '../../support/daemon.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { ENTRYPOINT_GUIDE, shownFile } from './entrypoint-page.ts';
+import { Reader } from './reader.ts';
 
 test('the program starts with its rendered file, and not at all without its variable', async () => {
   const reader = await Reader.open(ENTRYPOINT_GUIDE);

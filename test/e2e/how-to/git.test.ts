@@ -1,13 +1,13 @@
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { claimPort, writeFiles } from '../../support/daemon.js';
-import { EtcdCluster } from '../../support/etcd-cluster.js';
-import { peers } from '../../support/peers.js';
-import { eachStore } from '../../support/stores.js';
-import { NGINX } from '../services/proxies.js';
-import { serve } from './nginx-host.js';
-import { Reader } from './reader.js';
+import { claimPort, writeFiles } from '../../support/daemon.ts';
+import { EtcdCluster } from '../../support/etcd-cluster.ts';
+import { peers } from '../../support/peers.ts';
+import { eachStore } from '../../support/stores.ts';
+import { NGINX } from '../services/proxies.ts';
+import { serve } from './nginx-host.ts';
+import { Reader } from './reader.ts';
 
 const GUIDE = 'keys: Keep the keys in git';
 

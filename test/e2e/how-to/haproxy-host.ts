@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { Reader } from './reader.js';
+import { Reader } from './reader.ts';
 
 /** Starts confetd and HAProxy as in haproxy.md, without servers, for the reader of a page that builds on that one. */
 export async function startLoadBalancer(reader: Reader, pattern = '/web/*') {

@@ -1,8 +1,8 @@
 import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { Reader } from './reader.js';
+import { eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { Reader } from './reader.ts';
 
 const LOOP = /^ +{{#each.*/ms;
 

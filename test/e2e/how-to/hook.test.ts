@@ -3,8 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { peers } from '../../support/peers.js';
-import { Reader } from './reader.js';
+import { peers } from '../../support/peers.ts';
+import { Reader } from './reader.ts';
 
 test('a hook that fails says why, and gets its change once it is repaired', async () => {
   const reader = await Reader.open('hooks');

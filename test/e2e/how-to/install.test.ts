@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Reader } from './reader.js';
+import { Reader } from './reader.ts';
 
 test('the commands that check an installation print what the page shows', async () => {
   const reader = await Reader.open('install');

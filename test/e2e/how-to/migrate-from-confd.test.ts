@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, writeFiles } from '../../support/daemon.js';
-import { Reader } from './reader.js';
+import { Daemon, writeFiles } from '../../support/daemon.ts';
+import { Reader } from './reader.ts';
 
 test('the comparison finds no difference from the file that confd has written', async () => {
   const reader = await Reader.open('migrate-from-confd');

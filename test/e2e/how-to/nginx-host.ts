@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { onTestFinished } from 'vitest';
-import { run } from '../../support/child.js';
+import { run } from '../../support/child.ts';
 
 /** An nginx.conf that writes only below `root`. `http` is the rest of that block. */
 export function mainFile(root: string, http: string): string {

@@ -3,11 +3,11 @@ import { Agent, get } from 'node:http';
 import { userInfo } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { newestNginx, peer } from '../../support/peers.js';
-import { mainFile, serve, workersOf } from './nginx-host.js';
-import { Reader } from './reader.js';
+import { Child } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { newestNginx, peer } from '../../support/peers.ts';
+import { mainFile, serve, workersOf } from './nginx-host.ts';
+import { Reader } from './reader.ts';
 
 const [nginx = '', dnsmasq = ''] = [newestNginx(), peer('dnsmasq')];
 

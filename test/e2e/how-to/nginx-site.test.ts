@@ -1,11 +1,11 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { mainFile, serve, workersOf } from './nginx-host.js';
-import { Reader } from './reader.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { mainFile, serve, workersOf } from './nginx-host.ts';
+import { Reader } from './reader.ts';
 
 const nginx = peer('nginx');
 

@@ -1,14 +1,14 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
-import { expectShown } from '../../support/shown-output.js';
-import { exec, pathWith } from '../docs/terminal.js';
-import { Page } from '../operations/lan.js';
-import { Reader } from './reader.js';
+import { run } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { exec, pathWith } from '../docs/terminal.ts';
+import { Page } from '../operations/lan.ts';
+import { Reader } from './reader.ts';
 
 const page = new Page('how-to/nginx.md');
 const SECTION = 'Manage all of nginx.conf';

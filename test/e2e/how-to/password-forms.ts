@@ -1,8 +1,8 @@
 // The table of docs/how-to/access.md that says how to write a password for each program.
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { renderExample } from '../../../docs/generator/examples.js';
-import type { Syntax } from '../../../src/lib/syntax/index.js';
+import { renderExample } from '../../../docs/generator/examples.ts';
+import type { Syntax } from '../../../src/lib/syntax/index.ts';
 
 export interface PasswordForm {
   readonly program: string;

@@ -1,12 +1,12 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { Child, type Result, run } from '../../support/child.js';
-import { claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { expectShown } from '../../support/shown-output.js';
-import { fencesOf } from '../docs/resource-page.js';
-import { Page } from '../operations/lan.js';
+import { Child, type Result, run } from '../../support/child.ts';
+import { claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { fencesOf } from '../docs/resource-page.ts';
+import { Page } from '../operations/lan.ts';
 
 /** Removes the lines in which a drain says what it is waiting for. */
 export function withoutDrainProgress(output: string): string {

@@ -1,12 +1,12 @@
 import { appendFileSync, chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { eventually, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { expectShown } from '../../support/shown-output.js';
-import { startLoadBalancer } from './haproxy-host.js';
-import { serve } from './nginx-host.js';
-import { Reader, withoutDrainProgress } from './reader.js';
+import { eventually, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { startLoadBalancer } from './haproxy-host.ts';
+import { serve } from './nginx-host.ts';
+import { Reader, withoutDrainProgress } from './reader.ts';
 
 test.skipIf(!peers('haproxy'))('a server joins HAProxy, and is drained before it stops', async () => {
   const reader = await Reader.open('deploy: Let a server register itself', [8001], {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
+import { run } from '../../support/child.ts';
 import {
   claimPort,
   eventually,
@@ -9,12 +9,12 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { expectShown } from '../../support/shown-output.js';
-import { eachStore, type Store } from '../../support/stores.js';
-import { Page } from '../operations/lan.js';
-import { Reader } from './reader.js';
+} from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
+import { Page } from '../operations/lan.ts';
+import { Reader } from './reader.ts';
 
 const POLL = { timeout: 60_000 };
 

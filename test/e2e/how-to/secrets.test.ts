@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { chmodSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
-import { renderExample } from '../../../docs/generator/examples.js';
-import { Child, run } from '../../support/child.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer, peers } from '../../support/peers.js';
-import { asUser } from '../recipes/as-user.js';
-import { HAPROXY, NGINX, type ProxyKind } from '../services/proxies.js';
-import { issueKeyPair } from '../services/tls.js';
-import { expectPasswordsArrive, FORMS, formsOf, type PasswordTrial, renderForm } from './password-forms.js';
-import { Reader } from './reader.js';
+import { renderExample } from '../../../docs/generator/examples.ts';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { asUser } from '../recipes/as-user.ts';
+import { HAPROXY, NGINX, type ProxyKind } from '../services/proxies.ts';
+import { issueKeyPair } from '../services/tls.ts';
+import { expectPasswordsArrive, FORMS, formsOf, type PasswordTrial, renderForm } from './password-forms.ts';
+import { Reader } from './reader.ts';
 
 test('the output of a check shows a password only with --reveal', async () => {
   const reader = await Reader.open('access: Keep secrets out of the output');

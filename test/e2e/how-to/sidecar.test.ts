@@ -3,14 +3,14 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { Child } from '../../support/child.js';
-import { childrenOf } from '../../support/container.js';
-import { eventually, scratch } from '../../support/daemon.js';
-import { canEnterMachine } from '../../support/new-machine.js';
-import { peers } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
-import { Backend } from '../fleet/balancers.js';
-import { Reader } from './reader.js';
+import { Child } from '../../support/child.ts';
+import { childrenOf } from '../../support/container.ts';
+import { eventually, scratch } from '../../support/daemon.ts';
+import { canEnterMachine } from '../../support/new-machine.ts';
+import { peers } from '../../support/peers.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { Backend } from '../fleet/balancers.ts';
+import { Reader } from './reader.ts';
 
 test.skipIf(!canEnterMachine() || !peers('nginx'))(
   'a sidecar reloads the nginx of another container, and leaves after it',

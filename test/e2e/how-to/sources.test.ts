@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { startLoadBalancer } from './haproxy-host.js';
-import { Reader } from './reader.js';
+import { eventually } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { startLoadBalancer } from './haproxy-host.ts';
+import { Reader } from './reader.ts';
 
 test.skipIf(!peers('haproxy', 'jq'))(
   'the list of the script is previewed, and then reaches HAProxy',

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { claimPort, eventually, writeFiles } from '../../support/daemon.js';
-import { SUPERVISED_STARTED } from '../../support/messages.js';
-import { peers } from '../../support/peers.js';
-import { Reader } from './reader.js';
+import { claimPort, eventually, writeFiles } from '../../support/daemon.ts';
+import { SUPERVISED_STARTED } from '../../support/messages.ts';
+import { peers } from '../../support/peers.ts';
+import { Reader } from './reader.ts';
 
 /** A server that responds with its name. The end of /download is left to the test. */
 async function server(name: string) {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { eventually, waitForFile } from '../../support/daemon.js';
-import { expectShown } from '../../support/shown-output.js';
-import { Reader } from './reader.js';
+import { eventually, waitForFile } from '../../support/daemon.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { Reader } from './reader.ts';
 
 test('a webhook gets each of 1,000 changes across a restart, and a refused one can be skipped', async () => {
   const reader = await Reader.open('hooks: Post changes to a URL', [9099]);

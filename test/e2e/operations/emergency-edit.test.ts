@@ -1,8 +1,8 @@
 import { test } from 'vitest';
-import { canEnterMachine } from '../../support/new-machine.js';
-import { peer } from '../../support/peers.js';
-import { expectServerToStayRemoved, rebuildIn } from './emergency-edit.js';
-import { LAN_TEST_TIMEOUT_MS } from './lan.js';
+import { canEnterMachine } from '../../support/new-machine.ts';
+import { peer } from '../../support/peers.ts';
+import { expectServerToStayRemoved, rebuildIn } from './emergency-edit.ts';
+import { LAN_TEST_TIMEOUT_MS } from './lan.ts';
 
 // The nightly run has the other orders of the starts.
 test.skipIf(!canEnterMachine() || peer('nginx') === undefined)(

@@ -1,8 +1,8 @@
 // Follows docs/how-to/recover.md on three members, each with an nginx that gets requests all the time.
 import { expect, onTestFinished } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { Lan, Page } from './lan.js';
-import { manageNginx } from './nginx.js';
+import { eventually } from '../../support/daemon.ts';
+import { Lan, Page } from './lan.ts';
+import { manageNginx } from './nginx.ts';
 
 const page = new Page('how-to/recover.md');
 const HOSTS = ['a', 'b', 'c'];

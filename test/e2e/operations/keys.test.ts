@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canEnterMachine } from '../../support/new-machine.js';
-import { peers } from '../../support/peers.js';
-import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
-import { manageNginx } from './nginx.js';
+import { canEnterMachine } from '../../support/new-machine.ts';
+import { peers } from '../../support/peers.ts';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.ts';
+import { manageNginx } from './nginx.ts';
 
 const UPSTREAM = `  upstream web {
     {{#each (validGets "/web/*" "ip:port")}}

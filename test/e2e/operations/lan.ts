@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect } from 'vitest';
-import { Child, run } from '../../support/child.js';
-import { eventually, scratch } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { fencesOf } from '../docs/resource-page.js';
-import { expectShownOfCluster } from './output.js';
+import { Child, run } from '../../support/child.ts';
+import { eventually, scratch } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
+import { fencesOf } from '../docs/resource-page.ts';
+import { expectShownOfCluster } from './output.ts';
 
 /** The timeout of a test that starts and stops clusters, allowing for a busy machine. */
 export const LAN_TEST_TIMEOUT_MS = 240_000;

@@ -8,7 +8,7 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
+} from '../../support/daemon.ts';
 
 test('confetctl and one-shot runs wait for a member that starts late', async () => {
   const cwd = scratch();

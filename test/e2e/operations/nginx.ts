@@ -1,4 +1,4 @@
-import type { Lan } from './lan.js';
+import type { Lan } from './lan.ts';
 
 const RESOURCE = '[template]\nsrc = "nginx.conf.hbs"\ndest = "/etc/nginx/nginx.conf"\nservice = "nginx"';
 

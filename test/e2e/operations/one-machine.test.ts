@@ -1,9 +1,9 @@
 import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { eventually, runConfetctl, scratch, waitForFile } from '../../support/daemon.js';
-import { LAN_TEST_TIMEOUT_MS, Page } from './lan.js';
+import { Child } from '../../support/child.ts';
+import { eventually, runConfetctl, scratch, waitForFile } from '../../support/daemon.ts';
+import { LAN_TEST_TIMEOUT_MS, Page } from './lan.ts';
 
 test('docs/how-to/cluster.md: three members on one machine render each put', {
   timeout: LAN_TEST_TIMEOUT_MS,

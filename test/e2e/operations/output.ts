@@ -1,5 +1,5 @@
 // Compares a page with the output of a cluster, in which more varies from run to run than on a single host.
-import { expectShown } from '../../support/shown-output.js';
+import { expectShown } from '../../support/shown-output.ts';
 
 const sorted = (list: string, separator: string): string => list.split(separator).sort().join(separator);
 

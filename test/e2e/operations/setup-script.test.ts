@@ -1,9 +1,9 @@
 import { chmodSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { Page } from './lan.js';
+import { run } from '../../support/child.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { Page } from './lan.ts';
 
 const CERTIFICATES = [
   'ca.crt',

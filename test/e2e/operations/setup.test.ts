@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canEnterMachine } from '../../support/new-machine.js';
-import { peer } from '../../support/peers.js';
-import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
+import { canEnterMachine } from '../../support/new-machine.ts';
+import { peer } from '../../support/peers.ts';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.ts';
 
 const MEMBERS = ['a', 'b', 'c'];
 

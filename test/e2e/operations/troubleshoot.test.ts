@@ -1,8 +1,8 @@
 import { onTestFinished, test } from 'vitest';
-import { canEnterMachine } from '../../support/new-machine.js';
-import { peers } from '../../support/peers.js';
-import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
-import { manageNginx } from './nginx.js';
+import { canEnterMachine } from '../../support/new-machine.ts';
+import { peers } from '../../support/peers.ts';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.ts';
+import { manageNginx } from './nginx.ts';
 
 const HOSTS = ['a', 'b', 'c'];
 

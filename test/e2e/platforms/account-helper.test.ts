@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { EXECUTABLE } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { EXECUTABLE } from '../../support/programs.ts';
 
 const [program, entry] = EXECUTABLE
   ? [EXECUTABLE, '__account-helper']

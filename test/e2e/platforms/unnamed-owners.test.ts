@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { directoryWith, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { hasCompiler } from '../../support/faulty-disk.js';
-import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
-import { NPM_CONFETCTL, NPM_CONFETD } from '../../support/programs.js';
+import { issue } from '../../support/certificates.ts';
+import { directoryWith, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { hasCompiler } from '../../support/faulty-disk.ts';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.ts';
+import { NPM_CONFETCTL, NPM_CONFETD } from '../../support/programs.ts';
 
 const [ROOT, NOBODY] = [0, 65_534];
 const URL = 'http://127.0.0.1:2379';

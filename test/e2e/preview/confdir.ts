@@ -1,5 +1,5 @@
-import type { Result } from '../../support/child.js';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import type { Result } from '../../support/child.ts';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 
 const HBS = '{{#each (gets "/*") as |pair|}}{{base pair.key}}={{pair.value}}\n{{/each}}';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Result } from '../../support/child.js';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import type { Result } from '../../support/child.ts';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 
 describe('confetd --diff', () => {
   const noop = (directory: string, ...args: readonly string[]): Promise<Result> =>

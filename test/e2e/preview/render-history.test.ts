@@ -1,10 +1,10 @@
 import { chmodSync, lstatSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Result } from '../../support/child.js';
-import { Daemon, runConfetd, scratch } from '../../support/daemon.js';
-import { FUTURE_REVISION, NEEDS_REVISIONS } from '../../support/messages.js';
-import { confdir, render } from './confdir.js';
+import type { Result } from '../../support/child.ts';
+import { Daemon, runConfetd, scratch } from '../../support/daemon.ts';
+import { FUTURE_REVISION, NEEDS_REVISIONS } from '../../support/messages.ts';
+import { confdir, render } from './confdir.ts';
 
 /** Lists a directory tree with the metadata that would reveal any write. */
 function listing(directory: string): readonly string[] {

@@ -1,10 +1,10 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { NO_RESOURCES, UNKNOWN_SELECTOR } from '../../support/messages.js';
-import { reasonPattern } from '../../support/reasons.js';
-import { confdir, render } from './confdir.js';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { NO_RESOURCES, UNKNOWN_SELECTOR } from '../../support/messages.ts';
+import { reasonPattern } from '../../support/reasons.ts';
+import { confdir, render } from './confdir.ts';
 
 describe('confetd render --mock', () => {
   test('prints a single file verbatim, and several files with headers', async () => {

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { ANY, reasonPattern } from '../../support/reasons.ts';
 
 const tooFew = (...keys: string[]) => reasonPattern({ code: 'TooFewKeys', minimum: 1, count: 0, keys });
 

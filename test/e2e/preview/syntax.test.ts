@@ -2,9 +2,9 @@
 import { existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD, inShell } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
 
 const env = { PW: 'abc #123' };
 const YAML = 'pw: {{getv "/pw"}}\n';

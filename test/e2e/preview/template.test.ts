@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { OUTPUT_IS_TEMPLATE } from '../../support/messages.js';
-import { CONFETD, inShell } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { OUTPUT_IS_TEMPLATE } from '../../support/messages.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
 
 function workspace() {
   const cwd = scratch();

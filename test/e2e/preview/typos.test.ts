@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { eventually, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { eachStore, type Store } from '../../support/stores.js';
+import type { Child } from '../../support/child.ts';
+import { eventually, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { eachStore, type Store } from '../../support/stores.ts';
 
 const TIMEOUT_MS = 120_000;
 const resource = (src: string) => `[[template]]\nsrc = "${src}"\ndest = "out/${src}"\n`;

@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Result } from '../../support/child.js';
-import { eventually, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { ADD_SLASH, DUPLICATE_IN_LINE, OUTSIDE_KEYS, UNKNOWN_TEMPLATE } from '../../support/messages.js';
-import { checkFailed } from '../../support/reasons.js';
-import { confdir } from './confdir.js';
+import type { Result } from '../../support/child.ts';
+import { eventually, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { ADD_SLASH, DUPLICATE_IN_LINE, OUTSIDE_KEYS, UNKNOWN_TEMPLATE } from '../../support/messages.ts';
+import { checkFailed } from '../../support/reasons.ts';
+import { confdir } from './confdir.ts';
 
 describe('confetd validate', () => {
   const validate = (directory: string, ...args: readonly string[]): Promise<Result> =>

@@ -1,5 +1,5 @@
-import { queryHttp } from './query.js';
-import { describeRecipe } from './recipe-suite.js';
+import { queryHttp } from './query.ts';
+import { describeRecipe } from './recipe-suite.ts';
 
 describeRecipe({
   recipe: 'haproxy',

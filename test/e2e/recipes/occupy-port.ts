@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { claimPort } from '../../support/daemon.js';
+import { claimPort } from '../../support/daemon.ts';
 
 /** Occupies a loopback port for TCP and UDP until the end of the test, and returns it. */
 export async function occupyPort(): Promise<number> {

@@ -1,4 +1,4 @@
-import type { PeerName } from '../../support/peers.js';
+import type { PeerName } from '../../support/peers.ts';
 
 /** How a test runs one real daemon, as Debian packages it. */
 export interface RealService {

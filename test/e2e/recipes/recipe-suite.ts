@@ -1,15 +1,15 @@
 import { chmodSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child, type Result } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
-import { expectFasterThan } from '../../support/timing.js';
-import { occupyPort } from './occupy-port.js';
-import { longestOutage } from './outage.js';
-import { daemonPids, killDaemon, mainPid, signal } from './processes.js';
-import type { BadChange, ConfigParameters, RealService, Setup } from './real-service.js';
+import { Child, type Result } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { ANY, reasonPattern } from '../../support/reasons.ts';
+import { expectFasterThan } from '../../support/timing.ts';
+import { occupyPort } from './occupy-port.ts';
+import { longestOutage } from './outage.ts';
+import { daemonPids, killDaemon, mainPid, signal } from './processes.ts';
+import type { BadChange, ConfigParameters, RealService, Setup } from './real-service.ts';
 
 const NOT_RUNNING = reasonPattern({ code: 'NotRunning', service: ANY, detail: ANY });
 

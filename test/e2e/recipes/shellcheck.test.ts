@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { shippedScripts } from '../../support/recipe-scripts.js';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { shippedScripts } from '../../support/recipe-scripts.ts';
 
 const EXCLUDED = [
   // A file that is sourced exists only on the service's host.

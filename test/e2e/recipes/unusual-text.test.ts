@@ -4,14 +4,14 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { substituteDest, substitutePrevious } from '../../../src/lib/subprocess/index.js';
-import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.js';
-import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
-import { planVerification } from '../../../src/render/reconcile/commands/check-plan.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { resource } from '../../unit/render/scenarios/support/rig.js';
-import { issueKeyPair } from '../services/tls.js';
+import { substituteDest, substitutePrevious } from '../../../src/lib/subprocess/index.ts';
+import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.ts';
+import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.ts';
+import { planVerification } from '../../../src/render/reconcile/commands/check-plan.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { resource } from '../../unit/render/scenarios/support/rig.ts';
+import { issueKeyPair } from '../services/tls.ts';
 
 const PAIR = await issueKeyPair();
 /** It is of another type than the certificate. */

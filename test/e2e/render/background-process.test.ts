@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 /** Waits for the file `go`, and then prints more than fits in a pipe buffer. */
 const SERVICE = `while [ ! -e go ]; do sleep 0.02; done

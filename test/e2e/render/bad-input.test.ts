@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, wri
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
 import {
   DEBOUNCE_AND_WAIT,
   DEST_NOT_REGULAR,
@@ -15,8 +15,8 @@ import {
   NOT_REGULAR,
   OUTPUT_TOO_LONG,
   SRC_OUTSIDE,
-} from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
+} from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
 
 interface BadInput {
   /** The lines of the resource's [template] table. Alternatively, `file` is the whole file in conf.d. */

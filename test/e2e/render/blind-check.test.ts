@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 const WARNING = /check_cmd\s+doesn't\s+name\s+\{\{\.src\}\}.*verify_cmd/s;
 /** Rejects `bad` in a.out, and names that file, as nginx -t does. */

@@ -1,9 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { NOTHING_TO_ACCEPT } from '../../support/messages.js';
-import { reasonPattern } from '../../support/reasons.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { NOTHING_TO_ACCEPT } from '../../support/messages.ts';
+import { reasonPattern } from '../../support/reasons.ts';
 
 const NO_KEYS = reasonPattern({ code: 'KeysMissing', kind: 'emptyStore', keys: [] });
 

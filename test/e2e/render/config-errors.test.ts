@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, directoryWith, scratch, writeFiles } from '../../support/daemon.ts';
 
 const resource = (name: string, more = ''): string =>
   `[template]\nsrc = "${name}.hbs"\ndest = "${name}.out"\nkeys = ["/${name}"]\n${more}\n`;

@@ -3,9 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RunningCommand } from '../../support/confetctl.js';
-import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { ANY, reasonPattern } from '../../support/reasons.ts';
 
 const NOT_RUNNING = reasonPattern({ code: 'NotRunning', service: ANY, detail: ANY });
 

@@ -1,10 +1,10 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { eventually, runConfetctl } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { reasonText } from '../../support/reasons.js';
-import { ctl, setUp } from './etcd-host.js';
+import { run } from '../../support/child.ts';
+import { eventually, runConfetctl } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { reasonText } from '../../support/reasons.ts';
+import { ctl, setUp } from './etcd-host.ts';
 
 describe.skipIf(!peer('etcd') || !peer('etcdutl'))('with a real etcd', { timeout: 90_000 }, () => {
   test.each([

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Rpc } from '../../compat/etcd/rpc.js';
-import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Rpc } from '../../compat/etcd/rpc.ts';
+import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 test('a burst of 1,000 puts with wait = {100ms, 1s} causes at most 12 reloads, in order, ending with the last value', async () => {
   const directory = scratch();

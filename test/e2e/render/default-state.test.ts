@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { confetctl } from '../../support/confetctl.js';
-import { canRunContainers, inContainer } from '../../support/container.js';
+import { run } from '../../support/child.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { canRunContainers, inContainer } from '../../support/container.ts';
 import {
   claimPort,
   Daemon,
@@ -15,8 +15,8 @@ import {
   waitForFile,
   withArguments,
   writeFiles,
-} from '../../support/daemon.js';
-import { CONFETD } from '../../support/programs.js';
+} from '../../support/daemon.ts';
+import { CONFETD } from '../../support/programs.ts';
 
 const FILES = {
   'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a"\nreload_cmd = "test ! -e broken && cp a loaded"\n',

@@ -1,10 +1,10 @@
 // Edits that cause no event in the directories that a daemon watches.
 import { join } from 'node:path';
 import { onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { canRunContainers, inContainer } from '../../support/container.js';
-import { claimPort, directoryWith, waitForFile, withArguments, writeFiles } from '../../support/daemon.js';
-import { CONFETD } from '../../support/programs.js';
+import { Child } from '../../support/child.ts';
+import { canRunContainers, inContainer } from '../../support/container.ts';
+import { claimPort, directoryWith, waitForFile, withArguments, writeFiles } from '../../support/daemon.ts';
+import { CONFETD } from '../../support/programs.ts';
 
 const resource = (src: string): string => `[template]\nsrc = "${src}"\ndest = "out"\n`;
 

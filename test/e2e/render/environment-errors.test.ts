@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { NOT_REGULAR } from '../../support/messages.js';
-import { checkFailed } from '../../support/reasons.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { NOT_REGULAR } from '../../support/messages.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 /** Returns the errors of a one-shot that fails. */
 async function errorsOf(template: string, settings: string, backends = ['env']): Promise<string> {

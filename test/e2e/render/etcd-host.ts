@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { Child } from '../../support/child.js';
-import { runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { CONFETD } from '../../support/programs.js';
+import { Child } from '../../support/child.ts';
+import { runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { CONFETD } from '../../support/programs.ts';
 
 export async function ctl(endpoint: string, ...args: string[]): Promise<void> {
   expect(await runConfetctl(['--endpoints', endpoint, ...args])).toMatchObject({ code: 0 });

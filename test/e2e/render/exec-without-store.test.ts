@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { STARTS_WITH_OLD_FILES } from '../../support/messages.js';
+import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { STARTS_WITH_OLD_FILES } from '../../support/messages.ts';
 
 const COMMAND = ['--', 'sh', '-c', 'echo "running with $(cat a.out)"; exec sleep 600'];
 

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, chmodSync, constants, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { Child } from '../../support/child.js';
+import { issue } from '../../support/certificates.ts';
+import { Child } from '../../support/child.ts';
 import {
   Daemon,
   eventually,
@@ -12,9 +12,9 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { ROLLED_BACK, SUPERVISED_STARTED } from '../../support/messages.js';
-import { CONFETD, inShell } from '../../support/programs.js';
+} from '../../support/daemon.ts';
+import { ROLLED_BACK, SUPERVISED_STARTED } from '../../support/messages.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
 
 /**
  * Logs each signal in `said`, with the rendered file's content. Exits with the code in the file `code` once that

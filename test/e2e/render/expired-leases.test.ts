@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
-import { exportedProblems } from '../../support/metrics.js';
+import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { exportedProblems } from '../../support/metrics.ts';
 
 const WARNING = 'all leased keys under /s';
 

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import type { Child } from '../../support/child.js';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import type { Child } from '../../support/child.ts';
 import {
   claimPort,
   eventually,
@@ -13,10 +13,10 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
-import { SOURCE_LOST } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
+} from '../../support/daemon.ts';
+import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.ts';
+import { SOURCE_LOST } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
 
 interface SourceStatus {
   readonly source_state: string;

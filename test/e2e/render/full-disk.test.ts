@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { smallDisk } from '../../support/small-disk.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { smallDisk } from '../../support/small-disk.ts';
 
 const disk = smallDisk(2);
 

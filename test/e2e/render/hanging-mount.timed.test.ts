@@ -11,12 +11,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type Child, killChildren, type Result } from '../../support/child.js';
-import { eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
-import { missing } from '../../support/peers.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
-import { expectFasterThan } from '../../support/timing.js';
+import { type Child, killChildren, type Result } from '../../support/child.ts';
+import { eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.ts';
+import { missing } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD } from '../../support/programs.ts';
+import { expectFasterThan } from '../../support/timing.ts';
 
 // The mount is a FUSE file system in a private namespace. It hangs like a dead NFS mount while its server is stopped.
 

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { Daemon, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.js';
-import { CONFETD } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { Daemon, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.ts';
+import { CONFETD } from '../../support/programs.ts';
 
 const helper = (suffix: string): string =>
   `const { basename } = require('./lib/paths.js');

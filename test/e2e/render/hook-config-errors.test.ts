@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
-import { Daemon, directoryWith, eventually, writeFiles } from '../../support/daemon.js';
+import { confetctl } from '../../support/confetctl.ts';
+import { Daemon, directoryWith, eventually, writeFiles } from '../../support/daemon.ts';
 
 const ERROR = 'unknown_setting = 1\n';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 describe('hooks have the controls of files', () => {
   const directory = scratch();

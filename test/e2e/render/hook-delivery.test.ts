@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
+import { Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
 import {
   Daemon,
   eventually,
@@ -11,10 +11,10 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { startEtcdProgram } from '../../support/etcd.js';
-import { HOOK_BLOCKED } from '../../support/messages.js';
-import { eachEtcd } from '../../support/stores.js';
+} from '../../support/daemon.ts';
+import { startEtcdProgram } from '../../support/etcd.ts';
+import { HOOK_BLOCKED } from '../../support/messages.ts';
+import { eachEtcd } from '../../support/stores.ts';
 
 /**
  * A configuration directory with a hook on /h. It logs one line per event or gap, fails while the file `broken` exists,

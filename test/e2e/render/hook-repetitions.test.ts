@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, eventually, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, directoryWith, eventually, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 async function start(files: Readonly<Record<string, string>>, ...args: readonly string[]) {
   const cwd = directoryWith({ ...files, 'templates/.keep': '', log: '' });

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { eachEtcd, type Store } from '../../support/stores.js';
+import type { Child } from '../../support/child.ts';
+import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { eachEtcd, type Store } from '../../support/stores.ts';
 
 const TIMEOUT_MS = 90_000;
 const HOSTS = {

@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
+import { Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
 import {
   claimPort,
   Daemon,
@@ -14,9 +14,9 @@ import {
   eventually,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
-import { startEtcdProgram } from '../../support/etcd.js';
-import { eachEtcd } from '../../support/stores.js';
+} from '../../support/daemon.ts';
+import { startEtcdProgram } from '../../support/etcd.ts';
+import { eachEtcd } from '../../support/stores.ts';
 
 /** A configuration directory without hooks, and the means to declare one that logs the key of each change. */
 function confdir() {

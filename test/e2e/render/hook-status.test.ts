@@ -9,8 +9,8 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { HIDDEN_FROM_USER } from '../../support/messages.js';
+} from '../../support/daemon.ts';
+import { HIDDEN_FROM_USER } from '../../support/messages.ts';
 
 describe('hooks are as visible as files', () => {
   const directory = scratch();

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Rpc } from '../../compat/etcd/rpc.js';
+import { Rpc } from '../../compat/etcd/rpc.ts';
 import {
   Daemon,
   eventually,
@@ -9,7 +9,7 @@ import {
   spawnConfetctl,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
+} from '../../support/daemon.ts';
 
 const BURST = 1_000;
 /** The time for one process per change on a busy machine. */

@@ -6,8 +6,8 @@ import https from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, runConfetctl } from '../../support/daemon.js';
-import { Certificates } from '../../unit/server/certificates.js';
+import { Daemon, directoryWith, runConfetctl } from '../../support/daemon.ts';
+import { Certificates } from '../../unit/server/certificates.ts';
 
 async function listen(server: http.Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { FILES_STAY } from '../../support/messages.js';
+import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { FILES_STAY } from '../../support/messages.ts';
 
 function project(template: string, settings = '') {
   const cwd = scratch();

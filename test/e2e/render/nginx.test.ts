@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
 
 /** A real nginx, configured, checked, verified and reloaded by a real daemon. */
 describe.skipIf(peer('nginx') === undefined)('a running nginx', () => {

@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { bundledModules } from '../../support/bundle.js';
-import { run } from '../../support/child.js';
-import { claimPort, scratch, withArguments, writeFiles } from '../../support/daemon.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+import { bundledModules } from '../../support/bundle.ts';
+import { run } from '../../support/child.ts';
+import { claimPort, scratch, withArguments, writeFiles } from '../../support/daemon.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 /** Writes the paths of all modules that were loaded, and the names of Node's own, into the file $LOADED. */
 const RECORDER = `process.once('exit', () => {

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { confetd } from '../../support/confd-directory.js';
-import { Daemon, directoryWith, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startRedis } from '../../support/redis.js';
+import { confetd } from '../../support/confd-directory.ts';
+import { Daemon, directoryWith, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startRedis } from '../../support/redis.ts';
 
 /** A conf.d with a file for each site, and a state directory of its own. */
 function sites(files: Readonly<Record<string, string>> = {}) {

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { confdir, confetd, KEYS_LOST, rendered } from '../../support/confd-directory.js';
+import { run } from '../../support/child.ts';
+import { confdir, confetd, KEYS_LOST, rendered } from '../../support/confd-directory.ts';
 import {
   Daemon,
   directoryWith,
@@ -11,8 +11,8 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { CONFETD, inShell } from '../../support/programs.js';
+} from '../../support/daemon.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
 
 const ITEMS = {
   'templates/site.tmpl': 'site\n',

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { Daemon, scratch, withArguments, writeFiles } from '../../support/daemon.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { Daemon, scratch, withArguments, writeFiles } from '../../support/daemon.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 /** Writes to $WORK how many processes and threads were started, and which timers were pending when the result was known. */
 const RECORDER = `

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Rpc } from '../../compat/etcd/rpc.js';
-import { KINDS, type Server, startServer } from '../../compat/etcd/servers.js';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { expectFasterThan } from '../../support/timing.js';
+import { Rpc } from '../../compat/etcd/rpc.ts';
+import { KINDS, type Server, startServer } from '../../compat/etcd/servers.ts';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { expectFasterThan } from '../../support/timing.ts';
 
 const TEMPLATE = `# {{#each (gets "/app/*") as |pair|}}{{base pair.key}}={{pair.value}} {{/each}}\n`;
 

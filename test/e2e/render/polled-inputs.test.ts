@@ -1,9 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { startVault } from '../../support/hashicorp.js';
-import { hashicorp } from '../../support/peers.js';
+import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { startVault } from '../../support/hashicorp.ts';
+import { hashicorp } from '../../support/peers.ts';
 
 const VAULT = hashicorp('vault');
 

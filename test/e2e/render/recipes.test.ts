@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { checkFailed } from '../../support/reasons.js';
+import { Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 const RECIPE = `check_cmd = "grep -q '^good' {{src}}"
 proof = { exit = true }

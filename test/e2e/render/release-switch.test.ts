@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
+import { confetctl } from '../../support/confetctl.ts';
 import {
   claimPort,
   Daemon,
@@ -23,7 +23,7 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
+} from '../../support/daemon.ts';
 
 /** How a run names its confdir. `systemd` is `--confdir .` with a $PWD that doesn't help. */
 type Way = 'link' | 'shell' | 'systemd' | 'own path';

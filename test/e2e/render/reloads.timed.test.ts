@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { CONNECTIONS_CUT } from '../../support/messages.js';
-import { expectFasterThan } from '../../support/timing.js';
+import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { CONNECTIONS_CUT } from '../../support/messages.ts';
+import { expectFasterThan } from '../../support/timing.ts';
 
 /** Creates a resource whose reload logs its start, and then waits until the file `go` exists. */
 function slowReload(): string {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { OUT_OF_MEMORY, RENDERER_DOWN } from '../../support/messages.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { OUT_OF_MEMORY, RENDERER_DOWN } from '../../support/messages.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 const resource = (name: string, src: string): string =>
   `[template]\nsrc = "${src}"\ndest = "${name}.out"\nmode = "0644"\nkeys = ["/${name}"]\nrender_timeout = "2m"\n`;

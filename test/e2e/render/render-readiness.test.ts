@@ -8,7 +8,7 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
+} from '../../support/daemon.ts';
 
 async function get(url: string): Promise<[number, string]> {
   const response = await fetch(url);

@@ -9,9 +9,9 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
-import { NO_RENDERER, NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../support/messages.js';
-import { checkFailed } from '../../support/reasons.js';
+} from '../../support/daemon.ts';
+import { NO_RENDERER, NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../support/messages.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 /** Creates two resources: one for /wait/a, whose check waits for the file `go`, and one for /wait/b. */
 function createConfdir(): string {

@@ -9,9 +9,9 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { NO_RENDERER } from '../../support/messages.js';
-import { checkFailed } from '../../support/reasons.js';
+} from '../../support/daemon.ts';
+import { NO_RENDERER } from '../../support/messages.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 function createConfdir(): string {
   const directory = scratch();

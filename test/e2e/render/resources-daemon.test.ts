@@ -9,8 +9,8 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { FILES_STAY, SOURCE_LOST } from '../../support/messages.js';
+} from '../../support/daemon.ts';
+import { FILES_STAY, SOURCE_LOST } from '../../support/messages.ts';
 
 function createConfdir(template = '{{getv "/app/a"}}\n'): string {
   const directory = scratch();

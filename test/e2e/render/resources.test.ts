@@ -11,11 +11,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Result, run } from '../../support/child.js';
-import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { NOT_REGULAR, SRC_OUTSIDE, UNKNOWN_TARGET } from '../../support/messages.js';
-import { CONFETD } from '../../support/programs.js';
-import { ANY, pausedBy, reasonPattern } from '../../support/reasons.js';
+import { type Result, run } from '../../support/child.ts';
+import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { NOT_REGULAR, SRC_OUTSIDE, UNKNOWN_TARGET } from '../../support/messages.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { ANY, pausedBy, reasonPattern } from '../../support/reasons.ts';
 
 const isRoot = process.getuid?.() === 0;
 

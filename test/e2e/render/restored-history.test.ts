@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
-import { reasonText } from '../../support/reasons.js';
+import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.ts';
+import { reasonText } from '../../support/reasons.ts';
 
 /** The defaults of `snapshot restore`. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };

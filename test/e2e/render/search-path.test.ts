@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { reasonText } from '../../support/reasons.js';
+import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { reasonText } from '../../support/reasons.ts';
 
 /** The PATH of an ordinary user of Debian, which lacks /usr/sbin. */
 const env = { PATH: `${dirname(process.execPath)}:/usr/local/bin:/usr/bin:/bin` };

@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 
 function directoryWith(files: Record<string, string>) {
   const cwd = scratch();

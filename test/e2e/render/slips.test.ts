@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { exportedProblems } from '../../support/metrics.js';
+import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { exportedProblems } from '../../support/metrics.ts';
 
 test('the commands explain an overwritten entry, and an edit that would lose a list', async () => {
   const cwd = scratch();

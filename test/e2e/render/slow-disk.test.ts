@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, eventually, runConfetctl, scratch } from '../../support/daemon.js';
-import { FaultyDisk, hasCompiler } from '../../support/faulty-disk.js';
+import { Daemon, directoryWith, eventually, runConfetctl, scratch } from '../../support/daemon.ts';
+import { FaultyDisk, hasCompiler } from '../../support/faulty-disk.ts';
 
 const NAMES = Array.from({ length: 40 }, (_, at) => `site-${at}`);
 /** Too large for the renderer or the store to sync it without the thread pool. */

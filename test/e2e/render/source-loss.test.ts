@@ -1,12 +1,12 @@
 import { renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Rpc } from '../../compat/etcd/rpc.js';
-import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
-import { runConfetctl } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { peer } from '../../support/peers.js';
-import { startRedis } from '../../support/redis.js';
+import { Rpc } from '../../compat/etcd/rpc.ts';
+import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.ts';
+import { runConfetctl } from '../../support/daemon.ts';
+import { startEtcd } from '../../support/etcd.ts';
+import { peer } from '../../support/peers.ts';
+import { startRedis } from '../../support/redis.ts';
 
 describe("a source that comes back empty doesn't empty a file", { timeout: 90_000 }, () => {
   test

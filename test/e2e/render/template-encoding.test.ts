@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 
 describe.each([
   ['tmpl', '{{include "part.tmpl"}}'],

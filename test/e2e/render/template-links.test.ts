@@ -1,7 +1,7 @@
 import { readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
 
 test('a template behind a link that is switched is used with the next change of a key', async () => {
   const directory = scratch();

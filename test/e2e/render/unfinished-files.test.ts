@@ -1,8 +1,8 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, eventually, runConfetd } from '../../support/daemon.js';
-import { STILL_BEING_WRITTEN } from '../../support/messages.js';
+import { Daemon, directoryWith, eventually, runConfetd } from '../../support/daemon.ts';
+import { STILL_BEING_WRITTEN } from '../../support/messages.ts';
 
 const resource = (name: string, src: string): string =>
   `[template]\nsrc = "${src}"\ndest = "${name}.out"\nmode = "0644"\n`;

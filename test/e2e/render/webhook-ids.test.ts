@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
 
 /** The default URLs, from which the cluster ID follows. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { PATHS } from '../../../src/server/json-gateway/paths.js';
-import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { PATHS } from '../../../src/server/json-gateway/paths.ts';
+import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
 
 /*
  * Three callers try every endpoint of the server: a user with access to /web/ only, a user without roles, and an

@@ -2,13 +2,13 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { certificateText } from '../../../src/render/model/reasons/certificates.js';
-import { run } from '../../support/child.js';
-import { Daemon, eventually, runConfetd, scratch, withArguments, writeFiles } from '../../support/daemon.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { peer } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
-import { checkFailed } from '../../support/reasons.js';
+import { certificateText } from '../../../src/render/model/reasons/certificates.ts';
+import { run } from '../../support/child.ts';
+import { Daemon, eventually, runConfetd, scratch, withArguments, writeFiles } from '../../support/daemon.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 const AS_USER = ['--reuid=61001', '--regid=61001', '--clear-groups'];
 const HAS_USER_NAMESPACES =

@@ -4,7 +4,7 @@ import https from 'node:https';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Child, run } from '../../support/child.js';
+import { Child, run } from '../../support/child.ts';
 import {
   claimPort,
   eventually,
@@ -14,11 +14,11 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
-import { NEEDS_CLIENT_CERTIFICATE, UNTRUSTED_CERTIFICATE } from '../../support/messages.js';
-import { etcdctlWithApi2, etcdWithV2, peer } from '../../support/peers.js';
-import { Certificates, type Pair } from '../../unit/server/certificates.js';
+} from '../../support/daemon.ts';
+import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.ts';
+import { NEEDS_CLIENT_CERTIFICATE, UNTRUSTED_CERTIFICATE } from '../../support/messages.ts';
+import { etcdctlWithApi2, etcdWithV2, peer } from '../../support/peers.ts';
+import { Certificates, type Pair } from '../../unit/server/certificates.ts';
 
 let files: Certificates;
 let ca: Pair;

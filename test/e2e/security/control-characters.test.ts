@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, runConfetctl, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD, inShell } from '../../support/programs.js';
-import { hasTerminals, onTerminal } from '../../support/terminal.js';
+import { Daemon, runConfetctl, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
+import { hasTerminals, onTerminal } from '../../support/terminal.ts';
 
 /** BEL, ESC, DEL, the C1 CSI and a bidirectional override, in an order that has no effect on a terminal. */
 const VALUE = 'before\x07\x1b\x7f\x9b\u202eafter';

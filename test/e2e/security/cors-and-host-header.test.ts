@@ -3,8 +3,8 @@ import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { credentials, Client as GrpcClient } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { claimPort, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { claimPort, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.ts';
 
 const PUT = '{"key":"L20=","value":"bQ=="}';
 const REJECTED = /^HTTP\/1.1 421 .*--host-whitelist/s;

@@ -11,7 +11,7 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
+} from '../../support/daemon.ts';
 
 const MARKER = 'marker-of-the-password';
 const ENV = { CONFETD_USERNAME: 'root', CONFETD_PASSWORD: MARKER, OTHER: 'inherited' };

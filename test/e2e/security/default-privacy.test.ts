@@ -2,7 +2,7 @@
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
+import { run } from '../../support/child.ts';
 import {
   Daemon,
   directoryWith,
@@ -10,10 +10,10 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { type Exchange, replayServer } from '../../unit/backends/replay-server.js';
-import { asUser } from '../recipes/as-user.js';
+} from '../../support/daemon.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { type Exchange, replayServer } from '../../unit/backends/replay-server.ts';
+import { asUser } from '../recipes/as-user.ts';
 
 /** Every secret begins with this. */
 const MARKER = 'hunter2';

@@ -2,7 +2,7 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
 
 const SECRET = 'hunter2';
 

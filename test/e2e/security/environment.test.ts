@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 
 /** A template that prints UV_THREADPOOL_SIZE, both from the env backend and with getenv. */
 const SIZES = `{{range gets "/uv/threadpool/*"}}{{.Key}}={{.Value}} {{end}}{{getenv "UV_THREADPOOL_SIZE" "none"}}\n`;

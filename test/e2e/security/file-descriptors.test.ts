@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 const DIRECTORY = scratch();
 const LIST = `sh ${DIRECTORY}/list.sh`;

@@ -1,6 +1,6 @@
 // What a daemon's status hides from a user doesn't come back through that host's report.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
 
 let daemon: Daemon;
 async function ctl(line: string): Promise<string> {

@@ -11,10 +11,10 @@ import {
   scratch,
   spawnConfetd,
   waitForFile,
-} from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { startRedis } from '../../support/redis.js';
-import { Certificates, type Pair } from '../../unit/server/certificates.js';
+} from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { startRedis } from '../../support/redis.ts';
+import { Certificates, type Pair } from '../../unit/server/certificates.ts';
 
 const UNTRUSTED = { code: 1, stderr: expect.stringContaining('not signed by a trusted CA') };
 const ONCE = ['--onetime', '--retry-max-attempts=1', '--confdir', '.'];

@@ -1,15 +1,15 @@
 // A compromised application server: a client that misuses whatever its role allows.
 
-import { Client } from '../../../src/client/index.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { type Permission, Permission_Type } from '../../../src/proto/generated/etcd_auth.js';
-import type { KeyValue } from '../../../src/proto/generated/etcd_kv.js';
-import { AuthService } from '../../../src/proto/generated/etcd_rpc.js';
-import { RenderService } from '../../../src/proto/generated/render.js';
-import { putOp } from '../../../src/proto/index.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { WAIT_MS } from '../../support/child.js';
+import { Client } from '../../../src/client/index.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { type Permission, Permission_Type } from '../../../src/proto/generated/etcd_auth.ts';
+import type { KeyValue } from '../../../src/proto/generated/etcd_kv.ts';
+import { AuthService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { RenderService } from '../../../src/proto/generated/render.ts';
+import { putOp } from '../../../src/proto/index.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { WAIT_MS } from '../../support/child.ts';
 
 const YEAR_SECONDS = 365 * 24 * 3_600;
 /** More than a host works on at a time. */

@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { confetctl, RunningCommand } from '../../support/confetctl.js';
-import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
-import { RENDERER_DOWN } from '../../support/messages.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { peers } from '../../support/peers.js';
-import { NPM_CONFETD } from '../../support/programs.js';
-import { eachStore, type StoreKind } from '../../support/stores.js';
-import { Backend, Balancer } from '../fleet/balancers.js';
-import { HostileClient } from './hostile-client.js';
+import { confetctl, RunningCommand } from '../../support/confetctl.ts';
+import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { RENDERER_DOWN } from '../../support/messages.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { peers } from '../../support/peers.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
+import { eachStore, type StoreKind } from '../../support/stores.ts';
+import { Backend, Balancer } from '../fleet/balancers.ts';
+import { HostileClient } from './hostile-client.ts';
 
 const TEST_TIMEOUT_MS = 300_000;
 const ROUNDS = NIGHTLY ? 3 : 1;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Daemon, spawnConfetctl } from '../../support/daemon.js';
+import { Daemon, spawnConfetctl } from '../../support/daemon.ts';
 
 /** By default, SIGUSR1 makes Node.js open its inspector on port 9229, which runs any code that it is sent. */
 test('SIGUSR1 opens no debugger port, in the daemon or in confetctl', async () => {

@@ -17,14 +17,14 @@ import {
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRenderFiles } from '../../../src/render/disk/node-files.js';
-import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
-import { nodeResolver } from '../../../src/templates/resolver.js';
-import { Child } from '../../support/child.js';
-import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { CONFETD, inShell } from '../../support/programs.js';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRenderFiles } from '../../../src/render/disk/node-files.ts';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.ts';
+import { nodeResolver } from '../../../src/templates/resolver.ts';
+import { Child } from '../../support/child.ts';
+import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { CONFETD, inShell } from '../../support/programs.ts';
 
 const NOBODY = 65534;
 const THIRD = 12345;

@@ -1,13 +1,13 @@
 import { chmodSync, copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { RenderService } from '../../../src/proto/generated/render.js';
-import type { Child } from '../../support/child.js';
-import { eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
-import { foreignCall } from '../../support/foreign-call.js';
-import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
-import { peer } from '../../support/peers.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { RenderService } from '../../../src/proto/generated/render.ts';
+import type { Child } from '../../support/child.ts';
+import { eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.ts';
+import { foreignCall } from '../../support/foreign-call.ts';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD } from '../../support/programs.ts';
 
 /** A copy that every account may run. */
 const ETCDCTL = join(writable(), 'etcdctl');

@@ -3,11 +3,11 @@ import { connect } from 'node:http2';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { directoryWith, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
-import { REVEAL_FORBIDDEN } from '../../support/messages.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { issue } from '../../support/certificates.ts';
+import { directoryWith, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.ts';
+import { REVEAL_FORBIDDEN } from '../../support/messages.ts';
+import { CONFETCTL, CONFETD } from '../../support/programs.ts';
 
 const [ROOT, STRANGER, ADMIN, SERVICE] = [0, 61_001, 61_002, 61_003];
 const ACCOUNTS = {

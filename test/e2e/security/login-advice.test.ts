@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, scratch } from '../../support/daemon.js';
+import { Daemon, scratch } from '../../support/daemon.ts';
 
 test('a command that lacks a login says once how to give one', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 
 test.each([
   ['consul', 'http', []],

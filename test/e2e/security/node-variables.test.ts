@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import type { TlsOptions } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Child, run } from '../../support/child.js';
+import { Child, run } from '../../support/child.ts';
 import {
   Daemon,
   runConfetctl,
@@ -16,9 +16,9 @@ import {
   waitForFile,
   withArguments,
   writeFiles,
-} from '../../support/daemon.js';
-import { CONFETD, inShell, NPM_CONFETD } from '../../support/programs.js';
-import { Certificates, type Pair } from '../../unit/server/certificates.js';
+} from '../../support/daemon.ts';
+import { CONFETD, inShell, NPM_CONFETD } from '../../support/programs.ts';
+import { Certificates, type Pair } from '../../unit/server/certificates.ts';
 
 const SECRET = 'harmless-secret';
 const DEBUGGING = {

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { Child, run } from '../../support/child.js';
-import { claimPort, Daemon, directoryWith, eventually, withArguments } from '../../support/daemon.js';
-import { EXPOSED_PORT } from '../../support/messages.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+import { Child, run } from '../../support/child.ts';
+import { claimPort, Daemon, directoryWith, eventually, withArguments } from '../../support/daemon.ts';
+import { EXPOSED_PORT } from '../../support/messages.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 const FILES = { 'conf.d/a.toml': '[template]\nsrc = "a"\ndest = "a"\n', 'templates/a': 'a' };
 

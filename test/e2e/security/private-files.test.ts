@@ -2,8 +2,8 @@
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, eventually, runConfetd, writeFiles } from '../../support/daemon.js';
-import { replayServer } from '../../unit/backends/replay-server.js';
+import { Daemon, directoryWith, eventually, runConfetd, writeFiles } from '../../support/daemon.ts';
+import { replayServer } from '../../unit/backends/replay-server.ts';
 
 const MARKER = 'hunter2';
 /** Indented, so that the guard for certificates doesn't try to parse it. */

@@ -4,10 +4,10 @@ import { readFile } from 'node:fs/promises';
 import { connect, type IncomingHttpHeaders } from 'node:http2';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { framed } from '../../../src/proto/grpc-framing.js';
-import { Child } from '../../support/child.js';
-import { confetctl, RunningCommand } from '../../support/confetctl.js';
+import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { framed } from '../../../src/proto/grpc-framing.ts';
+import { Child } from '../../support/child.ts';
+import { confetctl, RunningCommand } from '../../support/confetctl.ts';
 import {
   claimPort,
   eventually,
@@ -15,10 +15,10 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { ROOT_ONLY } from '../../support/messages.js';
-import { eachStore } from '../../support/stores.js';
-import { freeLoopbackNetwork } from '../docs/terminal.js';
+} from '../../support/daemon.ts';
+import { ROOT_ONLY } from '../../support/messages.ts';
+import { eachStore } from '../../support/stores.ts';
+import { freeLoopbackNetwork } from '../docs/terminal.ts';
 
 const NO_USER = 'etcdserver: user name is empty';
 const DENIED = /permission denied/;

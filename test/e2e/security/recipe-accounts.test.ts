@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { peer } from '../../support/peers.js';
+import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { peer } from '../../support/peers.ts';
 
 /** A directory that all may write to, with the directory `marks`, in which commands leave the name of their account. */
 function openDirectory(): string {

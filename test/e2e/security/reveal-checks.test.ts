@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
+import { run } from '../../support/child.ts';
 import {
   Daemon,
   eventually,
@@ -8,12 +8,12 @@ import {
   scratch,
   spawnConfetd,
   writeFiles,
-} from '../../support/daemon.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { peer } from '../../support/peers.js';
-import { claimPort } from '../../support/ports.js';
-import { CONFETCTL } from '../../support/programs.js';
-import { asUser } from '../recipes/as-user.js';
+} from '../../support/daemon.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { peer } from '../../support/peers.ts';
+import { claimPort } from '../../support/ports.ts';
+import { CONFETCTL } from '../../support/programs.ts';
+import { asUser } from '../recipes/as-user.ts';
 
 const REASON = 'unknown "hots" variable';
 const REFUSED = /--reveal is for root and the daemon's own account.*exit 1$/s;

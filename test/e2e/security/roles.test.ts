@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { confetctl, RunningCommand } from '../../support/confetctl.js';
-import { claimPort, Daemon, directoryWith, eventually } from '../../support/daemon.js';
-import { peer, peers } from '../../support/peers.js';
-import { eachStore, type StoreKind } from '../../support/stores.js';
+import { Child } from '../../support/child.ts';
+import { confetctl, RunningCommand } from '../../support/confetctl.ts';
+import { claimPort, Daemon, directoryWith, eventually } from '../../support/daemon.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { eachStore, type StoreKind } from '../../support/stores.ts';
 
 const CHEAP_HASHES = '--bcrypt-cost=4';
 

@@ -1,9 +1,9 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { ALIVE_PREFIX } from '../../../src/fleet/keys.js';
-import { REASONS } from '../../../src/render/model/reasons/table.js';
-import { Child, type Result, run } from '../../support/child.js';
+import { ALIVE_PREFIX } from '../../../src/fleet/keys.ts';
+import { REASONS } from '../../../src/render/model/reasons/table.ts';
+import { Child, type Result, run } from '../../support/child.ts';
 import {
   claimPort,
   Daemon,
@@ -14,10 +14,10 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
-import { REVEAL_FORBIDDEN } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
+} from '../../support/daemon.ts';
+import { REVEAL_FORBIDDEN } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
 import {
   checkFailed,
   exited,
@@ -25,10 +25,10 @@ import {
   reasonText,
   rejectedBy,
   reloadFailed,
-} from '../../support/reasons.js';
-import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
-import { replayServer } from '../../unit/backends/replay-server.js';
-import { asUser } from '../recipes/as-user.js';
+} from '../../support/reasons.ts';
+import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.ts';
+import { replayServer } from '../../unit/backends/replay-server.ts';
+import { asUser } from '../recipes/as-user.ts';
 
 /** Occurs in every secret of these tests, and nowhere else. */
 const HOOK_FAILED = REASONS.HookFailed.summary;

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { checkFailed } from '../../support/reasons.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { checkFailed } from '../../support/reasons.ts';
 
 test('no method shows a user the output of a command that also reads a file of others', async () => {
   const cwd = scratch();

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
 
 const PAYLOADS = [
   '$(touch MARKER)',

@@ -4,9 +4,9 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
-import { NO_PRIVATE_KEY, NO_TLS, TLS_FILES_KEPT } from '../../support/messages.js';
+import type { Child } from '../../support/child.ts';
+import { eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { NO_PRIVATE_KEY, NO_TLS, TLS_FILES_KEPT } from '../../support/messages.ts';
 
 /** Sends invalid input to a TLS port, and corrupts its certificate files, while other clients use it. */
 let directory: string;

@@ -2,11 +2,11 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Child, run } from '../../support/child.js';
-import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
-import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
-import { peer } from '../../support/peers.js';
-import { Certificates, type Pair } from '../../unit/server/certificates.js';
+import { type Child, run } from '../../support/child.ts';
+import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.ts';
+import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.ts';
+import { peer } from '../../support/peers.ts';
+import { Certificates, type Pair } from '../../unit/server/certificates.ts';
 
 /** Tests etcd's TLS settings by their effect on real clients. */
 let files: Certificates;

@@ -4,12 +4,12 @@ import { mkdirSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { Child } from '../../support/child.js';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { responseOf } from './load.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { NGINX, type ProxyKind } from './proxies.js';
+import { Child } from '../../support/child.ts';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { responseOf } from './load.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { NGINX, type ProxyKind } from './proxies.ts';
 
 /** If two processes share a port evenly, so many connections miss one of them once in 10^12 times. */
 const CONNECTIONS = 40;

@@ -1,15 +1,15 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { issue, rsaKey } from '../../support/certificates.js';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { newestNginx, peer } from '../../support/peers.js';
-import { channelTo, unary } from '../../support/unary.js';
-import { Load } from './load.js';
-import { HAPROXY, keyPairFiles, NGINX, type ProxyKind, resourceFiles } from './proxies.js';
-import { connectTls, issueKeyPair, servedSerial } from './tls.js';
+import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { issue, rsaKey } from '../../support/certificates.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { newestNginx, peer } from '../../support/peers.ts';
+import { channelTo, unary } from '../../support/unary.ts';
+import { Load } from './load.ts';
+import { HAPROXY, keyPairFiles, NGINX, type ProxyKind, resourceFiles } from './proxies.ts';
+import { connectTls, issueKeyPair, servedSerial } from './tls.ts';
 
 interface FileStatus {
   readonly dest: string;

@@ -2,11 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { peers } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX } from './proxies.js';
+import { Child } from '../../support/child.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { peers } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX } from './proxies.ts';
 
 test.skipIf(!CAN_ISOLATE || !peers('haproxy'))('with -dW, a warning of HAProxy fails the check', async () => {
   const start = (directory: string) =>

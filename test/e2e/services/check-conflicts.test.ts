@@ -1,9 +1,9 @@
 import { chmodSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
+import { writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.ts';
 
 test.skipIf(peer('nginx') === undefined)(
   '--check refuses a valid file that a reload would reject',

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { HAPROXY, resourceFiles } from './proxies.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { HAPROXY, resourceFiles } from './proxies.ts';
 
 /** A server that answers the paths in `healthy`, and any other one with 404. */
 export async function startUpstream() {

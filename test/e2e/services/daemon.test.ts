@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { PROBE_STILL_FAILS } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { ANY, firstLineOf, reasonPattern, rejectedBy } from '../../support/reasons.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { PROBE_STILL_FAILS } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { ANY, firstLineOf, reasonPattern, rejectedBy } from '../../support/reasons.ts';
 
 /** A daemon whose resource says `service = "nginx"`, and nothing about reloads. */
 describe.skipIf(peer('nginx') === undefined)('a resource with a service', () => {

@@ -2,7 +2,7 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
+import { Child } from '../../support/child.ts';
 import {
   Daemon,
   directoryWith,
@@ -11,12 +11,12 @@ import {
   waitForFile,
   withArguments,
   writeFiles,
-} from '../../support/daemon.js';
-import { SUPERVISED_STARTED } from '../../support/messages.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { peer, peers } from '../../support/peers.js';
-import { NPM_CONFETD } from '../../support/programs.js';
-import { Backend, Balancer } from '../fleet/balancers.js';
+} from '../../support/daemon.ts';
+import { SUPERVISED_STARTED } from '../../support/messages.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
+import { Backend, Balancer } from '../fleet/balancers.ts';
 
 const SIGNALS = { nginx: 'SIGQUIT', haproxy: 'SIGUSR1' } as const;
 const CLEAN_EXIT = { code: 0, signal: null };

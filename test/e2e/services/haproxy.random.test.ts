@@ -4,20 +4,20 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { CommandSocket, processList } from '../../../src/services/drivers/haproxy/runtime/command-socket.js';
-import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
-import type { Service } from '../../../src/services/service.js';
-import { createServices } from '../../../src/services/services.js';
-import type { ServiceResult, ServiceSpec } from '../../../src/services/types.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { activate, shownConflicts } from '../../support/activate.js';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { portUsedBy, SOCKET_IN_USE, UPDATE_FAILED } from '../../support/messages.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
-import { peer } from '../../support/peers.js';
-import { Load } from './load.js';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { CommandSocket, processList } from '../../../src/services/drivers/haproxy/runtime/command-socket.ts';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.ts';
+import type { Service } from '../../../src/services/service.ts';
+import { createServices } from '../../../src/services/services.ts';
+import type { ServiceResult, ServiceSpec } from '../../../src/services/types.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { activate, shownConflicts } from '../../support/activate.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { portUsedBy, SOCKET_IN_USE, UPDATE_FAILED } from '../../support/messages.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
+import { peer } from '../../support/peers.ts';
+import { Load } from './load.ts';
 
 /** Drives the service layer against a real HAProxy, as the renderer does. */
 describe.skipIf(peer('haproxy') === undefined)('a running HAProxy', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, eventually, runConfetd } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { type Setup, startCheckedHaproxy, startUpstream } from './checked-haproxy.js';
+import { Daemon, eventually, runConfetd } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { type Setup, startCheckedHaproxy, startUpstream } from './checked-haproxy.ts';
 
 const PROGRAM = process.env.TEST_HAPROXY ?? peer('haproxy') ?? '';
 const FAILED = /every server of the backend web has failed its health check.*\(L7STS( 404)?\)/;

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { NGINX, resourceFiles } from './proxies.js';
+import type { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { NGINX, resourceFiles } from './proxies.ts';
 
 /** Starts an nginx, and a daemon whose only file it has loaded. No key changes after that. */
 async function startHost() {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY } from './proxies.js';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY } from './proxies.ts';
 
 /** Starts an HAProxy that answers with the key /main/text. `recipe` holds the user's changes to the shipped recipe. */
 async function start(recipe = '') {

@@ -1,10 +1,10 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, eventually, scratch } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startCheckedHaproxy, startUpstream } from './checked-haproxy.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { NGINX } from './proxies.js';
+import { Daemon, eventually, scratch } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startCheckedHaproxy, startUpstream } from './checked-haproxy.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { NGINX } from './proxies.ts';
 
 /** `settings` are for a resource, whose change `putAndKill` then interrupts between the swap and the reload. */
 function interruption() {

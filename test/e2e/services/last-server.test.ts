@@ -2,10 +2,10 @@
 
 import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { RunningCommand } from '../../support/confetctl.js';
-import { claimPort, Daemon, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from './proxies.js';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { claimPort, Daemon, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from './proxies.ts';
 
 const SERVER = '127.0.0.1:9';
 

@@ -2,10 +2,10 @@
 import { appendFileSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { NGINX } from './proxies.js';
+import { writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { NGINX } from './proxies.ts';
 
 /** An nginx that includes `sites/*.conf`, and a resource with these settings that writes locations. */
 async function start(template: string, settings: (sites: string) => string) {

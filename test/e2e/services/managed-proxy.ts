@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD, type CommandLine } from '../../support/programs.js';
-import { type ProxyKind, resourceFiles } from './proxies.js';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETD, type CommandLine } from '../../support/programs.ts';
+import { type ProxyKind, resourceFiles } from './proxies.ts';
 
 interface Setup {
   /** The sites of the main file. Each `{{…}}` in them renders its last quoted string until a key is put. */

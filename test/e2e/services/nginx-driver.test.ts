@@ -2,16 +2,16 @@ import { once } from 'node:events';
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
-import { createServices } from '../../../src/services/services.js';
-import { shownConflicts } from '../../support/activate.js';
-import { Child } from '../../support/child.js';
-import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { SERVICE_RELOAD_FAILED } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { NGINX, resourceFiles } from './proxies.js';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.ts';
+import { createServices } from '../../../src/services/services.ts';
+import { shownConflicts } from '../../support/activate.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { SERVICE_RELOAD_FAILED } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { NGINX, resourceFiles } from './proxies.ts';
 
 const server = (listen: number | string, text: string): string =>
   `server { listen ${listen}; return 200 ${text}; }`;

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { NGINX, resourceFiles } from './proxies.js';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { NGINX, resourceFiles } from './proxies.ts';
 
 /** The fragment that makes nginx respond with `text` at /`name`. A quotation mark in `text` breaks it. */
 export const site = (name: string, text: string): string => `location /${name} { return 200 "${text}"; }\n`;

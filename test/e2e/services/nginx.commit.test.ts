@@ -4,15 +4,15 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { linuxOs } from '../../../src/services/os/linux/operating-system.js';
-import type { Service, Services } from '../../../src/services/service.js';
-import { createServices } from '../../../src/services/services.js';
-import type { ServiceResult, ServiceSpec } from '../../../src/services/types.js';
-import { activate, shownConflicts } from '../../support/activate.js';
-import { claimPort, eventually, scratch } from '../../support/daemon.js';
-import { portUsedBy } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { linuxOs } from '../../../src/services/os/linux/operating-system.ts';
+import type { Service, Services } from '../../../src/services/service.ts';
+import { createServices } from '../../../src/services/services.ts';
+import type { ServiceResult, ServiceSpec } from '../../../src/services/types.ts';
+import { activate, shownConflicts } from '../../support/activate.ts';
+import { claimPort, eventually, scratch } from '../../support/daemon.ts';
+import { portUsedBy } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
 
 /** Drives the service layer against a real nginx, as the renderer does. */
 describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {

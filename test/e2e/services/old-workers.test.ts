@@ -9,10 +9,10 @@ import {
   runConfetd,
   scratch,
   writeFiles,
-} from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
-import { Backend, Balancer } from '../fleet/balancers.js';
+} from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { Backend, Balancer } from '../fleet/balancers.ts';
 
 const hasNamespaces = spawnSync('unshare', ['--mount', 'true']).status === 0;
 /** A server that gets no requests. */

@@ -12,10 +12,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
-import { serviceOf, site, startSites } from './nginx-sites.js';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { ANY, reasonPattern } from '../../support/reasons.ts';
+import { serviceOf, site, startSites } from './nginx-sites.ts';
 
 const reportsDrift = (directory: string) => ({ a: `${serviceOf(directory)}\non_drift = "report"` });
 

@@ -6,11 +6,11 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { childrenOf } from '../../support/container.js';
-import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { childrenOf } from '../../support/container.ts';
+import { claimPort, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETD } from '../../support/programs.ts';
 import {
   type AnsweringProxy,
   answersAt,
@@ -18,9 +18,9 @@ import {
   isRunning,
   siteOf,
   startAnsweringProxy,
-} from './answering-proxy.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX } from './proxies.js';
+} from './answering-proxy.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX } from './proxies.ts';
 
 /** Matches any of these PIDs. */
 const naming = (...pids: readonly number[]) => expect.stringMatching(new RegExp(`\\b(${pids.join('|')})\\b`));

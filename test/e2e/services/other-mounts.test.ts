@@ -2,11 +2,11 @@
 
 import { mkdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { peer } from '../../support/peers.js';
-import { startAnsweringProxy } from './answering-proxy.js';
-import { HAPROXY, NGINX, type ProxyKind } from './proxies.js';
+import { Child } from '../../support/child.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { peer } from '../../support/peers.ts';
+import { startAnsweringProxy } from './answering-proxy.ts';
+import { HAPROXY, NGINX, type ProxyKind } from './proxies.ts';
 
 /**
  * A proxy whose main file is rendered in etc/, and which runs in a mount namespace of its own. `mounts` is a script that

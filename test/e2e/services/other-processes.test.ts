@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
+import type { Child } from '../../support/child.ts';
 import {
   claimPort,
   eventually,
@@ -20,12 +20,12 @@ import {
   waitForFile,
   withArguments,
   writeFiles,
-} from '../../support/daemon.js';
-import { DIRECTORY_LOCKED } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
-import { hasTerminals, onTerminal } from '../../support/terminal.js';
-import { NGINX } from './proxies.js';
+} from '../../support/daemon.ts';
+import { DIRECTORY_LOCKED } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { hasTerminals, onTerminal } from '../../support/terminal.ts';
+import { NGINX } from './proxies.ts';
 
 let directory: string;
 let port: number;

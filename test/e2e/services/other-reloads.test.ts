@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.ts';
 
 describe.skipIf(peer('nginx') === undefined)('with an nginx that others reload too', () => {
   test("the workers of another's reload are no proof of a change that nginx rejects", async () => {

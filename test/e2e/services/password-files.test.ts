@@ -1,10 +1,10 @@
 // nginx's workers read a password file for each request, so `nginx -t` says nothing about it.
 import { chmodSync, existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { NGINX, resourceFiles } from './proxies.js';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { NGINX, resourceFiles } from './proxies.ts';
 
 const OLD = 'ann:{PLAIN}old';
 const NEW = 'ann:{PLAIN}new';

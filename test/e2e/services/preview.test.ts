@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { site, siteFiles, startSites } from './nginx-sites.js';
+import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { site, siteFiles, startSites } from './nginx-sites.ts';
 
 describe.skipIf(peer('nginx') === undefined)('render --diff with the state directory of a daemon', () => {
   test('accepts, as the daemon does, a template that has become constant text', async () => {

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { claimPort } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { NGINX } from './proxies.js';
+import { issue } from '../../support/certificates.ts';
+import { claimPort } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { NGINX } from './proxies.ts';
 
 test.skipIf(peer('nginx') === undefined)(
   'each site of a for_each is probed by its name, in the Host header and in the TLS handshake',

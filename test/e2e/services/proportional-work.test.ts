@@ -1,9 +1,9 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.ts';
 
 /** Puts a wrapper of a program into the daemon's PATH. Returns a function that counts its runs since the last call. */
 function countRuns(directory: string, program: 'nginx' | 'haproxy'): () => number {

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
-import { Child } from '../../support/child.js';
-import { peer } from '../../support/peers.js';
+import { Child } from '../../support/child.ts';
+import { peer } from '../../support/peers.ts';
 
 /** How to run nginx or HAProxy from a directory of its own, and how to describe that instance to confetd. */
 export interface ProxyKind {

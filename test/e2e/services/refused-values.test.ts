@@ -1,9 +1,9 @@
 // A value that nginx would take for syntax is refused before it is stored, and somebody else's refuses no change.
 import { describe, expect, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { serviceOf, site, startSites } from './nginx-sites.js';
+import { confetctl } from '../../support/confetctl.ts';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { serviceOf, site, startSites } from './nginx-sites.ts';
 
 const BAD = 'x"; } location /added { return 200 "hunter2';
 

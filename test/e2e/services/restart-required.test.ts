@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { exportedProblems } from '../../support/metrics.js';
-import { reasonText } from '../../support/reasons.js';
+import { Child } from '../../support/child.ts';
+import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { exportedProblems } from '../../support/metrics.ts';
+import { reasonText } from '../../support/reasons.ts';
 
 const notInEffect = (detail: string): string =>
   reasonText({ code: 'RestartRequired', service: 'app', detail });

@@ -3,13 +3,13 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { Child } from '../../support/child.js';
-import { claimPort, eventually, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from './proxies.js';
-import { issueKeyPair, servedSerial } from './tls.js';
+import { issue } from '../../support/certificates.ts';
+import { Child } from '../../support/child.ts';
+import { claimPort, eventually, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from './proxies.ts';
+import { issueKeyPair, servedSerial } from './tls.ts';
 
 /** An nginx that includes the fragments a.site and b.site, which are the values of /a and /b. */
 const startFragments = () =>

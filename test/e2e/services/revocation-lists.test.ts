@@ -1,10 +1,10 @@
 import { get } from 'node:https';
 import { describe, expect, test } from 'vitest';
-import { issue, revocationList } from '../../support/certificates.js';
-import { claimPort } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
+import { issue, revocationList } from '../../support/certificates.ts';
+import { claimPort } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.ts';
 
 const authority = await issue('authority', { ca: true });
 const otherAuthority = await issue('other authority', { ca: true });

@@ -1,11 +1,11 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { PROBE_STILL_FAILS } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { ANY, reasonPattern } from '../../support/reasons.js';
-import { NGINX, resourceFiles } from './proxies.js';
+import { Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { PROBE_STILL_FAILS } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { ANY, reasonPattern } from '../../support/reasons.ts';
+import { NGINX, resourceFiles } from './proxies.ts';
 
 /** Starts an nginx whose probe always fails, because it asks for the wrong path. */
 async function startHost(name: string) {

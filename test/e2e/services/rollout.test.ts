@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Child, run } from '../../support/child.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import { type Child, run } from '../../support/child.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
 
 const HEALTHY_FOR_MS = 500;
 const MEMBERS = ['m1', 'm2', 'm3'];

@@ -1,9 +1,9 @@
 import { chmodSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { SERVICE_RELOAD_FAILED } from '../../support/messages.js';
-import { nginxModules, peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
+import { SERVICE_RELOAD_FAILED } from '../../support/messages.ts';
+import { nginxModules, peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.ts';
 
 const modules = nginxModules('ndk_http', 'ngx_http_lua', 'ngx_http_js');
 const say = (text: string): string => `ngx.print("${text}")`;

@@ -3,11 +3,11 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { type Issued, issue } from '../../support/certificates.js';
-import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, keyPairFiles, NGINX, type ProxyKind, resourceFiles } from './proxies.js';
+import { type Issued, issue } from '../../support/certificates.ts';
+import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, keyPairFiles, NGINX, type ProxyKind, resourceFiles } from './proxies.ts';
 
 const authority = await issue('authority', { ca: true });
 const pemOf = ({ crt, key }: Issued): string => crt + key;

@@ -5,11 +5,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { describe, expect, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { claimPort, runConfetd } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { HAPROXY, resourceFiles } from './proxies.js';
+import { issue } from '../../support/certificates.ts';
+import { claimPort, runConfetd } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { HAPROXY, resourceFiles } from './proxies.ts';
 
 async function pem(name: string, host: string): Promise<string> {
   const { crt, key } = await issue(name, { hosts: [host] });

@@ -3,10 +3,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { HAPROXY, resourceFiles } from './proxies.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { HAPROXY, resourceFiles } from './proxies.ts';
 
 const site = (name: string, ...lines: readonly string[]): string =>
   [

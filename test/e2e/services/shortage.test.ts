@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { NPM_CONFETD } from '../../support/programs.js';
-import { startManagedProxy } from './managed-proxy.js';
-import { NGINX } from './proxies.js';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
+import { startManagedProxy } from './managed-proxy.ts';
+import { NGINX } from './proxies.ts';
 
 /** Makes each read of a path fail with EMFILE while it contains the text in the file `failing`. */
 const PRELOAD = `const fs = require('node:fs');

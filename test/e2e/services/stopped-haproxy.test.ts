@@ -1,12 +1,12 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { daemonPids, killDaemon } from '../recipes/processes.js';
-import { queryHttp } from '../recipes/query.js';
-import { HAPROXY, resourceFiles } from './proxies.js';
+import { run } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { daemonPids, killDaemon } from '../recipes/processes.ts';
+import { queryHttp } from '../recipes/query.ts';
+import { HAPROXY, resourceFiles } from './proxies.ts';
 
 test.skipIf(peer('haproxy') === undefined)(
   'a stopped HAProxy without a unit stays down until a retry, which starts it as it ran before, if confetd has seen that',

@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { issue } from '../../support/certificates.js';
-import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { SUPERVISED_STARTED } from '../../support/messages.js';
-import { peer, peers } from '../../support/peers.js';
-import { NGINX, resourceFiles } from './proxies.js';
+import { issue } from '../../support/certificates.ts';
+import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { SUPERVISED_STARTED } from '../../support/messages.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { NGINX, resourceFiles } from './proxies.ts';
 
 /** nginx.conf belongs to the service. It includes page.conf, which names none. */
 async function host(exec = '') {

@@ -3,9 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from './proxies.js';
+import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from './proxies.ts';
 
 /** Starts a proxy that responds with `old`. Its template takes the text from the key /text. */
 async function startProxy(kind: ProxyKind) {

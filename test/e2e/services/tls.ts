@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createSecureContext, type TLSSocket } from 'node:tls';
-import { createCertificate } from '../../../src/lib/net/x509.js';
+import { createCertificate } from '../../../src/lib/net/x509.ts';
 
 /** A self-signed certificate and its key, in PEM format. */
 export interface KeyPair {

@@ -7,9 +7,9 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { type AnsweringProxy, DETACHED_NGINX, isRunning, startAnsweringProxy } from './answering-proxy.js';
+import { eventually } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { type AnsweringProxy, DETACHED_NGINX, isRunning, startAnsweringProxy } from './answering-proxy.ts';
 
 const startNginx = (settings = ''): Promise<AnsweringProxy> =>
   startAnsweringProxy(DETACHED_NGINX, {

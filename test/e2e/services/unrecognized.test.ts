@@ -2,11 +2,11 @@
 
 import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
-import { peer } from '../../support/peers.js';
-import { processesIn, startAnsweringProxy } from './answering-proxy.js';
-import { HAPROXY, NGINX, type ProxyKind } from './proxies.js';
+import { Child } from '../../support/child.ts';
+import { CAN_ISOLATE } from '../../support/isolated-host.ts';
+import { peer } from '../../support/peers.ts';
+import { processesIn, startAnsweringProxy } from './answering-proxy.ts';
+import { HAPROXY, NGINX, type ProxyKind } from './proxies.ts';
 
 const argumentsOf = ({ name }: ProxyKind, directory: string): string[] =>
   name === 'nginx'

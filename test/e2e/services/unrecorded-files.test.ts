@@ -3,8 +3,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { peer } from '../../support/peers.js';
-import { serviceOf, startSites } from './nginx-sites.js';
+import { peer } from '../../support/peers.ts';
+import { serviceOf, startSites } from './nginx-sites.ts';
 
 /** Starts a daemon again without its records. Each command of the resources appends a line to the file `ran`. */
 async function startWithoutRecords(settings: (directory: string, note: (word: string) => string) => string) {

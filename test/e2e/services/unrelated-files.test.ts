@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { peer } from '../../support/peers.js';
-import { serviceOf, site, startSites } from './nginx-sites.js';
+import { peer } from '../../support/peers.ts';
+import { serviceOf, site, startSites } from './nginx-sites.ts';
 
 /** A [[group]] of the same service, which has nothing to do with `a` and `b`. */
 const withGroup = (directory: string) => ({

@@ -4,12 +4,12 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } 
 import { get } from 'node:http';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { peer, peers } from '../../support/peers.js';
-import { reasonText } from '../../support/reasons.js';
-import { mainFile } from '../how-to/nginx-host.js';
-import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer, peers } from '../../support/peers.ts';
+import { reasonText } from '../../support/reasons.ts';
+import { mainFile } from '../how-to/nginx-host.ts';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.ts';
 
 const warns = (service: string, output: string): string =>
   reasonText({ code: 'ServiceWarning', service, output, since: 0 });

@@ -1,8 +1,8 @@
 // A reader that closes the output early, as `head` does, changes neither what a command does nor its exit code.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
 
 const directory = scratch();
 let daemon: Daemon;

@@ -1,18 +1,18 @@
 import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GRPC_STATUS } from '../../../src/lib/errors.js';
+import { GRPC_STATUS } from '../../../src/lib/errors.ts';
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
   AlarmType,
   KVService,
   MaintenanceService,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { put, Rpc, range } from '../../compat/etcd/rpc.js';
-import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { put, Rpc, range } from '../../compat/etcd/rpc.ts';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
 
 const ADVICE = /the database in .* is damaged .*`confetctl snapshot (restore|save)`/;
 const PAGE_BYTES = 4_096;

@@ -2,9 +2,9 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectToMemory } from '../../../src/store/mvcc/backend/sqlite/driver.js';
-import { Daemon, directoryWith } from '../../support/daemon.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+import { connectToMemory } from '../../../src/store/mvcc/backend/sqlite/driver.ts';
+import { Daemon, directoryWith } from '../../support/daemon.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 async function startMember(): Promise<Daemon> {
   const daemon = await Daemon.start({ args: ['--no-render'] });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, directoryWith } from '../../support/daemon.js';
-import { NPM_CONFETD } from '../../support/programs.js';
+import { Daemon, directoryWith } from '../../support/daemon.ts';
+import { NPM_CONFETD } from '../../support/programs.ts';
 
 /** A script for `node --require`, with which a signal that confetd doesn't use ends the process's worker threads. */
 const END_THREADS = `process.on('worker', (worker) => process.on('SIGWINCH', () => worker.terminate()));`;

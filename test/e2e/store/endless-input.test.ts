@@ -1,8 +1,8 @@
 // A device without end, given by mistake in place of a value or a small file.
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { scratch } from '../../support/daemon.js';
-import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { scratch } from '../../support/daemon.ts';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.ts';
 
 const TOO_LONG = 'the value on standard input is longer than 64 MiB';
 const TOO_LARGE = /\/dev\/stdin.*larger than 16777216 bytes/;

@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { confdir } from '../../support/confd-directory.js';
-import { Daemon, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
-import { PROXY_IGNORED } from '../../support/messages.js';
+import { confdir } from '../../support/confd-directory.ts';
+import { Daemon, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { PROXY_IGNORED } from '../../support/messages.ts';
 
 const PROXY = ['--proxy=on', '--initial-cluster=b=http://127.0.0.1:1'];
 const WAIT_MS = 60_000;

@@ -1,12 +1,12 @@
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ENUMS, type FieldDescriptor, MESSAGES, METHODS } from '../../../src/proto/generated/descriptors.js';
-import { framed } from '../../../src/proto/grpc-framing.js';
-import { BinaryWriter, WireType } from '../../../src/proto/wire.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { Daemon, runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
+import { ENUMS, type FieldDescriptor, MESSAGES, METHODS } from '../../../src/proto/generated/descriptors.ts';
+import { framed } from '../../../src/proto/grpc-framing.ts';
+import { BinaryWriter, WireType } from '../../../src/proto/wire.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { Daemon, runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
 
 const ROUNDS = NIGHTLY ? 20 : 3;
 const random = new Prng(SEED);

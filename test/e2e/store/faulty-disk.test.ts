@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { put, Rpc } from '../../compat/etcd/rpc.js';
-import { Daemon, eventually, scratch } from '../../support/daemon.js';
-import { FaultyDisk, hasCompiler } from '../../support/faulty-disk.js';
-import { DISK_FULL } from '../../support/messages.js';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put, Rpc } from '../../compat/etcd/rpc.ts';
+import { Daemon, eventually, scratch } from '../../support/daemon.ts';
+import { FaultyDisk, hasCompiler } from '../../support/faulty-disk.ts';
+import { DISK_FULL } from '../../support/messages.ts';
 
 /** A commit writes and syncs the first file, and a checkpoint the second. */
 const COMMIT = '*/state.db-wal';

@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { put, Rpc } from '../../compat/etcd/rpc.js';
-import { Daemon, eventually } from '../../support/daemon.js';
-import { DISK_FULL } from '../../support/messages.js';
-import { smallDisk } from '../../support/small-disk.js';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { put, Rpc } from '../../compat/etcd/rpc.ts';
+import { Daemon, eventually } from '../../support/daemon.ts';
+import { DISK_FULL } from '../../support/messages.ts';
+import { smallDisk } from '../../support/small-disk.ts';
 
 const disk = smallDisk(300);
 

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { bytes, put, Rpc } from '../../compat/etcd/rpc.js';
-import { Daemon } from '../../support/daemon.js';
-import { NIGHTLY, SEED } from '../../support/nightly.js';
+import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { bytes, put, Rpc } from '../../compat/etcd/rpc.ts';
+import { Daemon } from '../../support/daemon.ts';
+import { NIGHTLY, SEED } from '../../support/nightly.ts';
 
 const KILLS = Number(process.env.TEST_KILLS ?? (NIGHTLY ? 50 : 10));
 const WRITERS = 24;

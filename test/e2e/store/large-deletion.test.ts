@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fillStore, measureDeletion } from './large-deletion.js';
+import { fillStore, measureDeletion } from './large-deletion.ts';
 
 test('deleting 200 MB, and replaying that, stays under a cap on memory', async () => {
   const store = await fillStore({ keys: 200, valueBytes: 1_000_000, isLeased: false });

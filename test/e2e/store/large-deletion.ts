@@ -2,12 +2,12 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
-import { putOp } from '../../../src/proto/index.js';
-import { Daemon, directoryWith, scratch, waitForFile } from '../../support/daemon.js';
+import { Client } from '../../../src/client/client.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../src/proto/generated/etcd_rpc.ts';
+import { putOp } from '../../../src/proto/index.ts';
+import { Daemon, directoryWith, scratch, waitForFile } from '../../support/daemon.ts';
 
 const LEASE = 7n;
 const OLD = { key: Buffer.from('/old/'), rangeEnd: Buffer.from('/old0') };

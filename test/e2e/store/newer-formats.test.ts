@@ -3,9 +3,9 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { STATE_FILE_VERSIONS } from '../../../src/lib/index.js';
-import { directoryWith, runConfetd, writeFiles } from '../../support/daemon.js';
-import { RENDER, spawnSingle } from '../../support/saved-versions.js';
+import { STATE_FILE_VERSIONS } from '../../../src/lib/index.ts';
+import { directoryWith, runConfetd, writeFiles } from '../../support/daemon.ts';
+import { RENDER, spawnSingle } from '../../support/saved-versions.ts';
 
 /** The exit code after which systemd doesn't start the daemon again. */
 const EX_CONFIG = 78;

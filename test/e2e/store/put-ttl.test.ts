@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
-import { Daemon } from '../../support/daemon.js';
+import { confetctl } from '../../support/confetctl.ts';
+import { Daemon } from '../../support/daemon.ts';
 
 test('confetctl put --ttl attaches the key to a new lease', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });

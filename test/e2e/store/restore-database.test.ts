@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { chown, cp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemon.ts';
 
 const VALUE = 'a value that is easy to find';
 

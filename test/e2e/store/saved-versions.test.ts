@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
+import type { Child } from '../../support/child.ts';
 import {
   type Daemon,
   eventually,
@@ -10,7 +10,7 @@ import {
   scratch,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.js';
+} from '../../support/daemon.ts';
 import {
   adoptDefaultDirectory,
   archivesOf,
@@ -24,7 +24,7 @@ import {
   startMembers,
   startSingle,
   unpack,
-} from '../../support/saved-versions.js';
+} from '../../support/saved-versions.ts';
 
 const { TEST_SAVE_VERSION, TEST_SAVE_BUILD = '.' } = process.env;
 if (TEST_SAVE_VERSION !== undefined)

@@ -1,10 +1,10 @@
 // Where `snapshot save` writes: a regular file or standard output, and nothing else. And what it shows meanwhile.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/index.js';
-import { run } from '../../support/child.js';
-import { RunningCommand } from '../../support/confetctl.js';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { CONFETCTL, inShell } from '../../support/programs.js';
+import { NodeClock } from '../../../src/lib/node/index.ts';
+import { run } from '../../support/child.ts';
+import { RunningCommand } from '../../support/confetctl.ts';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { CONFETCTL, inShell } from '../../support/programs.ts';
 
 let daemon: Daemon;
 beforeAll(async () => {

@@ -1,16 +1,16 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { NodeDisk } from '../../../src/lib/fs/disk.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { KeyValue } from '../../../src/proto/generated/etcd_kv.js';
-import { PutRequest as Put, type PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { openSnapshot } from '../../../src/store/snapshot/snapshot-file.js';
-import { snapshotStatus } from '../../../src/store/snapshot/status.js';
-import { Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
-import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemon.js';
+import { Client } from '../../../src/client/client.ts';
+import { NodeDisk } from '../../../src/lib/fs/disk.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { KeyValue } from '../../../src/proto/generated/etcd_kv.ts';
+import { PutRequest as Put, type PutRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { openSnapshot } from '../../../src/store/snapshot/snapshot-file.ts';
+import { snapshotStatus } from '../../../src/store/snapshot/status.ts';
+import { Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.ts';
+import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemon.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
 

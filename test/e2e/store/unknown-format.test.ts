@@ -1,7 +1,7 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, directoryWith, runConfetctl, scratch } from '../../support/daemon.js';
+import { Daemon, directoryWith, runConfetctl, scratch } from '../../support/daemon.ts';
 
 /** The size and the time of the last change of everything in a directory. */
 async function describeTree(directory: string): Promise<string[]> {

@@ -1,7 +1,7 @@
 /** What the trials of several recipes share. */
 import { generateKeyPairSync } from 'node:crypto';
-import { issueKeyPair, type KeyPair } from '../services/tls.js';
-import type { Script } from './types.js';
+import { issueKeyPair, type KeyPair } from '../services/tls.ts';
+import type { Script } from './types.ts';
 
 /** Three certificates, each with a key of its own. Serial numbers of one digit are the same in decimal and in hex. */
 export const PAIRS = [await issueKeyPair(1), await issueKeyPair(2), await issueKeyPair(3)] as const;

@@ -1,5 +1,5 @@
 /** What the trials of the name servers share. Hosts have addresses in 10.0.0.0/24, and are told apart by the last number. */
-import type { Script, Trial } from './types.js';
+import type { Script, Trial } from './types.ts';
 
 /** The address that fails {@link PROBE}. */
 export const UNHEALTHY = 66;

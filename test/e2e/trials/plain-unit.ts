@@ -1,6 +1,6 @@
 /** A small web server for the trials of the recipe `systemd`, which stands for any unit. */
-import { askHttp } from './common.js';
-import type { Outcome, Script, Trial, Trials } from './types.js';
+import { askHttp } from './common.ts';
+import type { Outcome, Script, Trial, Trials } from './types.ts';
 
 /** Serves the pages in a JSON file, reads it again on SIGHUP, and exits if it is invalid. */
 const SERVER = `import http.server, json, os, signal, socket, sys, time

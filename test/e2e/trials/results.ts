@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import * as v from 'valibot';
-import type { Suite } from '../../support/booted-host.js';
-import type { TrialsOf } from './types.js';
+import type { Suite } from '../../support/booted-host.ts';
+import type { TrialsOf } from './types.ts';
 
 /** The releases on which every recipe has to pass its trials. */
 export const RELEASES: readonly Suite[] = ['bookworm', 'trixie'];

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { BootedHost, Suite } from '../../support/booted-host.js';
-import type { Run } from './results.js';
-import { type FileStatus, poll, type Texts, TrialHost } from './trial-host.js';
-import { KINDS, type Outcome, type Trial, type Trials } from './types.js';
+import type { BootedHost, Suite } from '../../support/booted-host.ts';
+import type { Run } from './results.ts';
+import { type FileStatus, poll, type Texts, TrialHost } from './trial-host.ts';
+import { KINDS, type Outcome, type Trial, type Trials } from './types.ts';
 
 /** Old workers may accept a few more connections after a reload. */
 const DELAY_MS = 2_000;

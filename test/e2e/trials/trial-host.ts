@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import type { BootedHost } from '../../support/booted-host.js';
-import type { Content, TrialFile, Trials } from './types.js';
+import type { BootedHost } from '../../support/booted-host.ts';
+import type { Content, TrialFile, Trials } from './types.ts';
 
 /** Many hosts share a machine. */
 const CONFETCTL = 'confetctl --dial-timeout 60s --command-timeout 60s';

@@ -5,10 +5,10 @@
 //
 // With TRIALS, a run that passes is recorded in results/, from which `npm run docs` writes README.md.
 import { describe, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { ALL_SUITES, loadTrials, NAMES, RELEASES, record } from './results.js';
-import { TrialRun } from './run.js';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { ALL_SUITES, loadTrials, NAMES, RELEASES, record } from './results.ts';
+import { TrialRun } from './run.ts';
 
 const { TRIALS, SUITE } = process.env;
 const isFullRun = NIGHTLY || TRIALS !== undefined;

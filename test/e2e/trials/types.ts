@@ -1,5 +1,5 @@
 /** The format of the files in recipes/. README.md says how to run them. */
-import type { Suite } from '../../support/booted-host.js';
+import type { Suite } from '../../support/booted-host.ts';
 
 /** A script for `bash -e`, which runs as root in the host. */
 export type Script = string;

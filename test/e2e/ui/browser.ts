@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';
-import type { Daemon } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import type { Daemon } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
 
 /** Options for `expect.poll`: the page updates a moment after an input. */
 export const POLL_OPTIONS = { timeout: 10_000 };

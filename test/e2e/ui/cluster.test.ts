@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { allUpToDate } from '../../support/messages.js';
-import { checkFailed } from '../../support/reasons.js';
-import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { allUpToDate } from '../../support/messages.ts';
+import { checkFailed } from '../../support/reasons.ts';
+import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.ts';
 
 useBrowser();
 

@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { claimPort, Daemon } from '../../support/daemon.js';
-import { CHROMIUM, openPage, useBrowser } from './browser.js';
+import { claimPort, Daemon } from '../../support/daemon.ts';
+import { CHROMIUM, openPage, useBrowser } from './browser.ts';
 
 useBrowser();
 

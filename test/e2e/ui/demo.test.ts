@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
 import {
   CHROMIUM,
   expectAccessible,
@@ -11,8 +11,8 @@ import {
   openPage,
   POLL_OPTIONS,
   useBrowser,
-} from './browser.js';
-import { callGateway, put } from './fleet.js';
+} from './browser.ts';
+import { callGateway, put } from './fleet.ts';
 
 useBrowser();
 

@@ -3,10 +3,10 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import type { Page, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { NGINX, resourceFiles } from '../services/proxies.js';
+import type { Child } from '../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { NGINX, resourceFiles } from '../services/proxies.ts';
 import {
   CHROMIUM,
   expectAccessible,
@@ -15,8 +15,8 @@ import {
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from './browser.js';
-import { callGateway, put } from './fleet.js';
+} from './browser.ts';
+import { callGateway, put } from './fleet.ts';
 
 useBrowser();
 

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.js';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { EtcdCluster } from '../../support/etcd-cluster.js';
-import { eachEtcd } from '../../support/stores.js';
-import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
+import { confetctl } from '../../support/confetctl.ts';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { EtcdCluster } from '../../support/etcd-cluster.ts';
+import { eachEtcd } from '../../support/stores.ts';
+import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.ts';
 
 useBrowser();
 

@@ -1,5 +1,5 @@
-import type { Daemon } from '../../support/daemon.js';
-import { type FakeHost, fakeKeys } from '../../support/fleet-records.js';
+import type { Daemon } from '../../support/daemon.ts';
+import { type FakeHost, fakeKeys } from '../../support/fleet-records.ts';
 
 const base64 = (text: string | Buffer): string => Buffer.from(text).toString('base64');
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { CHROMIUM, openPage, useBrowser } from './browser.js';
-import { callGateway, writeReports } from './fleet.js';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { CHROMIUM, openPage, useBrowser } from './browser.ts';
+import { callGateway, writeReports } from './fleet.ts';
 
 useBrowser();
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { Child } from '../../support/child.js';
-import { claimPort, Daemon, scratch } from '../../support/daemon.js';
-import { CHROMIUM, openPage, useBrowser } from './browser.js';
+import { Child } from '../../support/child.ts';
+import { claimPort, Daemon, scratch } from '../../support/daemon.ts';
+import { CHROMIUM, openPage, useBrowser } from './browser.ts';
 
 useBrowser();
 

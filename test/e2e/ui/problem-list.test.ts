@@ -1,11 +1,11 @@
 import { renameSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { allUpToDate } from '../../support/messages.js';
-import { samplesOf, scrape } from '../../support/metrics.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { eventually, scratch, writeFiles } from '../../support/daemon.ts';
+import { allUpToDate } from '../../support/messages.ts';
+import { samplesOf, scrape } from '../../support/metrics.ts';
 import {
   CHROMIUM,
   expectAccessible,
@@ -13,7 +13,7 @@ import {
   openPage,
   openSignedIn,
   useBrowser,
-} from './browser.js';
+} from './browser.ts';
 
 useBrowser();
 

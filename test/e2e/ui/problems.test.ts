@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
-import { confetctl } from '../../support/confetctl.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { allUpToDate } from '../../support/messages.js';
-import { peer } from '../../support/peers.js';
-import { CHROMIUM, expectAccessible, openPage, useBrowser } from './browser.js';
+import { run } from '../../support/child.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { allUpToDate } from '../../support/messages.ts';
+import { peer } from '../../support/peers.ts';
+import { CHROMIUM, expectAccessible, openPage, useBrowser } from './browser.ts';
 
 useBrowser();
 

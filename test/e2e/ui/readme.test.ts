@@ -3,12 +3,12 @@
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { abridgeReason } from '../../../src/fleet/hosts/reason.js';
-import { encodeReason } from '../../../src/render/status/index.js';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { reportedFile } from '../../support/file-status.js';
-import { CHROMIUM, openPage, useBrowser } from './browser.js';
-import { callGateway, put, writeReports } from './fleet.js';
+import { abridgeReason } from '../../../src/fleet/hosts/reason.ts';
+import { encodeReason } from '../../../src/render/status/index.ts';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { reportedFile } from '../../support/file-status.ts';
+import { CHROMIUM, openPage, useBrowser } from './browser.ts';
+import { callGateway, put, writeReports } from './fleet.ts';
 
 const IMAGES = resolve(import.meta.dirname, '../../../docs/images');
 const FILES = ['/etc/nginx/nginx.conf', '/etc/haproxy/haproxy.cfg', '/etc/prometheus/targets.json'] as const;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CHROMIUM, LONG_TIMEOUT_FLAGS, type OpenPage, openSignedIn, useBrowser } from './browser.js';
-import { put, writeReports } from './fleet.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { CHROMIUM, LONG_TIMEOUT_FLAGS, type OpenPage, openSignedIn, useBrowser } from './browser.ts';
+import { put, writeReports } from './fleet.ts';
 
 useBrowser();
 

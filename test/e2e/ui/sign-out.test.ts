@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, directoryWith, scratch } from '../../support/daemon.js';
-import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, useBrowser } from './browser.js';
+import { Daemon, directoryWith, scratch } from '../../support/daemon.ts';
+import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, useBrowser } from './browser.ts';
 
 useBrowser();
 

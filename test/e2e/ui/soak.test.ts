@@ -1,10 +1,10 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.js';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { reportedFile } from '../../support/file-status.js';
-import { CHROMIUM, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
-import { callGateway, put, writeReports } from './fleet.js';
+import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.ts';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { reportedFile } from '../../support/file-status.ts';
+import { CHROMIUM, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.ts';
+import { callGateway, put, writeReports } from './fleet.ts';
 
 useBrowser();
 

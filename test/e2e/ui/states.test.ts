@@ -3,9 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETCTL, inShell } from '../../support/programs.js';
+import { run } from '../../support/child.ts';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { CONFETCTL, inShell } from '../../support/programs.ts';
 import {
   CHROMIUM,
   expectAccessible,
@@ -14,8 +14,8 @@ import {
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from './browser.js';
-import { callGateway, put } from './fleet.js';
+} from './browser.ts';
+import { callGateway, put } from './fleet.ts';
 
 useBrowser();
 

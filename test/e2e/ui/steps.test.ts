@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { ReportedFile } from '../../../src/fleet/hosts/details.js';
-import { ROLLOUTS_PREFIX } from '../../../src/fleet/index.js';
-import { blankRecord } from '../../../src/fleet/rollout/record.js';
-import { Daemon, scratch } from '../../support/daemon.js';
-import { reportedFile } from '../../support/file-status.js';
-import { CHROMIUM, openPage, useBrowser } from './browser.js';
-import { callGateway, put, writeReports } from './fleet.js';
+import type { ReportedFile } from '../../../src/fleet/hosts/details.ts';
+import { ROLLOUTS_PREFIX } from '../../../src/fleet/index.ts';
+import { blankRecord } from '../../../src/fleet/rollout/record.ts';
+import { Daemon, scratch } from '../../support/daemon.ts';
+import { reportedFile } from '../../support/file-status.ts';
+import { CHROMIUM, openPage, useBrowser } from './browser.ts';
+import { callGateway, put, writeReports } from './fleet.ts';
 
 useBrowser();
 

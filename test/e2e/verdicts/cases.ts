@@ -1,9 +1,9 @@
 // One case for each reason, and for each variant that some surface grades differently.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { exited } from '../../support/reasons.js';
-import type { Balancer, Host, Setup } from './host.js';
-import { isPending, type MemberCode, type Planted, type Reason, type Warning } from './internals.js';
+import { exited } from '../../support/reasons.ts';
+import type { Balancer, Host, Setup } from './host.ts';
+import { isPending, type MemberCode, type Planted, type Reason, type Warning } from './internals.ts';
 
 export type Question = 'change' | 'drain' | 'wait' | 'one-shot';
 

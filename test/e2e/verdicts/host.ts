@@ -1,10 +1,10 @@
 // A host with one file, whose service is a load balancer, and the ways in which a user asks about it.
 import { join } from 'node:path';
-import type { LoadBalancer } from '../../../src/services/index.js';
-import { confetctl, type Run } from '../../support/confetctl.js';
-import { claimPort, directoryWith, writeFiles } from '../../support/daemon.js';
-import { SimulatedService } from '../../unit/render/scenarios/support/simulated-service.js';
-import { type RunningDaemon, runOneShot, startDaemon } from './internals.js';
+import type { LoadBalancer } from '../../../src/services/index.ts';
+import { confetctl, type Run } from '../../support/confetctl.ts';
+import { claimPort, directoryWith, writeFiles } from '../../support/daemon.ts';
+import { SimulatedService } from '../../unit/render/scenarios/support/simulated-service.ts';
+import { type RunningDaemon, runOneShot, startDaemon } from './internals.ts';
 
 export type Files = Readonly<Record<string, string>>;
 

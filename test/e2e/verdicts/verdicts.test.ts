@@ -4,11 +4,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { Run } from '../../support/confetctl.js';
-import { NIGHTLY } from '../../support/nightly.js';
-import { CASES, type Case, type Question } from './cases.js';
-import { Balancer, Host, oneShot } from './host.js';
-import { ALL_CODES, intercept, type Planted } from './internals.js';
+import type { Run } from '../../support/confetctl.ts';
+import { NIGHTLY } from '../../support/nightly.ts';
+import { CASES, type Case, type Question } from './cases.ts';
+import { Balancer, Host, oneShot } from './host.ts';
+import { ALL_CODES, intercept, type Planted } from './internals.ts';
 
 const INTRODUCTION = `# What each surface says for each reason
 \`verdicts.test.ts\` writes this record. The host has one file, whose service is a load balancer.

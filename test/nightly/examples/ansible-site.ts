@@ -1,7 +1,7 @@
 // The hosts of examples/ansible/inventory.yml, and a control machine that reaches them by SSH.
 import { resolve } from 'node:path';
 import { expect } from 'vitest';
-import { BootedHost, Network, type Suite } from '../../support/booted-host.js';
+import { BootedHost, Network, type Suite } from '../../support/booted-host.ts';
 
 const ADDRESSES = { a: 1, b: 2, c: 3, web1: 11, web2: 12, control: 100 };
 type Hosts = Readonly<Record<keyof typeof ADDRESSES, BootedHost>>;

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Page } from '../../e2e/operations/lan.js';
-import { type BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
-import { AnsibleSite, PLAYBOOK_TIMEOUT_MS } from './ansible-site.js';
+import { Page } from '../../e2e/operations/lan.ts';
+import { type BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.ts';
+import { AnsibleSite, PLAYBOOK_TIMEOUT_MS } from './ansible-site.ts';
 
 const guide = new Page('the README', readFileSync('examples/ansible/README.md', 'utf8'));
 const [createCertificates = '', install = ''] = guide.block('install').split('\n');

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect } from 'vitest';
-import { Child } from '../../support/child.js';
-import { onFinished } from '../../support/cleanups.js';
-import { claimPort, eventually, scratch } from '../../support/daemon.js';
+import { Child } from '../../support/child.ts';
+import { onFinished } from '../../support/cleanups.ts';
+import { claimPort, eventually, scratch } from '../../support/daemon.ts';
 
 /** Starts a Consul server, or with `serverPort` an agent that joins the server at that gossip port. */
 export async function startAgent(program: string, serverPort?: number) {

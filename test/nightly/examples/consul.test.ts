@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { Example } from '../../e2e/examples/example.js';
-import { answerOf, prepare, storedServers, untilInUse } from '../../e2e/examples/nginx-example.js';
-import { eventually, spawnConfetd } from '../../support/daemon.js';
-import { hashicorp } from '../../support/peers.js';
-import { startAgent, startInstance } from './consul-cluster.js';
+import { Example } from '../../e2e/examples/example.ts';
+import { answerOf, prepare, storedServers, untilInUse } from '../../e2e/examples/nginx-example.ts';
+import { eventually, spawnConfetd } from '../../support/daemon.ts';
+import { hashicorp } from '../../support/peers.ts';
+import { startAgent, startInstance } from './consul-cluster.ts';
 
 const program = hashicorp('consul') ?? '';
 

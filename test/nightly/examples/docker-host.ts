@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto';
-import type { Example } from '../../e2e/examples/example.js';
-import { succeed } from '../../support/builds.js';
-import { onFinished } from '../../support/cleanups.js';
-import { scratch } from '../../support/daemon.js';
-import { startDockerDaemon } from '../../support/docker-daemon.js';
-import { IsolatedHost } from '../../support/isolated-host.js';
+import type { Example } from '../../e2e/examples/example.ts';
+import { succeed } from '../../support/builds.ts';
+import { onFinished } from '../../support/cleanups.ts';
+import { scratch } from '../../support/daemon.ts';
+import { startDockerDaemon } from '../../support/docker-daemon.ts';
+import { IsolatedHost } from '../../support/isolated-host.ts';
 
 export const IMAGE = 'docker.io/library/busybox';
 

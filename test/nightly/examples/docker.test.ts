@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Example } from '../../e2e/examples/example.js';
+import { Example } from '../../e2e/examples/example.ts';
 import {
   answerOf,
   expectPrinted,
@@ -7,9 +7,9 @@ import {
   storedServers,
   underTraffic,
   untilInUse,
-} from '../../e2e/examples/nginx-example.js';
-import { eventually, writeFiles } from '../../support/daemon.js';
-import { IMAGE, startDockerHost } from './docker-host.js';
+} from '../../e2e/examples/nginx-example.ts';
+import { eventually, writeFiles } from '../../support/daemon.ts';
+import { IMAGE, startDockerHost } from './docker-host.ts';
 
 // Needs root and the packages of .ci/parts/examples.
 describe('the Docker example', { timeout: 300_000 }, () => {

@@ -3,15 +3,15 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
-import { Store } from '../../compat/clients/store.js';
-import { exec } from '../../e2e/docs/terminal.js';
-import { Example } from '../../e2e/examples/example.js';
-import { Child } from '../../support/child.js';
-import { onFinished } from '../../support/cleanups.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { KubeApiserver } from '../../support/kube-apiserver.js';
-import { installedClient } from '../../support/peers.js';
-import { CONFETCTL } from '../../support/programs.js';
+import { Store } from '../../compat/clients/store.ts';
+import { exec } from '../../e2e/docs/terminal.ts';
+import { Example } from '../../e2e/examples/example.ts';
+import { Child } from '../../support/child.ts';
+import { onFinished } from '../../support/cleanups.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { KubeApiserver } from '../../support/kube-apiserver.ts';
+import { installedClient } from '../../support/peers.ts';
+import { CONFETCTL } from '../../support/programs.ts';
 
 /** Answers on port 80 with the address that was called, and relays a Unix socket to the port of HAProxy. */
 const PODS = `

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectPrinted } from '../../e2e/examples/nginx-example.js';
-import { eventually } from '../../support/daemon.js';
-import type { KubeApiserver } from '../../support/kube-apiserver.js';
-import { balancerFor, putSlice, startCluster } from './kubernetes-cluster.js';
+import { expectPrinted } from '../../e2e/examples/nginx-example.ts';
+import { eventually } from '../../support/daemon.ts';
+import type { KubeApiserver } from '../../support/kube-apiserver.ts';
+import { balancerFor, putSlice, startCluster } from './kubernetes-cluster.ts';
 
 const endpoint = (address: string, conditions = {}) => ({ addresses: [address], conditions });
 

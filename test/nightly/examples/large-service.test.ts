@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { spawnConfetctl } from '../../support/daemon.js';
-import { balancerFor, startCluster } from './kubernetes-cluster.js';
+import { spawnConfetctl } from '../../support/daemon.ts';
+import { balancerFor, startCluster } from './kubernetes-cluster.ts';
 import {
   CHANGING,
   createService,
@@ -8,7 +8,7 @@ import {
   setEndpoint,
   startExample,
   untilClientsGet,
-} from './large-service.js';
+} from './large-service.ts';
 
 test('one of 4,000 endpoints that comes or goes writes one key, and causes no reload', {
   timeout: 900_000,

@@ -2,11 +2,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { WAIT_MS } from '../../support/child.js';
-import { writeFiles } from '../../support/daemon.js';
-import type { KubeApiserver } from '../../support/kube-apiserver.js';
-import { CONFETD } from '../../support/programs.js';
-import { type balancerFor, putSlice } from './kubernetes-cluster.js';
+import { WAIT_MS } from '../../support/child.ts';
+import { writeFiles } from '../../support/daemon.ts';
+import type { KubeApiserver } from '../../support/kube-apiserver.ts';
+import { CONFETD } from '../../support/programs.ts';
+import { type balancerFor, putSlice } from './kubernetes-cluster.ts';
 
 /** The namespace that the README uses. */
 export const NAMESPACE = 'confetd-demo';

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
-import { BUILD_TIMEOUT_MS, COMMAND_TIMEOUT_MS, succeed } from '../../support/builds.js';
-import { Child, type Result, run } from '../../support/child.js';
-import { eventually } from '../../support/daemon.js';
-import { startDockerDaemon } from '../../support/docker-daemon.js';
-import { IsolatedHost } from '../../support/isolated-host.js';
+import { BUILD_TIMEOUT_MS, COMMAND_TIMEOUT_MS, succeed } from '../../support/builds.ts';
+import { Child, type Result, run } from '../../support/child.ts';
+import { eventually } from '../../support/daemon.ts';
+import { startDockerDaemon } from '../../support/docker-daemon.ts';
+import { IsolatedHost } from '../../support/isolated-host.ts';
 
 /** What `docker inspect` says about a container's health checks. */
 interface Health {

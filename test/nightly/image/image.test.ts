@@ -1,13 +1,13 @@
 import { chmodSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.js';
-import { Reader } from '../../e2e/how-to/reader.js';
-import { Page } from '../../e2e/operations/lan.js';
-import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { expectShown } from '../../support/shown-output.js';
-import { ContainerHost } from './container-host.js';
-import { createAlpineImage, createBaseImages } from './images.js';
+import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.ts';
+import { Reader } from '../../e2e/how-to/reader.ts';
+import { Page } from '../../e2e/operations/lan.ts';
+import { BUILD_TIMEOUT_MS } from '../../support/builds.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { expectShown } from '../../support/shown-output.ts';
+import { ContainerHost } from './container-host.ts';
+import { createAlpineImage, createBaseImages } from './images.ts';
 
 const page = new Page('how-to/containers.md');
 const WITHOUT_CERTIFICATE = 'curl --silent --insecure https://localhost:2379/v2/keys/';

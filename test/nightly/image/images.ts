@@ -1,9 +1,9 @@
 // Creates stand-ins for the official images of Debian, Node.js and Alpine, so that the tests need no registry.
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { debianTree, succeed } from '../../support/builds.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import type { ContainerHost } from './container-host.js';
+import { debianTree, succeed } from '../../support/builds.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import type { ContainerHost } from './container-host.ts';
 
 /** Creates an image from a directory, unless there is one of that name. */
 async function importImage(host: ContainerHost, name: string, tree: string): Promise<void> {

@@ -1,14 +1,14 @@
 // The manifests and guides under a real kubelet. The tests share one cluster, in which the server 8002 always has its key.
 import { cpSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { Reader } from '../../e2e/how-to/reader.js';
-import { Page } from '../../e2e/operations/lan.js';
-import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
-import type { Child } from '../../support/child.js';
-import { eventually, scratch } from '../../support/daemon.js';
-import { buildImages } from './images.js';
-import { KubernetesNode, NODE_ADDRESS } from './node.js';
-import { startServers, underRequests } from './traffic.js';
+import { Reader } from '../../e2e/how-to/reader.ts';
+import { Page } from '../../e2e/operations/lan.ts';
+import { BUILD_TIMEOUT_MS } from '../../support/builds.ts';
+import type { Child } from '../../support/child.ts';
+import { eventually, scratch } from '../../support/daemon.ts';
+import { buildImages } from './images.ts';
+import { KubernetesNode, NODE_ADDRESS } from './node.ts';
+import { startServers, underRequests } from './traffic.ts';
 
 const containers = new Page('how-to/containers.md');
 const CURL = 'curl --fail --silent --show-error --max-time 60';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { Reader } from '../../e2e/how-to/reader.js';
-import { Page } from '../../e2e/operations/lan.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { ContainerHost } from '../image/container-host.js';
-import { createBaseImages } from '../image/images.js';
+import type { Reader } from '../../e2e/how-to/reader.ts';
+import { Page } from '../../e2e/operations/lan.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { ContainerHost } from '../image/container-host.ts';
+import { createBaseImages } from '../image/images.ts';
 
 /** Stands in for the image that Kubernetes starts first in each pod. It only collects orphans, until it is stopped. */
 const PAUSE = `FROM debian:bookworm-slim

@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path';
-import { exec, pathWith } from '../../e2e/docs/terminal.js';
-import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
-import { Child, type Result } from '../../support/child.js';
-import { childrenOf } from '../../support/container.js';
-import { scratch } from '../../support/daemon.js';
-import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { exec, pathWith } from '../../e2e/docs/terminal.ts';
+import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.ts';
+import { Child, type Result } from '../../support/child.ts';
+import { childrenOf } from '../../support/container.ts';
+import { scratch } from '../../support/daemon.ts';
+import { CONFETCTL, CONFETD } from '../../support/programs.ts';
 
 /** The address at which pods reach programs on the node. */
 export const NODE_ADDRESS = '10.99.0.1';

@@ -1,7 +1,7 @@
 // The clients in front of the load balancers, and the servers behind them. Both run on the node.
 import { expect } from 'vitest';
-import type { Child } from '../../support/child.js';
-import type { KubernetesNode } from './node.js';
+import type { Child } from '../../support/child.ts';
+import type { KubernetesNode } from './node.ts';
 
 /** Each server answers with its port. Requests for /hold stay open until a line arrives on standard input. */
 const SERVERS = `

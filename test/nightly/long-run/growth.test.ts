@@ -1,10 +1,10 @@
 // Finds leaks: three members repeat the same work with new names, and what they hold after each round must level off.
 import { expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../support/cluster.js';
-import { peers } from '../../support/peers.js';
-import { Host } from './host.js';
-import { measureUsage, type Usage } from './usage.js';
-import { Workload } from './workload.js';
+import { Cluster } from '../../support/cluster.ts';
+import { peers } from '../../support/peers.ts';
+import { Host } from './host.ts';
+import { measureUsage, type Usage } from './usage.ts';
+import { Workload } from './workload.ts';
 
 const ROUNDS = 30;
 /** The rounds in which modules are loaded and caches fill. */

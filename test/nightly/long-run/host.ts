@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from '../../e2e/services/proxies.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { claimPort, eventually, waitForFile, writeFiles } from '../../support/daemon.js';
+import { HAPROXY, NGINX, type ProxyKind, resourceFiles } from '../../e2e/services/proxies.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { claimPort, eventually, waitForFile, writeFiles } from '../../support/daemon.ts';
 
 /** These make HAProxy start faster. */
 const HAPROXY_LIMITS = 'global\n    maxconn 64\n    nbthread 1\n';

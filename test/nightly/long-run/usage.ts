@@ -3,10 +3,10 @@ import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { RESERVED, toBytes } from '../../../src/lib/index.js';
-import { KVService, LeaseService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { scrape, total } from '../../support/metrics.js';
+import { RESERVED, toBytes } from '../../../src/lib/index.ts';
+import { KVService, LeaseService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { scrape, total } from '../../support/metrics.ts';
 
 export type Usage = Awaited<ReturnType<typeof measureUsage>>;
 

@@ -1,6 +1,6 @@
 // The requests of the long run. No name, address or lease is used twice, but their number stays the same.
 import { expect } from 'vitest';
-import { prefixEnd, toBytes } from '../../../src/lib/index.js';
+import { prefixEnd, toBytes } from '../../../src/lib/index.ts';
 import {
   DeleteRangeRequest,
   KVService,
@@ -8,12 +8,12 @@ import {
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { WAIT_MS } from '../../support/child.js';
-import type { ClusterMember } from '../../support/cluster-member.js';
-import { confetctl } from '../../support/confetctl.js';
-import { eventually, spawnConfetctl } from '../../support/daemon.js';
-import type { Host } from './host.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { WAIT_MS } from '../../support/child.ts';
+import type { ClusterMember } from '../../support/cluster-member.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { eventually, spawnConfetctl } from '../../support/daemon.ts';
+import type { Host } from './host.ts';
 
 const DEPLOYMENTS_PER_ROUND = 2;
 const SITES = 10;

@@ -2,12 +2,12 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.js';
-import { Reader } from '../../e2e/how-to/reader.js';
-import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
-import { writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
-import { portable } from './portable.js';
+import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.ts';
+import { Reader } from '../../e2e/how-to/reader.ts';
+import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.ts';
+import { writeFiles } from '../../support/daemon.ts';
+import { peer } from '../../support/peers.ts';
+import { portable } from './portable.ts';
 
 const MUSL = '/lib/ld-musl-x86_64.so.1';
 

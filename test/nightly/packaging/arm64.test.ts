@@ -2,11 +2,11 @@
 import { chmodSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.js';
-import { Reader } from '../../e2e/how-to/reader.js';
-import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { portable } from './portable.js';
+import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.ts';
+import { Reader } from '../../e2e/how-to/reader.ts';
+import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { portable } from './portable.ts';
 
 /** Runs commands in which `confetd` is the emulated program, with the libraries below `root`. Returns their output. */
 async function emulate(

@@ -1,8 +1,8 @@
 import { describe, test } from 'vitest';
-import { expectServerToStayRemoved, rebuildIn, restartIn } from '../../e2e/operations/emergency-edit.js';
-import { LAN_TEST_TIMEOUT_MS } from '../../e2e/operations/lan.js';
-import { canEnterMachine } from '../../support/new-machine.js';
-import { peer } from '../../support/peers.js';
+import { expectServerToStayRemoved, rebuildIn, restartIn } from '../../e2e/operations/emergency-edit.ts';
+import { LAN_TEST_TIMEOUT_MS } from '../../e2e/operations/lan.ts';
+import { canEnterMachine } from '../../support/new-machine.ts';
+import { peer } from '../../support/peers.ts';
 
 describe.skipIf(!canEnterMachine() || peer('nginx') === undefined)(
   'docs/how-to/recover.md: a server that was removed by hand stays removed',

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { type FilledStore, fillStore, measureDeletion } from '../../e2e/store/large-deletion.js';
+import { type FilledStore, fillStore, measureDeletion } from '../../e2e/store/large-deletion.ts';
 
 const TIMEOUT_MS = 600_000;
 

@@ -4,15 +4,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { MESSAGE_NOT_KEPT } from '../../../src/lib/change-message.js';
-import { Backend, Balancer } from '../../e2e/fleet/balancers.js';
-import { BUILD_TIMEOUT_MS, buildOf, releasedBuild } from '../../support/builds.js';
-import { Child, run } from '../../support/child.js';
-import { Cluster } from '../../support/cluster.js';
-import { eventually, waitForFile, withArguments } from '../../support/daemon.js';
-import { peers } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, type CommandLine } from '../../support/programs.js';
-import { type Build, programsOf } from '../../support/saved-versions.js';
+import { MESSAGE_NOT_KEPT } from '../../../src/lib/change-message.ts';
+import { Backend, Balancer } from '../../e2e/fleet/balancers.ts';
+import { BUILD_TIMEOUT_MS, buildOf, releasedBuild } from '../../support/builds.ts';
+import { Child, run } from '../../support/child.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { eventually, waitForFile, withArguments } from '../../support/daemon.ts';
+import { peers } from '../../support/peers.ts';
+import { CONFETCTL, CONFETD, type CommandLine } from '../../support/programs.ts';
+import { type Build, programsOf } from '../../support/saved-versions.ts';
 
 const MEMBERS = ['m1', 'm2', 'm3'];
 /** The last host only renders, and has a default state directory. */

@@ -1,6 +1,6 @@
-import type { StoreEvent } from '../../../src/store/mvcc/types.js';
-import { Model, type ModelEvent } from './model.js';
-import type { Violations } from './violations.js';
+import type { StoreEvent } from '../../../src/store/mvcc/types.ts';
+import { Model, type ModelEvent } from './model.ts';
+import type { Violations } from './violations.ts';
 
 /** The single history of the keyspace that all members must have. The first member to apply a revision defines it. */
 export class HistoryCheck {

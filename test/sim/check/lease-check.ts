@@ -1,8 +1,8 @@
-import type { Clock } from '../../../src/lib/io/clock.js';
-import { isV2TtlLease } from '../../../src/store/mvcc/ttl-leases.js';
-import { HEARTBEAT_MS } from '../machine.js';
-import type { Model } from './model.js';
-import type { Violations } from './violations.js';
+import type { Clock } from '../../../src/lib/io/clock.ts';
+import { isV2TtlLease } from '../../../src/store/mvcc/ttl-leases.ts';
+import { HEARTBEAT_MS } from '../machine.ts';
+import type { Model } from './model.ts';
+import type { Violations } from './violations.ts';
 
 /** The fastest rate of any member's clock. */
 export const MAX_RATE = 1.02;

@@ -1,16 +1,16 @@
-import { messageOf } from '../../../src/lib/errors.js';
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { Thenable } from '../../../src/lib/thenable.js';
-import type { Member as MemberRow } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Member } from '../../../src/store/member/member.js';
-import { TABLES } from '../../../src/store/mvcc/backend/backend.js';
-import type { SimBackend } from '../backend.js';
-import { putRequest } from '../clients/requests.js';
-import { RpcClient } from '../clients/rpc-client.js';
-import type { WatchClient } from '../clients/watch-client.js';
-import type { Nemesis } from '../faults/nemesis.js';
-import type { Machine } from '../machine.js';
-import type { World } from '../world.js';
+import { messageOf } from '../../../src/lib/errors.ts';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { Thenable } from '../../../src/lib/thenable.ts';
+import type { Member as MemberRow } from '../../../src/proto/generated/etcd_rpc.ts';
+import type { Member } from '../../../src/store/member/member.ts';
+import { TABLES } from '../../../src/store/mvcc/backend/backend.ts';
+import type { SimBackend } from '../backend.ts';
+import { putRequest } from '../clients/requests.ts';
+import { RpcClient } from '../clients/rpc-client.ts';
+import type { WatchClient } from '../clients/watch-client.ts';
+import type { Nemesis } from '../faults/nemesis.ts';
+import type { Machine } from '../machine.ts';
+import type { World } from '../world.ts';
 
 /** Time limit from the end of the faults until the whole cluster works. */
 const RECOVERY_MS = 60_000;

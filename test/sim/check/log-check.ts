@@ -1,7 +1,7 @@
-import { type Entry, EntryType, type SnapshotMetadata } from '../../../src/proto/generated/raft.js';
-import { decodeRequest } from '../../../src/store/member/log/entry-codec.js';
-import type { Applied } from '../observe.js';
-import type { Violations } from './violations.js';
+import { type Entry, EntryType, type SnapshotMetadata } from '../../../src/proto/generated/raft.ts';
+import { decodeRequest } from '../../../src/store/member/log/entry-codec.ts';
+import type { Applied } from '../observe.ts';
+import type { Violations } from './violations.ts';
 
 /** What the cluster has agreed on at one index. */
 interface CommittedEntry {

@@ -1,4 +1,4 @@
-import type { KeyValue } from '../../../src/store/mvcc/types.js';
+import type { KeyValue } from '../../../src/store/mvcc/types.ts';
 
 /** One version of a key, or its deletion. */
 export interface Version {

@@ -1,4 +1,4 @@
-import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
+import type * as rpc from '../../../src/proto/generated/etcd_rpc.ts';
 
 /** A client's request. */
 export type Request =

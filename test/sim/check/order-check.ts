@@ -1,7 +1,7 @@
-import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.js';
-import type { Model } from './model.js';
-import { describeOperation, hasWritten, isLinearizable, type Operation, revisionOf } from './operation.js';
-import type { Violations } from './violations.js';
+import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.ts';
+import type { Model } from './model.ts';
+import { describeOperation, hasWritten, isLinearizable, type Operation, revisionOf } from './operation.ts';
+import type { Violations } from './violations.ts';
 
 /**
  * Compares the order of revisions with real time. Revisions order all writes, and each response names the revision that

@@ -1,8 +1,8 @@
-import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
-import { checkLinearizable } from '../../support/linearizability/check.js';
-import type { Action, Operation as Call, Output } from '../../support/linearizability/history.js';
-import { isLinearizable, type Operation } from './operation.js';
-import type { Violations } from './violations.js';
+import type * as rpc from '../../../src/proto/generated/etcd_rpc.ts';
+import { checkLinearizable } from '../../support/linearizability/check.ts';
+import type { Action, Operation as Call, Output } from '../../support/linearizability/history.ts';
+import { isLinearizable, type Operation } from './operation.ts';
+import type { Violations } from './violations.ts';
 
 /** Prefix of keys that only single-key operations use: each key is a register whose history is checked on its own. */
 const REGISTER_PREFIX = 'r';

@@ -1,10 +1,10 @@
-import { toByteString } from '../../../src/lib/bytes.js';
-import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
-import { Compare_CompareResult, Compare_CompareTarget } from '../../../src/proto/generated/etcd_rpc.js';
-import type { KeyValue } from '../../../src/store/mvcc/types.js';
-import { isInRange, type Model, type ModelEvent } from './model.js';
-import { describeOperation, hasWritten, type Operation, revisionOf } from './operation.js';
-import type { Violations } from './violations.js';
+import { toByteString } from '../../../src/lib/bytes.ts';
+import type * as rpc from '../../../src/proto/generated/etcd_rpc.ts';
+import { Compare_CompareResult, Compare_CompareTarget } from '../../../src/proto/generated/etcd_rpc.ts';
+import type { KeyValue } from '../../../src/store/mvcc/types.ts';
+import { isInRange, type Model, type ModelEvent } from './model.ts';
+import { describeOperation, hasWritten, type Operation, revisionOf } from './operation.ts';
+import type { Violations } from './violations.ts';
 
 /**
  * Replays every completed operation at its place in the order of revisions, and compares its response and its writes

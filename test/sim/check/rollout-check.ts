@@ -1,7 +1,7 @@
-import type { ServiceChange, ServiceResult } from '../../../src/services/types.js';
-import type { VirtualClock } from '../clock.js';
-import type { Model } from './model.js';
-import type { Violations } from './violations.js';
+import type { ServiceChange, ServiceResult } from '../../../src/services/types.ts';
+import type { VirtualClock } from '../clock.ts';
+import type { Model } from './model.ts';
+import type { Violations } from './violations.ts';
 
 /** A change of a host's service, from the reload until the service has been healthy for a while, or is rolled back. */
 interface Change {

@@ -1,4 +1,4 @@
-import type { Trace } from '../trace.js';
+import type { Trace } from '../trace.ts';
 
 /** A violation of a safety or liveness invariant. */
 export interface Violation {

@@ -1,7 +1,7 @@
-import type { Replies } from '../../../src/fleet/requests/ask.js';
-import type { FleetAnswer } from '../../../src/fleet/requests/records.js';
-import type { Model } from './model.js';
-import type { Violations } from './violations.js';
+import type { Replies } from '../../../src/fleet/requests/ask.ts';
+import type { FleetAnswer } from '../../../src/fleet/requests/records.ts';
+import type { Model } from './model.ts';
+import type { Violations } from './violations.ts';
 
 /** What was really on a host at the moment of its answer. */
 export interface HostTruth {

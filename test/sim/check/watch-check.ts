@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Event, Event_EventType as EventType } from '../../../src/proto/generated/etcd_kv.js';
-import { toRpcKeyValue } from '../../../src/store/mvcc/index.js';
-import { describeEvents } from './history-check.js';
-import { isInRange, type Model, type ModelEvent } from './model.js';
-import type { Violations } from './violations.js';
+import { type Event, Event_EventType as EventType } from '../../../src/proto/generated/etcd_kv.ts';
+import { toRpcKeyValue } from '../../../src/store/mvcc/index.ts';
+import { describeEvents } from './history-check.ts';
+import { isInRange, type Model, type ModelEvent } from './model.ts';
+import type { Violations } from './violations.ts';
 
 /** What a watcher has asked for. */
 export interface Watched {

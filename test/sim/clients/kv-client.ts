@@ -1,9 +1,9 @@
-import type { ConfetdError } from '../../../src/lib/errors.js';
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { Thenable } from '../../../src/lib/thenable.js';
-import type { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Member } from '../../../src/store/member/member.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
+import type { ConfetdError } from '../../../src/lib/errors.ts';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { Thenable } from '../../../src/lib/thenable.ts';
+import type { RangeResponse } from '../../../src/proto/generated/etcd_rpc.ts';
+import type { Member } from '../../../src/store/member/member.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
 import {
   describeRequest,
   hasWritten,
@@ -11,11 +11,11 @@ import {
   type Request,
   type Response,
   revisionOf,
-} from '../check/operation.js';
-import type { Machine } from '../machine.js';
-import type { World } from '../world.js';
-import { type Reply, RpcClient } from './rpc-client.js';
-import { type ClientView, randomRequest } from './workload.js';
+} from '../check/operation.ts';
+import type { Machine } from '../machine.ts';
+import type { World } from '../world.ts';
+import { type Reply, RpcClient } from './rpc-client.ts';
+import { type ClientView, randomRequest } from './workload.ts';
 
 const MAX_TIMEOUT_MS = 8_000;
 /** Delay after a refused connection. */

@@ -1,8 +1,8 @@
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { World } from '../world.js';
-import { putRequest } from './requests.js';
-import { RpcClient } from './rpc-client.js';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { World } from '../world.ts';
+import { putRequest } from './requests.ts';
+import { RpcClient } from './rpc-client.ts';
 
 const TIMEOUT_MS = 3_000;
 

@@ -1,9 +1,9 @@
-import { ConfetdError, messageOf } from '../../../src/lib/errors.js';
-import type { Thenable } from '../../../src/lib/thenable.js';
-import type { Member } from '../../../src/store/member/member.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { Machine } from '../machine.js';
-import type { World } from '../world.js';
+import { ConfetdError, messageOf } from '../../../src/lib/errors.ts';
+import type { Thenable } from '../../../src/lib/thenable.ts';
+import type { Member } from '../../../src/store/member/member.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { Machine } from '../machine.ts';
+import type { World } from '../world.ts';
 
 const MAX_DELAY_MS = 3;
 

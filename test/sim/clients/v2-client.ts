@@ -1,11 +1,11 @@
-import { toByteString } from '../../../src/lib/bytes.js';
-import { sleep } from '../../../src/lib/io/clock.js';
-import { enumName } from '../../../src/proto/enum-name.js';
-import { V2Request, V2Request_Kind } from '../../../src/proto/generated/member.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { V2Event } from '../../../src/store/v2/types.js';
-import type { World } from '../world.js';
-import { RpcClient } from './rpc-client.js';
+import { toByteString } from '../../../src/lib/bytes.ts';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import { enumName } from '../../../src/proto/enum-name.ts';
+import { V2Request, V2Request_Kind } from '../../../src/proto/generated/member.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { V2Event } from '../../../src/store/v2/types.ts';
+import type { World } from '../world.ts';
+import { RpcClient } from './rpc-client.ts';
 
 const TIMEOUT_MS = 3_000;
 const PATHS = ['/p', '/p/a', '/p/a/x', '/p/b', '/p/b/y'];

@@ -1,15 +1,15 @@
-import { toBytes } from '../../../src/lib/bytes.js';
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { Event } from '../../../src/proto/generated/etcd_kv.js';
+import { toBytes } from '../../../src/lib/bytes.ts';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { Event } from '../../../src/proto/generated/etcd_kv.ts';
 import {
   WatchCreateRequest_FilterType as Filter,
   WatchCreateRequest,
   type WatchResponse,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import { WatchCheck, type Watched } from '../check/watch-check.js';
-import type { World } from '../world.js';
-import { type Server, WatchConnection } from './watch-connection.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import { WatchCheck, type Watched } from '../check/watch-check.ts';
+import type { World } from '../world.ts';
+import { type Server, WatchConnection } from './watch-connection.ts';
 
 const ALL_KEYS = { key: 'a', end: 'z' };
 const RANGES = [ALL_KEYS, { key: 't', end: 'u' }, { key: 'r0', end: '' }, { key: 'l', end: 'm' }];

@@ -1,15 +1,15 @@
-import { type WatchRequest, WatchResponse } from '../../../src/proto/generated/etcd_rpc.js';
-import type { OpenStream, StreamCall, StreamHandler } from '../../../src/server/grpc/call.js';
-import { watchHandler } from '../../../src/server/grpc/services/watch/stream.js';
-import { DEFAULT_API_LIMITS, maxReceiveBytes } from '../../../src/server/methods/limits.js';
-import { createMethodTable } from '../../../src/server/methods/table.js';
-import { apiVersions } from '../../../src/server/methods/versions.js';
-import { ANONYMOUS_CALLER, type Caller } from '../../../src/store/auth/types.js';
-import type { Member } from '../../../src/store/member/member.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import { ELECTION_MS, type Machine } from '../machine.js';
-import type { ProcessClock } from '../process-clock.js';
-import type { World } from '../world.js';
+import { type WatchRequest, WatchResponse } from '../../../src/proto/generated/etcd_rpc.ts';
+import type { OpenStream, StreamCall, StreamHandler } from '../../../src/server/grpc/call.ts';
+import { watchHandler } from '../../../src/server/grpc/services/watch/stream.ts';
+import { DEFAULT_API_LIMITS, maxReceiveBytes } from '../../../src/server/methods/limits.ts';
+import { createMethodTable } from '../../../src/server/methods/table.ts';
+import { apiVersions } from '../../../src/server/methods/versions.ts';
+import { ANONYMOUS_CALLER, type Caller } from '../../../src/store/auth/types.ts';
+import type { Member } from '../../../src/store/member/member.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import { ELECTION_MS, type Machine } from '../machine.ts';
+import type { ProcessClock } from '../process-clock.ts';
+import type { World } from '../world.ts';
 
 /** These are small, so that each run has progress notifications, backpressure and fragments. */
 const PROGRESS_INTERVAL_MS = 150;

@@ -1,5 +1,5 @@
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { Request } from '../check/operation.js';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { Request } from '../check/operation.ts';
 import {
   deleteOp,
   deleteRequest,
@@ -10,7 +10,7 @@ import {
   rangeOp,
   rangeRequest,
   unchangedSince,
-} from './requests.js';
+} from './requests.ts';
 
 /**
  * There are only a few keys, so that clients conflict: registers (used by single-key operations), and keys that

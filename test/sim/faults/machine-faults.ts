@@ -1,6 +1,6 @@
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { Machine } from '../machine.js';
-import type { World } from '../world.js';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { Machine } from '../machine.ts';
+import type { World } from '../world.ts';
 
 const MAX_PAUSE_MS = 4_000;
 /** Longer than the TTL of any lease. */

@@ -1,10 +1,10 @@
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { World } from '../world.js';
-import { DiskFaults } from './disk-faults.js';
-import { MachineFaults } from './machine-faults.js';
-import { NetworkFaults } from './network-faults.js';
-import { Operator } from './operator.js';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { World } from '../world.ts';
+import { DiskFaults } from './disk-faults.ts';
+import { MachineFaults } from './machine-faults.ts';
+import { NetworkFaults } from './network-faults.ts';
+import { Operator } from './operator.ts';
 
 /** All faults that a run can cause. */
 export type FaultKind =

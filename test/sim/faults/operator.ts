@@ -1,10 +1,10 @@
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { Member as MemberRow } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import { type Reply, RpcClient } from '../clients/rpc-client.js';
-import { joinCluster } from '../cluster.js';
-import type { Machine } from '../machine.js';
-import type { World } from '../world.js';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { Member as MemberRow } from '../../../src/proto/generated/etcd_rpc.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import { type Reply, RpcClient } from '../clients/rpc-client.ts';
+import { joinCluster } from '../cluster.ts';
+import type { Machine } from '../machine.ts';
+import type { World } from '../world.ts';
 
 const TIMEOUT_MS = 8_000;
 const MAX_MACHINES = 8;

@@ -1,14 +1,14 @@
-import type { FleetApi } from '../../../src/fleet/api.js';
-import { toByteString } from '../../../src/lib/bytes.js';
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { toKeyChange } from '../../../src/main/adapters/member-keys.js';
-import type { Member } from '../../../src/store/member/member.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import { type Reply, RpcClient } from '../clients/rpc-client.js';
-import type { Machine } from '../machine.js';
-import type { ProcessClock } from '../process-clock.js';
-import type { World } from '../world.js';
-import { MemberWatch, type MemberWatchOptions } from './member-watch.js';
+import type { FleetApi } from '../../../src/fleet/api.ts';
+import { toByteString } from '../../../src/lib/bytes.ts';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { toKeyChange } from '../../../src/main/adapters/member-keys.ts';
+import type { Member } from '../../../src/store/member/member.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import { type Reply, RpcClient } from '../clients/rpc-client.ts';
+import type { Machine } from '../machine.ts';
+import type { ProcessClock } from '../process-clock.ts';
+import type { World } from '../world.ts';
+import { MemberWatch, type MemberWatchOptions } from './member-watch.ts';
 
 const TIMEOUT_MS = 2_000;
 const MAX_DELAY_MS = 5;

@@ -1,14 +1,14 @@
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { MemoryFiles } from '../../unit/render/scenarios/support/memory-files.js';
-import { RolloutCheck } from '../check/rollout-check.js';
-import { WaitCheck } from '../check/wait-check.js';
-import { deleteOp, deleteRequest, putOp, putRequest } from '../clients/requests.js';
-import { RpcClient } from '../clients/rpc-client.js';
-import type { World } from '../world.js';
-import { DIRECTORY, RenderingHost } from './host.js';
-import { waitForHosts } from './waiter.js';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { MemoryFiles } from '../../unit/render/scenarios/support/memory-files.ts';
+import { RolloutCheck } from '../check/rollout-check.ts';
+import { WaitCheck } from '../check/wait-check.ts';
+import { deleteOp, deleteRequest, putOp, putRequest } from '../clients/requests.ts';
+import { RpcClient } from '../clients/rpc-client.ts';
+import type { World } from '../world.ts';
+import { DIRECTORY, RenderingHost } from './host.ts';
+import { waitForHosts } from './waiter.ts';
 
 /** The second key exists only at times. */
 const KEYS = [`${DIRECTORY}/1`, `${DIRECTORY}/2`] as const;

@@ -1,8 +1,8 @@
-import type { Member } from '../../../src/store/member/member.js';
-import type { KeyRange, WatchBatch, Watcher } from '../../../src/store/mvcc/types.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { ProcessClock } from '../process-clock.js';
-import type { World } from '../world.js';
+import type { Member } from '../../../src/store/member/member.ts';
+import type { KeyRange, WatchBatch, Watcher } from '../../../src/store/mvcc/types.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { ProcessClock } from '../process-clock.ts';
+import type { World } from '../world.ts';
 
 /** How often the client checks its connection. */
 const POLL_MS = 1_000;

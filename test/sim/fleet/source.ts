@@ -6,13 +6,13 @@ import {
   type SourceListener,
   type SourceSubscription,
   Subscriptions,
-} from '../../../src/backends/source.js';
-import { keyRanges, spanningRange } from '../../../src/backends/subtree.js';
-import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
-import { type Clock, sleep } from '../../../src/lib/io/clock.js';
-import type { StoreEvent } from '../../../src/store/mvcc/types.js';
-import { rangeRequest } from '../clients/requests.js';
-import type { ClusterApi } from './api.js';
+} from '../../../src/backends/source.ts';
+import { keyRanges, spanningRange } from '../../../src/backends/subtree.ts';
+import { byteStringToUtf8 } from '../../../src/lib/bytes.ts';
+import { type Clock, sleep } from '../../../src/lib/io/clock.ts';
+import type { StoreEvent } from '../../../src/store/mvcc/types.ts';
+import { rangeRequest } from '../clients/requests.ts';
+import type { ClusterApi } from './api.ts';
 
 const MAX_LAG_MS = 800;
 const RETRY_MS = 500;

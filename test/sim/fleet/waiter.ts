@@ -1,10 +1,10 @@
-import { askHosts } from '../../../src/fleet/requests/ask.js';
-import { messageOf } from '../../../src/lib/errors.js';
-import type { WaitCheck } from '../check/wait-check.js';
-import { ProcessClock } from '../process-clock.js';
-import type { World } from '../world.js';
-import { ClusterApi } from './api.js';
-import type { RenderingHost } from './host.js';
+import { askHosts } from '../../../src/fleet/requests/ask.ts';
+import { messageOf } from '../../../src/lib/errors.ts';
+import type { WaitCheck } from '../check/wait-check.ts';
+import { ProcessClock } from '../process-clock.ts';
+import type { World } from '../world.ts';
+import { ClusterApi } from './api.ts';
+import type { RenderingHost } from './host.ts';
 
 const TIMEOUT_MS = 60_000;
 

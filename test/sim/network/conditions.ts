@@ -1,4 +1,4 @@
-import type { Prng } from '../../../src/store/raft/prng.js';
+import type { Prng } from '../../../src/store/raft/prng.ts';
 
 /** The delays and faults of the network. Probabilities apply to one message or one batch. */
 export interface NetworkConditions {

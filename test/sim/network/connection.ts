@@ -1,10 +1,10 @@
-import { type Backoff, backoffMs } from '../../../src/lib/backoff.js';
-import { enumName } from '../../../src/proto/enum-name.js';
-import { HandshakeResult, Hello, MessageBatch } from '../../../src/proto/generated/peer.js';
-import type { Message } from '../../../src/proto/generated/raft.js';
-import type { Peer } from '../../../src/store/transport/types.js';
-import type { Endpoint } from './endpoint.js';
-import { describeMessage, type Stream } from './network.js';
+import { type Backoff, backoffMs } from '../../../src/lib/backoff.ts';
+import { enumName } from '../../../src/proto/enum-name.ts';
+import { HandshakeResult, Hello, MessageBatch } from '../../../src/proto/generated/peer.ts';
+import type { Message } from '../../../src/proto/generated/raft.ts';
+import type { Peer } from '../../../src/store/transport/types.ts';
+import type { Endpoint } from './endpoint.ts';
+import { describeMessage, type Stream } from './network.ts';
 
 const MAX_QUEUED_BATCHES = 64;
 const HANDSHAKE_MS = 1_000;

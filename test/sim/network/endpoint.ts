@@ -1,12 +1,12 @@
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { enumName } from '../../../src/proto/enum-name.js';
-import { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../../src/proto/generated/peer.js';
-import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
-import type { Peer, PeerHandler, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
-import type { ProcessClock } from '../process-clock.js';
-import { Connection } from './connection.js';
-import { type SimNetwork, unavailable } from './network.js';
-import { sendSnapshot } from './snapshot.js';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { enumName } from '../../../src/proto/enum-name.ts';
+import { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../../src/proto/generated/peer.ts';
+import { type Message, MessageType } from '../../../src/proto/generated/raft.ts';
+import type { Peer, PeerHandler, PeerNetwork, Transport } from '../../../src/store/transport/types.ts';
+import type { ProcessClock } from '../process-clock.ts';
+import { Connection } from './connection.ts';
+import { type SimNetwork, unavailable } from './network.ts';
+import { sendSnapshot } from './snapshot.ts';
 
 /** One process's view of the network; it ends with the process. */
 export class Endpoint implements PeerNetwork, Transport {

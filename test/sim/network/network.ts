@@ -1,12 +1,12 @@
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { enumName } from '../../../src/proto/enum-name.js';
-import type { Hello } from '../../../src/proto/generated/peer.js';
-import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
-import type { Prng } from '../../../src/store/raft/prng.js';
-import type { VirtualClock } from '../clock.js';
-import type { Trace } from '../trace.js';
-import { type NetworkConditions, RELIABLE, randomDelayMs, spikeDelayMs } from './conditions.js';
-import type { Endpoint } from './endpoint.js';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { enumName } from '../../../src/proto/enum-name.ts';
+import type { Hello } from '../../../src/proto/generated/peer.ts';
+import { type Message, MessageType } from '../../../src/proto/generated/raft.ts';
+import type { Prng } from '../../../src/store/raft/prng.ts';
+import type { VirtualClock } from '../clock.ts';
+import type { Trace } from '../trace.ts';
+import { type NetworkConditions, RELIABLE, randomDelayMs, spikeDelayMs } from './conditions.ts';
+import type { Endpoint } from './endpoint.ts';
 
 export interface SimNetworkOptions {
   readonly clock: VirtualClock;

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError, messageOf } from '../../../src/lib/errors.js';
-import { type Clock, sleep, type Timer } from '../../../src/lib/io/clock.js';
-import { HandshakeResult } from '../../../src/proto/generated/peer.js';
-import { Message } from '../../../src/proto/generated/raft.js';
-import type { Endpoint } from './endpoint.js';
-import { describeMessage, type Stream, unavailable } from './network.js';
+import { ConfetdError, messageOf } from '../../../src/lib/errors.ts';
+import { type Clock, sleep, type Timer } from '../../../src/lib/io/clock.ts';
+import { HandshakeResult } from '../../../src/proto/generated/peer.ts';
+import { Message } from '../../../src/proto/generated/raft.ts';
+import type { Endpoint } from './endpoint.ts';
+import { describeMessage, type Stream, unavailable } from './network.ts';
 
 const PART_BYTES = 2_048;
 const PART_MS = 1;

@@ -5,11 +5,11 @@ import {
   exposePartialEntry,
   ignoreFailedSync,
   skipVoteSync,
-} from './durability.js';
-import { HOOK_BUGS } from './hooks.js';
-import { countStall, expireOnFollower } from './leases.js';
-import { abandonRemovedMember, catchUpOnlyInMemory, serveBeforeCatchingUp } from './membership.js';
-import type { PlantedBug } from './planted-bug.js';
+} from './durability.ts';
+import { HOOK_BUGS } from './hooks.ts';
+import { countStall, expireOnFollower } from './leases.ts';
+import { abandonRemovedMember, catchUpOnlyInMemory, serveBeforeCatchingUp } from './membership.ts';
+import type { PlantedBug } from './planted-bug.ts';
 import {
   acceptStaleAcknowledgement,
   countLearner,
@@ -17,11 +17,11 @@ import {
   readWithoutRound,
   reuseReadContext,
   snapshotWithoutConfiguration,
-} from './raft.js';
-import { RENDERER_BUGS } from './renderer.js';
-import { exemptNewHosts, hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.js';
-import { answerWithoutWaiting, leaveWithoutLooking } from './waits.js';
-import { progressBeforeStart, progressOvertakesEvents } from './watches.js';
+} from './raft.ts';
+import { RENDERER_BUGS } from './renderer.ts';
+import { exemptNewHosts, hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.ts';
+import { answerWithoutWaiting, leaveWithoutLooking } from './waits.ts';
+import { progressBeforeStart, progressOvertakesEvents } from './watches.ts';
 
 /** Bugs that lose data or reloads, or that change too many hosts. The simulator must find each of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [

@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, OpenMode } from '../../../src/lib/io/disk.js';
+import type { Disk, DiskFile, OpenMode } from '../../../src/lib/io/disk.ts';
 
 /** Wraps the files of a disk. */
 export function withFiles(

@@ -1,11 +1,11 @@
-import type { Entry, HardState } from '../../../src/proto/generated/raft.js';
-import { Tables } from '../../../src/store/mvcc/tables.js';
-import { TxnBuffer } from '../../../src/store/mvcc/txn-buffer.js';
-import { RawNode } from '../../../src/store/raft/rawnode.js';
-import { Wal } from '../../../src/store/wal/wal.js';
-import { wrap } from '../wrap.js';
-import { withFiles } from './disk-files.js';
-import type { PlantedBug } from './planted-bug.js';
+import type { Entry, HardState } from '../../../src/proto/generated/raft.ts';
+import { Tables } from '../../../src/store/mvcc/tables.ts';
+import { TxnBuffer } from '../../../src/store/mvcc/txn-buffer.ts';
+import { RawNode } from '../../../src/store/raft/rawnode.ts';
+import { Wal } from '../../../src/store/wal/wal.ts';
+import { wrap } from '../wrap.ts';
+import { withFiles } from './disk-files.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 const SYNC_DELAY_MS = 40;
 

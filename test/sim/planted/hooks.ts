@@ -1,12 +1,12 @@
-import { Backlog } from '../../../src/render/hooks/backlog.js';
-import { CheckpointFile } from '../../../src/render/hooks/checkpoints.js';
-import { HookFeed } from '../../../src/render/hooks/feed.js';
-import { FileGate } from '../../../src/render/hooks/file-gate.js';
-import type { HookBatch } from '../../../src/render/hooks/input.js';
-import { RendererSession } from '../../../src/render/session.js';
-import { RenderProgress } from '../../../src/render/status/progress.js';
-import { wrap } from '../wrap.js';
-import type { PlantedBug } from './planted-bug.js';
+import { Backlog } from '../../../src/render/hooks/backlog.ts';
+import { CheckpointFile } from '../../../src/render/hooks/checkpoints.ts';
+import { HookFeed } from '../../../src/render/hooks/feed.ts';
+import { FileGate } from '../../../src/render/hooks/file-gate.ts';
+import type { HookBatch } from '../../../src/render/hooks/input.ts';
+import { RendererSession } from '../../../src/render/session.ts';
+import { RenderProgress } from '../../../src/render/status/progress.ts';
+import { wrap } from '../wrap.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 const OF_HOOKS = { profile: 'hooks', seeds: 100 };
 

@@ -1,9 +1,9 @@
-import { LeaseClock } from '../../../src/store/lease/lease-clock.js';
-import { Lessor } from '../../../src/store/lease/lessor.js';
-import type { Machine } from '../machine.js';
-import { ProcessClock } from '../process-clock.js';
-import { wrap } from '../wrap.js';
-import type { PlantedBug } from './planted-bug.js';
+import { LeaseClock } from '../../../src/store/lease/lease-clock.ts';
+import { Lessor } from '../../../src/store/lease/lessor.ts';
+import type { Machine } from '../machine.ts';
+import { ProcessClock } from '../process-clock.ts';
+import { wrap } from '../wrap.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 const machines = new WeakMap<ProcessClock, Machine>();
 

@@ -1,8 +1,8 @@
-import { Member } from '../../../src/store/member/member.js';
-import { Store } from '../../../src/store/mvcc/store.js';
-import { RawNode } from '../../../src/store/raft/rawnode.js';
-import { wrap } from '../wrap.js';
-import type { PlantedBug } from './planted-bug.js';
+import { Member } from '../../../src/store/member/member.ts';
+import { Store } from '../../../src/store/mvcc/store.ts';
+import { RawNode } from '../../../src/store/raft/rawnode.ts';
+import { wrap } from '../wrap.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 export const serveBeforeCatchingUp: PlantedBug = {
   name: 'serve before catching up',

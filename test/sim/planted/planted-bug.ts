@@ -1,7 +1,7 @@
-import type { PortsWrapper } from '../machine.js';
-import type { DepsWrapper } from '../renderer/host.js';
-import type { Result } from '../result.js';
-import { runSeed } from '../run.js';
+import type { PortsWrapper } from '../machine.ts';
+import type { DepsWrapper } from '../renderer/host.ts';
+import type { Result } from '../result.ts';
+import { runSeed } from '../run.ts';
 
 /** A bug that confetd must not have, to show that the simulator finds it. */
 export interface PlantedBug {

@@ -1,14 +1,14 @@
-import { HandshakeResult } from '../../../src/proto/generated/peer.js';
-import { type Entry, MessageType, type Snapshot } from '../../../src/proto/generated/raft.js';
-import { Membership } from '../../../src/store/raft/confchange.js';
-import { majority } from '../../../src/store/raft/quorum.js';
-import { RawNode } from '../../../src/store/raft/rawnode.js';
-import { ReadRounds } from '../../../src/store/raft/readonly.js';
-import type { ReadState } from '../../../src/store/raft/types.js';
-import { Unstable } from '../../../src/store/raft/unstable.js';
-import type { PeerHandler } from '../../../src/store/transport/types.js';
-import { wrap } from '../wrap.js';
-import type { PlantedBug } from './planted-bug.js';
+import { HandshakeResult } from '../../../src/proto/generated/peer.ts';
+import { type Entry, MessageType, type Snapshot } from '../../../src/proto/generated/raft.ts';
+import { Membership } from '../../../src/store/raft/confchange.ts';
+import { majority } from '../../../src/store/raft/quorum.ts';
+import { RawNode } from '../../../src/store/raft/rawnode.ts';
+import { ReadRounds } from '../../../src/store/raft/readonly.ts';
+import type { ReadState } from '../../../src/store/raft/types.ts';
+import { Unstable } from '../../../src/store/raft/unstable.ts';
+import type { PeerHandler } from '../../../src/store/transport/types.ts';
+import { wrap } from '../wrap.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 /** A learner's acknowledgements count as if it were a voter. */
 export const countLearner: PlantedBug = {

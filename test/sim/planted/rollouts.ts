@@ -1,6 +1,6 @@
-import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
-import { wrap } from '../wrap.js';
-import type { PlantedBug } from './planted-bug.js';
+import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.ts';
+import { wrap } from '../wrap.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 /**
  * A host releases its rollout slot as soon as it is granted, instead of after the service has been healthy for a while.

@@ -1,7 +1,7 @@
-import { RenderWaitResponse } from '../../../src/proto/generated/render.js';
-import { Renderer } from '../../../src/render/daemon.js';
-import { wrap } from '../wrap.js';
-import type { PlantedBug } from './planted-bug.js';
+import { RenderWaitResponse } from '../../../src/proto/generated/render.ts';
+import { Renderer } from '../../../src/render/daemon.ts';
+import { wrap } from '../wrap.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 /** A host answers a wait as soon as it has no problem to report, as if its last status were its answer. */
 export const answerWithoutWaiting: PlantedBug = {

@@ -1,7 +1,7 @@
-import { WatchProgress } from '../../../src/server/grpc/services/watch/progress.js';
-import { WatchSubscription } from '../../../src/server/grpc/services/watch/subscription.js';
-import { wrap } from '../wrap.js';
-import type { PlantedBug } from './planted-bug.js';
+import { WatchProgress } from '../../../src/server/grpc/services/watch/progress.ts';
+import { WatchSubscription } from '../../../src/server/grpc/services/watch/subscription.ts';
+import { wrap } from '../wrap.ts';
+import type { PlantedBug } from './planted-bug.ts';
 
 /** A lagging member reports its revision to a watcher that has already received later ones from another member. */
 export const progressBeforeStart: PlantedBug = {

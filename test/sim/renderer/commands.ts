@@ -1,11 +1,11 @@
 import { basename, dirname } from 'node:path';
-import type { Exit } from '../../../src/lib/subprocess/exit.js';
-import type { CommandOptions, RunCommand } from '../../../src/lib/subprocess/types.js';
-import { mainFileOf } from './confd.js';
-import { hasDefect } from './content.js';
-import type { Process } from './process.js';
-import type { Program } from './program.js';
-import type { World } from './world.js';
+import type { Exit } from '../../../src/lib/subprocess/exit.ts';
+import type { CommandOptions, RunCommand } from '../../../src/lib/subprocess/types.ts';
+import { mainFileOf } from './confd.ts';
+import { hasDefect } from './content.ts';
+import type { Process } from './process.ts';
+import type { Program } from './program.ts';
+import type { World } from './world.ts';
 
 interface Command {
   readonly kind: 'check' | 'verify' | 'reload';

@@ -1,9 +1,9 @@
-import { mergeInstances } from '../../../src/render/confdir/instances.js';
-import { Recipes } from '../../../src/render/confdir/recipes/recipes.js';
-import type { Configuration } from '../../../src/render/confdir/types.js';
-import { parseValid } from '../../support/definitions.js';
-import { ITEMS_KEY, keyOf, SHARED_KEY } from './content.js';
-import type { Dice } from './dice.js';
+import { mergeInstances } from '../../../src/render/confdir/instances.ts';
+import { Recipes } from '../../../src/render/confdir/recipes/recipes.ts';
+import type { Configuration } from '../../../src/render/confdir/types.ts';
+import { parseValid } from '../../support/definitions.ts';
+import { ITEMS_KEY, keyOf, SHARED_KEY } from './content.ts';
+import type { Dice } from './dice.ts';
 
 export const TEMPLATES = '/etc/confetd/templates';
 const ITEMS = ['s1', 's2', 's3'];

@@ -3,10 +3,10 @@ import {
   type Configuration,
   NO_DEFINITIONS,
   QUIET_PERIOD_MS,
-} from '../../../src/render/confdir/index.js';
-import { type Confd, toConfiguration } from './confd.js';
-import type { Process } from './process.js';
-import type { World } from './world.js';
+} from '../../../src/render/confdir/index.ts';
+import { type Confd, toConfiguration } from './confd.ts';
+import type { Process } from './process.ts';
+import type { World } from './world.ts';
 
 type Listeners = Parameters<ConfigDirectory['watch']>[0];
 

@@ -2,9 +2,9 @@
 // values of the file's own key and of a key that all files read. So a text shows whether it is whole, and from which
 // revisions it can have been rendered. The template `NAME VERSION GLOB` reads only that list, which may be empty.
 
-import { ConfetdError } from '../../../src/lib/errors.js';
-import type { TemplateEngine } from '../../../src/templates/template-engine.js';
-import type { Template } from '../../../src/templates/types.js';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import type { TemplateEngine } from '../../../src/templates/template-engine.ts';
+import type { Template } from '../../../src/templates/types.ts';
 
 export const SHARED_KEY = '/shared';
 export const ITEMS_KEY = '/sites';

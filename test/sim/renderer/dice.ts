@@ -1,4 +1,4 @@
-import { Prng } from '../../../src/store/raft/prng.js';
+import { Prng } from '../../../src/store/raft/prng.ts';
 
 /** A generator with the draws that the simulation needs. */
 export class Dice extends Prng {

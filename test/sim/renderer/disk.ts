@@ -1,8 +1,8 @@
 import { basename, dirname } from 'node:path';
-import { systemError } from '../../../src/lib/errors.js';
-import type { Attributes, FileNow } from '../../../src/render/disk/files.js';
-import type { Dice } from './dice.js';
-import type { World } from './world.js';
+import { systemError } from '../../../src/lib/errors.ts';
+import type { Attributes, FileNow } from '../../../src/render/disk/files.ts';
+import type { Dice } from './dice.ts';
+import type { World } from './world.ts';
 
 /** Who has changed a file. `fault`: a power loss, or a write that has failed. Either can undo or tear a change. */
 export type Writer = 'confetd' | 'hand' | 'fault';

@@ -1,14 +1,14 @@
-import type { StartInspector } from '../../../src/services/check/inspector.js';
-import type { Driver, RuntimeUpdate } from '../../../src/services/drivers/driver.js';
-import type { OperatingSystem } from '../../../src/services/os/operating-system.js';
-import { createProofStrategy } from '../../../src/services/proof/select.js';
-import type { FileAddress } from '../../../src/services/recipe/addresses.js';
-import type { FileChange } from '../../../src/services/types.js';
-import { mainFileOf } from './confd.js';
-import { BUSY_PORT, hasDefect, parse, startupSettingOf } from './content.js';
-import type { Process } from './process.js';
-import type { SimulatedService } from './service.js';
-import type { World } from './world.js';
+import type { StartInspector } from '../../../src/services/check/inspector.ts';
+import type { Driver, RuntimeUpdate } from '../../../src/services/drivers/driver.ts';
+import type { OperatingSystem } from '../../../src/services/os/operating-system.ts';
+import { createProofStrategy } from '../../../src/services/proof/select.ts';
+import type { FileAddress } from '../../../src/services/recipe/addresses.ts';
+import type { FileChange } from '../../../src/services/types.ts';
+import { mainFileOf } from './confd.ts';
+import { BUSY_PORT, hasDefect, parse, startupSettingOf } from './content.ts';
+import type { Process } from './process.ts';
+import type { SimulatedService } from './service.ts';
+import type { World } from './world.ts';
 
 interface DriverDeps {
   readonly world: World;

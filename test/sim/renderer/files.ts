@@ -1,10 +1,10 @@
 import { dirname } from 'node:path';
-import { systemCode, systemError } from '../../../src/lib/errors.js';
-import type { Attributes, FileNow, RenderFiles } from '../../../src/render/disk/files.js';
-import type { Dice } from './dice.js';
-import type { Disk } from './disk.js';
-import type { Process } from './process.js';
-import type { World } from './world.js';
+import { systemCode, systemError } from '../../../src/lib/errors.ts';
+import type { Attributes, FileNow, RenderFiles } from '../../../src/render/disk/files.ts';
+import type { Dice } from './dice.ts';
+import type { Disk } from './disk.ts';
+import type { Process } from './process.ts';
+import type { World } from './world.ts';
 
 export const HANG_TIMEOUT_MS = 10_000;
 /** Longer than the backoff after a file operation has failed. */

@@ -1,28 +1,28 @@
-import { codeOf, messageOf } from '../../../src/lib/errors.js';
-import { withTimeout } from '../../../src/lib/io/clock.js';
-import { type Log, silentLog } from '../../../src/lib/io/log.js';
-import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
+import { codeOf, messageOf } from '../../../src/lib/errors.ts';
+import { withTimeout } from '../../../src/lib/io/clock.ts';
+import { type Log, silentLog } from '../../../src/lib/io/log.ts';
+import { NO_COORDINATOR } from '../../../src/render/hooks/index.ts';
 import {
   type OnceResult,
   type RenderDeps,
   RendererSession,
   renderOnce,
   type SessionDeps,
-} from '../../../src/render/index.js';
-import type { Resolver } from '../../../src/templates/lookups.js';
-import { wrap } from '../wrap.js';
-import { OneShotCheck } from './check/one-shot-check.js';
-import { checkShutdown } from './check/shutdown-check.js';
-import { commandRunner } from './commands.js';
-import { TEMPLATES, toConfiguration } from './confd.js';
-import { SimulatedConfdir } from './confdir.js';
-import { templateEngine } from './content.js';
-import type { Dice } from './dice.js';
-import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
-import { Process } from './process.js';
-import { checked, servicesOf } from './services.js';
-import { SimulatedSlots } from './slots.js';
-import type { World } from './world.js';
+} from '../../../src/render/index.ts';
+import type { Resolver } from '../../../src/templates/lookups.ts';
+import { wrap } from '../wrap.ts';
+import { OneShotCheck } from './check/one-shot-check.ts';
+import { checkShutdown } from './check/shutdown-check.ts';
+import { commandRunner } from './commands.ts';
+import { TEMPLATES, toConfiguration } from './confd.ts';
+import { SimulatedConfdir } from './confdir.ts';
+import { templateEngine } from './content.ts';
+import type { Dice } from './dice.ts';
+import { MAX_RETRY_MS, SimulatedFiles } from './files.ts';
+import { Process } from './process.ts';
+import { checked, servicesOf } from './services.ts';
+import { SimulatedSlots } from './slots.ts';
+import type { World } from './world.ts';
 
 export const STATE_DIRECTORY = '/var/lib/confetd';
 /** Longer than the timeouts of all commands and file operations that a shutdown may wait for. */

@@ -1,8 +1,8 @@
-import type { KeyUpdate, Pair, Source, SourceListener } from '../../../src/backends/source.js';
-import { inSubtrees } from '../../../src/backends/subtree.js';
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { type Clock, sleep } from '../../../src/lib/io/clock.js';
-import type { World } from './world.js';
+import type { KeyUpdate, Pair, Source, SourceListener } from '../../../src/backends/source.ts';
+import { inSubtrees } from '../../../src/backends/subtree.ts';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { type Clock, sleep } from '../../../src/lib/io/clock.ts';
+import type { World } from './world.ts';
 
 /** The store, with every revision that it has had. */
 export class Keys {

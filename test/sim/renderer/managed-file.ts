@@ -1,11 +1,11 @@
-import type { Confd, Destination, FileConfig, ProgramConfig } from './confd.js';
-import { NONE, parse, SHARED_KEY } from './content.js';
-import type { Writer } from './disk.js';
-import { STATE_DIRECTORY } from './host.js';
-import type { Process } from './process.js';
-import type { Program } from './program.js';
-import type { SimulatedService } from './service.js';
-import type { World } from './world.js';
+import type { Confd, Destination, FileConfig, ProgramConfig } from './confd.ts';
+import { NONE, parse, SHARED_KEY } from './content.ts';
+import type { Writer } from './disk.ts';
+import { STATE_DIRECTORY } from './host.ts';
+import type { Process } from './process.ts';
+import type { Program } from './program.ts';
+import type { SimulatedService } from './service.ts';
+import type { World } from './world.ts';
 
 /** The content of a file; undefined if there is none. */
 export type Text = string | undefined;

@@ -1,11 +1,11 @@
-import { sleep, type Timer } from '../../../src/lib/io/clock.js';
-import type { RendererSession } from '../../../src/render/index.js';
-import { mainFileOf, randomEdit, TEMPLATES } from './confd.js';
-import { DEFECTS, keyOf, SHARED_KEY } from './content.js';
-import type { Dice } from './dice.js';
-import type { Crash } from './host.js';
-import { PROGRAM_FAULTS } from './program.js';
-import type { World } from './world.js';
+import { sleep, type Timer } from '../../../src/lib/io/clock.ts';
+import type { RendererSession } from '../../../src/render/index.ts';
+import { mainFileOf, randomEdit, TEMPLATES } from './confd.ts';
+import { DEFECTS, keyOf, SHARED_KEY } from './content.ts';
+import type { Dice } from './dice.ts';
+import type { Crash } from './host.ts';
+import { PROGRAM_FAULTS } from './program.ts';
+import type { World } from './world.ts';
 
 const ACTIONS = 30;
 

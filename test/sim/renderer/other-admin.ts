@@ -1,8 +1,8 @@
-import type { Timer } from '../../../src/lib/io/clock.js';
-import { parse } from './content.js';
-import type { Dice } from './dice.js';
-import type { ManagedFile, Text } from './managed-file.js';
-import type { World } from './world.js';
+import type { Timer } from '../../../src/lib/io/clock.ts';
+import { parse } from './content.ts';
+import type { Dice } from './dice.ts';
+import type { ManagedFile, Text } from './managed-file.ts';
+import type { World } from './world.ts';
 
 type Step = 'edit' | 'undo' | 'touch' | 'reload' | 'restart' | 'slow restart' | 'second instance' | 'ask';
 

@@ -1,6 +1,6 @@
-import { type Clock, sleep, type Timer } from '../../../src/lib/io/clock.js';
-import { ProcessClock } from '../process-clock.js';
-import type { World } from './world.js';
+import { type Clock, sleep, type Timer } from '../../../src/lib/io/clock.ts';
+import { ProcessClock } from '../process-clock.ts';
+import type { World } from './world.ts';
 
 /** One run of confetd. Once it is dead, nothing that it waits for ever happens. */
 export class Process {

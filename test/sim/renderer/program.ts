@@ -1,7 +1,7 @@
-import type { ProgramConfig } from './confd.js';
-import { fitTogether, hasDefect, parse } from './content.js';
-import type { ManagedFile, Text } from './managed-file.js';
-import type { World } from './world.js';
+import type { ProgramConfig } from './confd.ts';
+import { fitTogether, hasDefect, parse } from './content.ts';
+import type { ManagedFile, Text } from './managed-file.ts';
+import type { World } from './world.ts';
 
 /**
  * - `failing`: its checks and its verification fail, whatever the files are.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { describeViolation } from '../report.js';
-import { runRendererSeed } from './run.js';
+import { describeViolation } from '../report.ts';
+import { runRendererSeed } from './run.ts';
 
 // A few seeds, without the simulator's build. ../simulator.test.ts runs many more, and plants bugs.
 const SEEDS = Array.from({ length: 12 }, (_, at) => at + 1);

@@ -1,7 +1,7 @@
-import type { Result } from '../result.js';
-import { LivenessCheck } from './check/liveness-check.js';
-import { Nemesis } from './nemesis.js';
-import { World, type WorldOptions } from './world.js';
+import type { Result } from '../result.ts';
+import { LivenessCheck } from './check/liveness-check.ts';
+import { Nemesis } from './nemesis.ts';
+import { World, type WorldOptions } from './world.ts';
 
 /** Longer than any run takes; a run that isn't finished by then hangs. */
 const MAX_RUN_MS = 24 * 3_600_000;

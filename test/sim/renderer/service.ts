@@ -1,14 +1,14 @@
-import { systemError } from '../../../src/lib/errors.js';
-import type { Timer } from '../../../src/lib/io/clock.js';
-import type { ServiceSpec } from '../../../src/services/types.js';
-import type { SimulatedProcess } from '../../unit/services/simulated-host.js';
-import { mainFileOf, type ProgramConfig } from './confd.js';
-import { hasDefect, startupSettingOf } from './content.js';
-import type { Dice } from './dice.js';
-import { MAX_RETRY_MS } from './files.js';
-import type { ManagedFile, Text } from './managed-file.js';
-import { type Contents, Program } from './program.js';
-import type { World } from './world.js';
+import { systemError } from '../../../src/lib/errors.ts';
+import type { Timer } from '../../../src/lib/io/clock.ts';
+import type { ServiceSpec } from '../../../src/services/types.ts';
+import type { SimulatedProcess } from '../../unit/services/simulated-host.ts';
+import { mainFileOf, type ProgramConfig } from './confd.ts';
+import { hasDefect, startupSettingOf } from './content.ts';
+import type { Dice } from './dice.ts';
+import { MAX_RETRY_MS } from './files.ts';
+import type { ManagedFile, Text } from './managed-file.ts';
+import { type Contents, Program } from './program.ts';
+import type { World } from './world.ts';
 
 const WORKER = 'worker';
 /** With four old workers, reloads are delayed. */

@@ -1,14 +1,14 @@
 import { basename, dirname } from 'node:path';
-import { systemError } from '../../../src/lib/errors.js';
-import type { RunCommand } from '../../../src/lib/subprocess/types.js';
-import type { OperatingSystem } from '../../../src/services/os/operating-system.js';
-import type { Service, Services } from '../../../src/services/service.js';
-import { createServices } from '../../../src/services/services.js';
-import type { ServiceSpec } from '../../../src/services/types.js';
-import { simulatedDriver } from './driver.js';
-import type { Process } from './process.js';
-import type { SimulatedService } from './service.js';
-import type { World } from './world.js';
+import { systemError } from '../../../src/lib/errors.ts';
+import type { RunCommand } from '../../../src/lib/subprocess/types.ts';
+import type { OperatingSystem } from '../../../src/services/os/operating-system.ts';
+import type { Service, Services } from '../../../src/services/service.ts';
+import { createServices } from '../../../src/services/services.ts';
+import type { ServiceSpec } from '../../../src/services/types.ts';
+import { simulatedDriver } from './driver.ts';
+import type { Process } from './process.ts';
+import type { SimulatedService } from './service.ts';
+import type { World } from './world.ts';
 
 /** The real service layer of one process of confetd, on the simulated processes and with the simulated driver. */
 export function servicesOf(world: World, process: Process): Services {

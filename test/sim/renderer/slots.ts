@@ -1,7 +1,7 @@
-import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../../src/render/index.js';
-import type { Dice } from './dice.js';
-import type { Process } from './process.js';
-import type { World } from './world.js';
+import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../../src/render/index.ts';
+import type { Dice } from './dice.ts';
+import type { Process } from './process.ts';
+import type { World } from './world.ts';
 
 /** Stands for the other hosts of a rollout. The protocol itself is simulated in ../fleet/. */
 export class SimulatedSlots implements RolloutSlots {

@@ -1,5 +1,5 @@
-import type { Action, Operation, Output, Value } from './history.js';
-import { type SearchResult, searchOrder } from './search.js';
+import type { Action, Operation, Output, Value } from './history.ts';
+import { type SearchResult, searchOrder } from './search.ts';
 
 export interface CheckOptions {
   /** The values before the first operation. Other keys don't exist. */

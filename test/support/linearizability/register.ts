@@ -1,4 +1,4 @@
-import type { Action, Output, Value } from './history.js';
+import type { Action, Output, Value } from './history.ts';
 
 /** Returned by {@link step} if a register with that value can't produce the output. */
 export const IMPOSSIBLE = Symbol('impossible');

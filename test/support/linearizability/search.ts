@@ -1,5 +1,5 @@
-import type { Operation, Value } from './history.js';
-import { IMPOSSIBLE, step } from './register.js';
+import type { Operation, Value } from './history.ts';
+import { IMPOSSIBLE, step } from './register.ts';
 
 export interface SearchResult {
   /** Undefined if the limit of steps was reached. */

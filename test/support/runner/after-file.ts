@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { afterAll } from 'vitest';
-import { killChildren } from '../child.js';
-import { removeScratch, scratch } from '../daemon.js';
+import { killChildren } from '../child.ts';
+import { removeScratch, scratch } from '../daemon.ts';
 
 // The daemons of one file see neither the sockets of other files nor the developer's. Some run under other accounts.
 process.env.CONFETD_RUNTIME_DIR = scratch();

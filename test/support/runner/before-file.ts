@@ -3,8 +3,8 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
-import './equal-bytes.js';
-import { reportLeftRunning } from './left-running.js';
+import './equal-bytes.ts';
+import { reportLeftRunning } from './left-running.ts';
 
 const { testPath = '' } = expect.getState();
 // The hook that is registered first runs last, after all cleanups.

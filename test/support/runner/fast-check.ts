@@ -1,6 +1,6 @@
 // fast-check with this run's seed. vitest.config.ts aliases the package to this module, which so needs its path.
 import * as fc from '../../../node_modules/fast-check/lib/fast-check.js';
-import { repeats, SEED } from '../nightly.js';
+import { repeats, SEED } from '../nightly.ts';
 
 export * from '../../../node_modules/fast-check/lib/fast-check.js';
 

@@ -1,4 +1,4 @@
-import { etcdVersion } from '../peers.js';
+import { etcdVersion } from '../peers.ts';
 
 /** Prints once per run which etcd the tests compare confetd with. */
 export default function setup(): void {

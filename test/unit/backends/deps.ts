@@ -1,7 +1,7 @@
-import type { SourceDeps } from '../../../src/backends/registry.js';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
+import type { SourceDeps } from '../../../src/backends/registry.ts';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
 
 /** The deps for opening a backend that is reached over the network. */
 export const deps: SourceDeps = {

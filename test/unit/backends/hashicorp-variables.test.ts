@@ -4,11 +4,11 @@ import type { IncomingMessage } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { sourceSpec } from '../../../src/config/source-spec.js';
-import { openCommandSource } from '../../../src/main/commands/source.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { Certificates, type Pair } from '../server/certificates.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { sourceSpec } from '../../../src/config/source-spec.ts';
+import { openCommandSource } from '../../../src/main/commands/source.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { Certificates, type Pair } from '../server/certificates.ts';
 
 type Environment = Readonly<Record<string, string>>;
 

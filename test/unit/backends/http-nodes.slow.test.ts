@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpNodes } from '../../../src/backends/http-nodes.js';
-import { withDeadline } from '../../../src/lib/io/clock.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { replayServer } from './replay-server.js';
+import { HttpNodes } from '../../../src/backends/http-nodes.ts';
+import { withDeadline } from '../../../src/lib/io/clock.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { replayServer } from './replay-server.ts';
 
 /** Nodes with one idle connection, and the server's end of it. */
 async function idle(

@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { parseKeysFile } from '../../../src/backends/file/keys-file.js';
-import { LocalRevisions } from '../../../src/backends/local-revisions.js';
+import { parseKeysFile } from '../../../src/backends/file/keys-file.ts';
+import { LocalRevisions } from '../../../src/backends/local-revisions.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;

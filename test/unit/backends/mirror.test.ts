@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { Mirror } from '../../../src/backends/mirror.js';
-import type { KeyUpdate, Pair } from '../../../src/backends/source.js';
-import { cleanKey, inSubtree } from '../../../src/backends/subtree.js';
+import { Mirror } from '../../../src/backends/mirror.ts';
+import type { KeyUpdate, Pair } from '../../../src/backends/source.ts';
+import { cleanKey, inSubtree } from '../../../src/backends/subtree.ts';
 
 const pair = (key: string, value = key, modRevision = 1): Pair => ({ key, value, modRevision });
 const put = (key: string, value = key, modRevision = 2): KeyUpdate => ({

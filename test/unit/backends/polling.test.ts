@@ -2,11 +2,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FileSource, type WatchPaths } from '../../../src/backends/file/source.js';
-import { withPolling } from '../../../src/backends/polling.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { Recorder } from './recorder.js';
+import { FileSource, type WatchPaths } from '../../../src/backends/file/source.ts';
+import { withPolling } from '../../../src/backends/polling.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { Recorder } from './recorder.ts';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const unwatched: WatchPaths = () => Promise.reject(new Error('nobody watches a polled source'));

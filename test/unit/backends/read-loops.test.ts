@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { ReadLoops } from '../../../src/backends/read-loops.js';
-import { REREAD_GAP_MS } from '../../../src/backends/source.js';
-import { sleep } from '../../../src/lib/io/clock.js';
-import { VirtualClock } from '../../sim/clock.js';
+import { ReadLoops } from '../../../src/backends/read-loops.ts';
+import { REREAD_GAP_MS } from '../../../src/backends/source.ts';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import { VirtualClock } from '../../sim/clock.ts';
 
 const READ_MS = 10;
 const RETRY_MS = 5_000;

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { ChangeBatch, Snapshot, SourceListener } from '../../../src/backends/source.js';
-import { keyOfChange } from '../../../src/backends/subtree.js';
+import type { ChangeBatch, Snapshot, SourceListener } from '../../../src/backends/source.ts';
+import { keyOfChange } from '../../../src/backends/subtree.ts';
 
 /** Records the events of a subscription, applies them to `state`, and lets tests wait for a condition. */
 export class Recorder implements SourceListener {

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { openSource } from '../../../src/backends/registry.js';
-import { isUnreachable, withRetries } from '../../../src/backends/retry.js';
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { ManualClock } from '../../support/clocks.js';
-import { ManualSource } from '../render/scenarios/support/rig.js';
-import { deps as networkPorts } from './deps.js';
+import { openSource } from '../../../src/backends/registry.ts';
+import { isUnreachable, withRetries } from '../../../src/backends/retry.ts';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { ManualClock } from '../../support/clocks.ts';
+import { ManualSource } from '../render/scenarios/support/rig.ts';
+import { deps as networkPorts } from './deps.ts';
 
 /** Returns a source whose first loads fail, and the number of loads so far. */
 function failing(times: number, error: Error) {

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { HttpNodes } from '../../../src/backends/http-nodes.js';
-import { nodeFinder } from '../../../src/backends/srv.js';
-import type { Dns } from '../../../src/lib/io/dns.js';
-import { ManualClock } from '../../support/clocks.js';
+import { HttpNodes } from '../../../src/backends/http-nodes.ts';
+import { nodeFinder } from '../../../src/backends/srv.ts';
+import type { Dns } from '../../../src/lib/io/dns.ts';
+import { ManualClock } from '../../support/clocks.ts';
 
 const SRV = { record: '_etcd._tcp.test', prefix: '' };
 const answer = (host: string, port = 1) => [{ host, port }];

@@ -9,9 +9,9 @@ import {
   SubtreeSet,
   slashlessRanges,
   spanningRange,
-} from '../../../src/backends/subtree.js';
-import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../src/lib/bytes.js';
-import { anyText } from '../../support/any-text.js';
+} from '../../../src/backends/subtree.ts';
+import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../src/lib/bytes.ts';
+import { anyText } from '../../support/any-text.ts';
 
 describe('subtrees', () => {
   test('contain the key itself and the keys below it, but not its siblings', () => {

@@ -3,11 +3,11 @@ import { readFile, truncate, writeFile } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import tls from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openSource, type SourceSpec } from '../../../src/backends/registry.js';
-import { openTls } from '../../../src/backends/tls.js';
-import { KEY_MISMATCH } from '../../support/messages.js';
-import { Certificates, type Pair } from '../server/certificates.js';
-import { deps } from './deps.js';
+import { openSource, type SourceSpec } from '../../../src/backends/registry.ts';
+import { openTls } from '../../../src/backends/tls.ts';
+import { KEY_MISMATCH } from '../../support/messages.ts';
+import { Certificates, type Pair } from '../server/certificates.ts';
+import { deps } from './deps.ts';
 
 let files: Certificates;
 let authority: Pair;

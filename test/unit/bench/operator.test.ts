@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { falseAlarms, type Outcome, withMove } from '../../../bench/operator/outcome.js';
-import { describe, OPERATIONS, SLIPS, totalsTable } from '../../../bench/operator/table.js';
+import { falseAlarms, type Outcome, withMove } from '../../../bench/operator/outcome.ts';
+import { describe, OPERATIONS, SLIPS, totalsTable } from '../../../bench/operator/table.ts';
 
 const QUIET = { failed: false, output: 'OK' };
 const harmless: Outcome = { harm: undefined, feedback: [QUIET] };

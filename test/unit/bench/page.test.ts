@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { withSection } from '../../../bench/page/page.js';
-import { Report } from '../../../bench/report.js';
-import type { Results } from '../../../bench/results.js';
+import { withSection } from '../../../bench/page/page.ts';
+import { Report } from '../../../bench/report.ts';
+import type { Results } from '../../../bench/results.ts';
 
 const machine = {
   at: '2026-12-01T12:00:00Z',

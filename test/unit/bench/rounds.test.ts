@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Samples } from '../../../bench/footprint/samples.js';
-import { footprintTable } from '../../../bench/footprint/table.js';
-import { badChangeCell, latencyCells, reloadCells, reloadRatioCells } from '../../../bench/reloads/cells.js';
-import { formatRatio, Report } from '../../../bench/report.js';
+import { Samples } from '../../../bench/footprint/samples.ts';
+import { footprintTable } from '../../../bench/footprint/table.ts';
+import { badChangeCell, latencyCells, reloadCells, reloadRatioCells } from '../../../bench/reloads/cells.ts';
+import { formatRatio, Report } from '../../../bench/report.ts';
 
 const harmless = { failedSeconds: 0, restarts: true, reported: true, exited: false };
 

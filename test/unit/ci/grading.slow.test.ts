@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { directoryWith, removeScratch } from '../../support/daemon.js';
+import { directoryWith, removeScratch } from '../../support/daemon.ts';
 
 /** Sources that follow the rule. */
 const SOURCES = {

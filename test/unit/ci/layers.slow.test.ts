@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { directoryWith, removeScratch } from '../../support/daemon.js';
+import { directoryWith, removeScratch } from '../../support/daemon.ts';
 
 const RULES = `
 layers:
@@ -23,16 +23,16 @@ exceptions:
 /** Sources that follow the rules, and use each exception. */
 const SOURCES = {
   'layers.yaml': RULES,
-  'main/a/a.ts': "import '../b/b.js'; import '../../server/index.js'; import 'node:fs';",
+  'main/a/a.ts': "import '../b/b.ts'; import '../../server/index.ts'; import 'node:fs';",
   'main/b/b.ts': '',
-  'server/index.ts': "import '../store/index.js'; import './grpc/call.js';",
-  'server/grpc/call.ts': "import '../../proto/generated/rpc.js'; import '../../lib/index.js';",
+  'server/index.ts': "import '../store/index.ts'; import './grpc/call.ts';",
+  'server/grpc/call.ts': "import '../../proto/generated/rpc.ts'; import '../../lib/index.ts';",
   'render/index.ts': '',
   'store/index.ts': '',
   'store/keys.ts': '',
   'proto/index.ts': '',
   'proto/generated/rpc.ts': '',
-  'lib/index.ts': "import './text/quote.js';",
+  'lib/index.ts': "import './text/quote.ts';",
   'lib/text/index.ts': '',
   'lib/text/quote.ts': '',
 };
@@ -57,16 +57,16 @@ test('accepts sources that follow the rules', () => {
 
 test('finds every form of import, and names its line', () => {
   const lines = [
-    "import { a } from '../render/index.js';",
-    "import type { B } from '../render/index.js';",
-    "export { c } from '../render/index.js';",
-    "export * from '../render/index.js';",
-    "const load = () => import('../render/index.js');",
+    "import { a } from '../render/index.ts';",
+    "import type { B } from '../render/index.ts';",
+    "export { c } from '../render/index.ts';",
+    "export * from '../render/index.ts';",
+    "const load = () => import('../render/index.ts');",
   ];
   expect(problemsWith({ 'store/page.tsx': lines.join('\n') })).toEqual(
     lines.map(
       (_, index) =>
-        `src/store/page.tsx:${index + 1}: '../render/index.js': store/ may import only from the layers below it, and render/ is above it`,
+        `src/store/page.tsx:${index + 1}: '../render/index.ts': store/ may import only from the layers below it, and render/ is above it`,
     ),
   );
 });
@@ -74,16 +74,16 @@ test('finds every form of import, and names its line', () => {
 test.each([
   [
     'render/x.ts',
-    '../server/index.js',
+    '../server/index.ts',
     'render/ may import only from the layers below it, and server/ is beside it',
   ],
-  ['server/http/x.ts', '../../proto/index.js', 'server/ may import only these modules: store/ lib/'],
-  ['server/grpc/x.ts', '../../store/index.js', 'server/grpc/ may import only these modules: proto/ lib/'],
+  ['server/http/x.ts', '../../proto/index.ts', 'server/ may import only these modules: store/ lib/'],
+  ['server/grpc/x.ts', '../../store/index.ts', 'server/grpc/ may import only these modules: proto/ lib/'],
   ['store/x.ts', 'node:fs', 'store/ is pure: pass in what it needs'],
-  ['render/x.ts', '../store/keys.js', 'store/ is a module: import from its index.ts'],
-  ['store/x.ts', './index.js', 'within store/, import the file itself instead of an index.ts'],
-  ['lib/x.ts', './text/index.js', 'within lib/, import the file itself instead of an index.ts'],
-  ['main/x.ts', '../../test/x.js', 'this is no TypeScript file in src/'],
+  ['render/x.ts', '../store/keys.ts', 'store/ is a module: import from its index.ts'],
+  ['store/x.ts', './index.ts', 'within store/, import the file itself instead of an index.ts'],
+  ['lib/x.ts', './text/index.ts', 'within lib/, import the file itself instead of an index.ts'],
+  ['main/x.ts', '../../test/x.ts', 'this is no TypeScript file in src/'],
 ])('refuses that %s imports %s', (file, specifier, reason) => {
   expect(problemsWith({ [file]: `import '${specifier}';` })).toEqual([
     `src/${file}:1: '${specifier}': ${reason}`,
@@ -91,21 +91,21 @@ test.each([
 });
 
 test('refuses an import inside a type', () => {
-  expect(problemsWith({ 'store/x.ts': "type Keys = typeof import('./keys.js');" })).toEqual([
-    "src/store/x.ts:1: './keys.js': use `import type`, so that a cycle through this import is found",
+  expect(problemsWith({ 'store/x.ts': "type Keys = typeof import('./keys.ts');" })).toEqual([
+    "src/store/x.ts:1: './keys.ts': use `import type`, so that a cycle through this import is found",
   ]);
 });
 
 test('refuses a circle of directories that have no list, even if their files form none', () => {
   const problems = problemsWith({
-    'render/a/first.ts': "import '../b/b.js';",
-    'render/b/b.ts': "import '../c/c.js';",
-    'render/c/c.ts': "import '../a/last.js';",
+    'render/a/first.ts': "import '../b/b.ts';",
+    'render/b/b.ts': "import '../c/c.ts';",
+    'render/c/c.ts': "import '../a/last.ts';",
     'render/a/last.ts': '',
   });
   expect(problems).toHaveLength(3);
   expect(problems[0]).toBe(
-    "src/render/a/first.ts:1: '../b/b.js': directories import each other in a circle: render/a/ → render/b/ → render/c/ → render/a/",
+    "src/render/a/first.ts:1: '../b/b.ts': directories import each other in a circle: render/a/ → render/b/ → render/c/ → render/a/",
   );
 });
 

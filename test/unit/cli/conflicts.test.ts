@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { nodeDns } from '../../../src/lib/net/dns.js';
-import { confetctl, RunningCommand } from '../../support/confetctl.js';
-import { REPEATED_FLAG } from '../../support/messages.js';
-import { event, serveV2 } from './confetctl/etcdctl-v2/fake-server.js';
+import { nodeDns } from '../../../src/lib/net/dns.ts';
+import { confetctl, RunningCommand } from '../../support/confetctl.ts';
+import { REPEATED_FLAG } from '../../support/messages.ts';
+import { event, serveV2 } from './confetctl/etcdctl-v2/fake-server.ts';
 
 test('a flag that is given twice, or that contradicts its variable, gets a warning', async () => {
   const env = { ETCDCTL_ENDPOINTS: 'a:1' };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { abbreviateList, formatElapsed, ProgressLine, type StatusStream } from '../../../src/cli/progress.js';
-import type { Log } from '../../../src/lib/io/log.js';
-import { ManualClock } from '../../support/clocks.js';
+import { abbreviateList, formatElapsed, ProgressLine, type StatusStream } from '../../../src/cli/progress.ts';
+import type { Log } from '../../../src/lib/io/log.ts';
+import { ManualClock } from '../../support/clocks.ts';
 
 /** A terminal as its user sees it: the lines above, and the one that the cursor is in. */
 class Screen implements StatusStream {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { srvEndpoints } from '../../../src/cli/srv-discovery.js';
-import type { Dns } from '../../../src/lib/io/dns.js';
+import { srvEndpoints } from '../../../src/cli/srv-discovery.ts';
+import type { Dns } from '../../../src/lib/io/dns.ts';
 
 const RECORDS: Readonly<Record<string, string>> = {
   '_etcd-client-ssl._tcp.example.com': 'a',

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { DaemonProgress, OnetimeProgress } from '../../../src/cli/status-lines.js';
-import { ManualClock } from '../../support/clocks.js';
-import { WAITING_FOR_BACKEND, WAITING_FOR_KEYS } from '../../support/messages.js';
+import { DaemonProgress, OnetimeProgress } from '../../../src/cli/status-lines.ts';
+import { ManualClock } from '../../support/clocks.ts';
+import { WAITING_FOR_BACKEND, WAITING_FOR_KEYS } from '../../support/messages.ts';
 
 /** The line as it is last drawn; '' where it was cleared. */
 class Line {

@@ -1,19 +1,19 @@
 import { status as grpcStatus, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../src/lib/errors.js';
+import { ConfetdError } from '../../../src/lib/errors.ts';
 import {
   AuthenticateResponse,
   AuthService,
   KVService,
   PutResponse,
   RangeResponse,
-} from '../../../src/proto/generated/etcd_rpc.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
 import {
   RenderService,
   RenderStatusResponse,
   RenderWaitResponse,
-} from '../../../src/proto/generated/render.js';
-import { closeLater, createClient, type FakeServer, header, KEY, serve, UNREACHABLE } from './servers.js';
+} from '../../../src/proto/generated/render.ts';
+import { closeLater, createClient, type FakeServer, header, KEY, serve, UNREACHABLE } from './servers.ts';
 
 interface Behavior {
   /** Responds to a call by its number, from 1: a revision, or a status to fail with. */

@@ -6,7 +6,7 @@ import {
   type sendUnaryData,
 } from '@grpc/grpc-js';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { callError } from '../../../src/client/errors.js';
+import { callError } from '../../../src/client/errors.ts';
 import {
   AuthenticateResponse,
   AuthService,
@@ -15,9 +15,9 @@ import {
   LeaseKeepAliveResponse,
   LeaseService,
   PutResponse,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { NO_RESPONSE } from '../../support/messages.js';
-import { closeLater, createClient, KEY, serve } from './servers.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { NO_RESPONSE } from '../../support/messages.ts';
+import { closeLater, createClient, KEY, serve } from './servers.ts';
 
 test('a login may take longer than a connection', async () => {
   const server = await serve([

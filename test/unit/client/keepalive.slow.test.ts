@@ -4,8 +4,8 @@ import {
   type LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
   LeaseService,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { breakStream, closeLater, createClient, type FakeServer, serve, UNREACHABLE } from './servers.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { breakStream, closeLater, createClient, type FakeServer, serve, UNREACHABLE } from './servers.ts';
 
 type Stream = ServerDuplexStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 

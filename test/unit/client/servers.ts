@@ -6,11 +6,11 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import type { ClientOptions } from '../../../src/client/pool.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { claimPort } from '../../support/ports.js';
+import { Client } from '../../../src/client/client.ts';
+import type { ClientOptions } from '../../../src/client/pool.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { claimPort } from '../../support/ports.ts';
 
 /** A gRPC server in this process, for what a real etcd can't be made to do. */
 export interface FakeServer {

@@ -2,11 +2,11 @@ import { readFile } from 'node:fs/promises';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import tls from 'node:tls';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { diagnoseTlsFailure } from '../../../src/client/tls-diagnosis.js';
-import type { TlsOptions } from '../../../src/client/tls-options.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NEEDS_CLIENT_CERTIFICATE, NO_TLS, UNTRUSTED_CERTIFICATE } from '../../support/messages.js';
-import { Certificates, type Pair } from '../server/certificates.js';
+import { diagnoseTlsFailure } from '../../../src/client/tls-diagnosis.ts';
+import type { TlsOptions } from '../../../src/client/tls-options.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NEEDS_CLIENT_CERTIFICATE, NO_TLS, UNTRUSTED_CERTIFICATE } from '../../support/messages.ts';
+import { Certificates, type Pair } from '../server/certificates.ts';
 
 const names = { cert: '--cert c.crt', ca: '--cacert ca.crt' };
 let files: Certificates;

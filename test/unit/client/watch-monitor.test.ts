@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { WatchMonitor } from '../../../src/client/watch-monitor.js';
-import { ManualClock } from '../../support/clocks.js';
+import { WatchMonitor } from '../../../src/client/watch-monitor.ts';
+import { ManualClock } from '../../support/clocks.ts';
 
 function setUp(revision: () => number | undefined) {
   const clock = new ManualClock();

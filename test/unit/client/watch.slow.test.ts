@@ -1,7 +1,7 @@
 import type { ServerDuplexStream, sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import type { Client } from '../../../src/client/client.js';
-import type { WatchEnd, WatchOptions } from '../../../src/client/watch.js';
+import type { Client } from '../../../src/client/client.ts';
+import type { WatchEnd, WatchOptions } from '../../../src/client/watch.ts';
 import {
   KVService,
   RangeResponse,
@@ -9,8 +9,8 @@ import {
   type WatchRequest,
   WatchResponse,
   WatchService,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { breakStream, closeLater, createClient, header, KEY, serve } from './servers.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { breakStream, closeLater, createClient, header, KEY, serve } from './servers.ts';
 
 type WatchStream = ServerDuplexStream<WatchRequest, WatchResponse>;
 

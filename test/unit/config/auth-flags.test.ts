@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { createTokens } from '../../../src/config/auth-flags.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { SimpleTokens } from '../../../src/store/auth/simple-tokens.js';
-import type { TokenReplicator } from '../../../src/store/auth/tokens.js';
+import { createTokens } from '../../../src/config/auth-flags.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { SimpleTokens } from '../../../src/store/auth/simple-tokens.ts';
+import type { TokenReplicator } from '../../../src/store/auth/tokens.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'confetd-tokens-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, type MockInstance, test, vi } from 'vitest';
-import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.js';
-import { withSrvNodes } from '../../../src/config/srv.js';
-import { rfc3339, textLog } from '../../../src/lib/log/text-log.js';
-import { NOT_REGULAR } from '../../support/messages.js';
-import { read } from './read.js';
+import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.ts';
+import { withSrvNodes } from '../../../src/config/srv.ts';
+import { rfc3339, textLog } from '../../../src/lib/log/text-log.ts';
+import { NOT_REGULAR } from '../../support/messages.ts';
+import { read } from './read.ts';
 
 let directory: string;
 beforeAll(() => {

@@ -2,15 +2,15 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { layersOf } from '../../../src/backends/registry.js';
-import { CONFD_IGNORED_REASONS } from '../../../src/config/confd-fork-flags.js';
-import { confdirOptions } from '../../../src/config/config.js';
-import { DAEMON_FLAGS, type DaemonFlags } from '../../../src/config/flags.js';
-import { sourceSpec } from '../../../src/config/source-spec.js';
-import { flagLines } from '../../../src/lib/flags/usage.js';
-import { defaultDirectory } from '../../../src/render/confdir/default-directory.js';
-import { EXPECTED_DURATION } from '../../support/messages.js';
-import { read } from './read.js';
+import { layersOf } from '../../../src/backends/registry.ts';
+import { CONFD_IGNORED_REASONS } from '../../../src/config/confd-fork-flags.ts';
+import { confdirOptions } from '../../../src/config/config.ts';
+import { DAEMON_FLAGS, type DaemonFlags } from '../../../src/config/flags.ts';
+import { sourceSpec } from '../../../src/config/source-spec.ts';
+import { flagLines } from '../../../src/lib/flags/usage.ts';
+import { defaultDirectory } from '../../../src/render/confdir/default-directory.ts';
+import { EXPECTED_DURATION } from '../../support/messages.ts';
+import { read } from './read.ts';
 
 /**
  * Every flag of confd and of its active fork, except those of unsupported backends: its name, its key in confd.toml ('': none there), what it is without being

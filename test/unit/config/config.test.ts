@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { memberConfig } from '../../../src/config/member-config.js';
-import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.js';
-import { defaultDirectory } from '../../../src/render/confdir/default-directory.js';
-import { read } from './read.js';
+import { memberConfig } from '../../../src/config/member-config.ts';
+import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.ts';
+import { defaultDirectory } from '../../../src/render/confdir/default-directory.ts';
+import { read } from './read.ts';
 
 test("the defaults are etcd's and confd's", () => {
   const config = read([]);

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { parsePreviewCommandLine, RENDER_FLAGS } from '../../../src/config/preview-flags.js';
-import { scratch, writeFiles } from '../../support/daemon.js';
-import { REPEATED_FLAG } from '../../support/messages.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { parsePreviewCommandLine, RENDER_FLAGS } from '../../../src/config/preview-flags.ts';
+import { scratch, writeFiles } from '../../support/daemon.ts';
+import { REPEATED_FLAG } from '../../support/messages.ts';
 
 function read(line: string, env: Record<string, string> = {}) {
   const config = readConfig(line.split(' ').filter(Boolean), env);

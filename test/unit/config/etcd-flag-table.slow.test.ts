@@ -2,9 +2,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../src/config/etcd-ignored-flags.js';
-import type { DaemonFlags } from '../../../src/config/flags.js';
-import { read } from './read.js';
+import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../src/config/etcd-ignored-flags.ts';
+import type { DaemonFlags } from '../../../src/config/flags.ts';
+import { read } from './read.ts';
 
 /**
  * How a flag is handled: it has an effect, a warning says that it has none, or that it has none on http:// URLs, or it

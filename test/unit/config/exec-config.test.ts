@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { commandWithOtherPorts } from '../../../src/config/other-ports.js';
-import { BAD_SIGNAL } from '../../support/messages.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { commandWithOtherPorts } from '../../../src/config/other-ports.ts';
+import { BAD_SIGNAL } from '../../support/messages.ts';
 
 let directory: string;
 beforeAll(() => {

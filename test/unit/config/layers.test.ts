@@ -1,9 +1,9 @@
 import { join, resolve } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { confdirOptions, readConfig } from '../../../src/config/config.js';
-import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.js';
-import { flagsForRenderer } from '../../../src/main/daemon/proxy.js';
-import { removeScratch, scratch, writeFiles } from '../../support/daemon.js';
+import { confdirOptions, readConfig } from '../../../src/config/config.ts';
+import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.ts';
+import { flagsForRenderer } from '../../../src/main/daemon/proxy.ts';
+import { removeScratch, scratch, writeFiles } from '../../support/daemon.ts';
 
 afterEach(removeScratch);
 

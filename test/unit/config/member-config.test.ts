@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { memberConfig } from '../../../src/config/member-config.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { memberConfig } from '../../../src/config/member-config.ts';
 
 const HOUR = 3_600_000;
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readMemberIdentity } from '../../../src/config/member-identity.js';
+import { readMemberIdentity } from '../../../src/config/member-identity.ts';
 
 let directory: string;
 beforeEach(() => {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { DAEMON_FLAGS } from '../../../src/config/flags.js';
-import { commandWithOtherPorts } from '../../../src/config/other-ports.js';
-import { parseFlags } from '../../../src/lib/flags/parse.js';
-import { resolveSettings } from '../../../src/lib/flags/settings.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { DAEMON_FLAGS } from '../../../src/config/flags.ts';
+import { commandWithOtherPorts } from '../../../src/config/other-ports.ts';
+import { parseFlags } from '../../../src/lib/flags/parse.ts';
+import { resolveSettings } from '../../../src/lib/flags/settings.ts';
 
 function suggest(argv: string[]): string {
   const { values } = resolveSettings(DAEMON_FLAGS, parseFlags(DAEMON_FLAGS, argv));

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { backendNames } from '../../../src/config/layers.js';
+import { backendNames } from '../../../src/config/layers.ts';
 import {
   parsePreviewCommandLine,
   parseRevisionRange,
   RENDER_FLAGS,
   VALIDATE_FLAGS,
-} from '../../../src/config/preview-flags.js';
+} from '../../../src/config/preview-flags.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'confetd-preview-flags-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -1,4 +1,4 @@
-import { type Config, readConfig } from '../../../src/config/config.js';
+import { type Config, readConfig } from '../../../src/config/config.ts';
 
 /** Reads the configuration of a command line that doesn't ask for help. */
 export function read(argv: readonly string[], env: Record<string, string> = {}): Config {

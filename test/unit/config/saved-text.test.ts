@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { readRootPassword } from '../../../src/config/auth-flags.js';
-import { readConfigFile } from '../../../src/config/config-file.js';
-import { flag } from '../../../src/lib/flags/index.js';
-import { NOT_UTF8 } from '../../support/messages.js';
+import { readRootPassword } from '../../../src/config/auth-flags.ts';
+import { readConfigFile } from '../../../src/config/config-file.ts';
+import { flag } from '../../../src/lib/flags/index.ts';
+import { NOT_UTF8 } from '../../support/messages.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'saved-text-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { logsIn, sourceSpec } from '../../../src/config/source-spec.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { logsIn, sourceSpec } from '../../../src/config/source-spec.ts';
 
 test.each([
   [false, '--backend etcdv3', {}],

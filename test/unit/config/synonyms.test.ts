@@ -2,16 +2,16 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.js';
-import { COMMANDS } from '../../../src/cli/confetctl/registry.js';
-import { readConfig } from '../../../src/config/config.js';
-import { DAEMON_FLAGS } from '../../../src/config/flags.js';
-import { RENDER_FLAGS, VALIDATE_FLAGS } from '../../../src/config/preview-flags.js';
-import { flagNames, parseFlags } from '../../../src/lib/flags/parse.js';
-import type { FlagSet } from '../../../src/lib/flags/spec.js';
-import { confetctl } from '../../support/confetctl.js';
-import { scratch } from '../../support/daemon.js';
-import { UNKNOWN_VARIABLE } from '../../support/messages.js';
+import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/invocation/globals.ts';
+import { COMMANDS } from '../../../src/cli/confetctl/registry.ts';
+import { readConfig } from '../../../src/config/config.ts';
+import { DAEMON_FLAGS } from '../../../src/config/flags.ts';
+import { RENDER_FLAGS, VALIDATE_FLAGS } from '../../../src/config/preview-flags.ts';
+import { flagNames, parseFlags } from '../../../src/lib/flags/parse.ts';
+import type { FlagSet } from '../../../src/lib/flags/spec.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { scratch } from '../../support/daemon.ts';
+import { UNKNOWN_VARIABLE } from '../../support/messages.ts';
 
 function expectSame(flagSets: readonly FlagSet[], first: string, ...others: string[]): void {
   for (const flags of flagSets)

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { DAEMON_FLAGS } from '../../../src/config/flags.js';
-import { tlsProtocol } from '../../../src/config/tls-settings.js';
-import { flagLines } from '../../../src/lib/flags/usage.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { DAEMON_FLAGS } from '../../../src/config/flags.ts';
+import { tlsProtocol } from '../../../src/config/tls-settings.ts';
+import { flagLines } from '../../../src/lib/flags/usage.ts';
 
 const CERTIFICATE = { ETCD_CERT_FILE: '/c', ETCD_KEY_FILE: '/k' };
 const URL = 'https://10.0.0.1:2379';

@@ -1,9 +1,9 @@
-import type { FleetApi } from '../../../src/fleet/api.js';
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { memberKeys } from '../../../src/main/adapters/member-keys.js';
-import type { RangeRequest, RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { started } from '../store/member/single-member.js';
+import type { FleetApi } from '../../../src/fleet/api.ts';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { memberKeys } from '../../../src/main/adapters/member-keys.ts';
+import type { RangeRequest, RangeResponse } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { started } from '../store/member/single-member.ts';
 
 /** etcd 3.7 answers `keysOnly` from its index, which has no leases. */
 function asInEtcd37({ keysOnly }: RangeRequest, response: RangeResponse): RangeResponse {

@@ -6,7 +6,7 @@ import {
   isLoopback,
   withBrackets,
   withoutBrackets,
-} from '../../../src/lib/address.js';
+} from '../../../src/lib/address.ts';
 
 test.each([
   ['FD00:0:0:0:0:0:0:07', 'fd00::7', 'fd00::7'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { backoffMs } from '../../../src/lib/backoff.js';
-import type { Random } from '../../../src/lib/io/random.js';
+import { backoffMs } from '../../../src/lib/backoff.ts';
+import type { Random } from '../../../src/lib/io/random.ts';
 
 const BACKOFF = { initialMs: 100, maxMs: 1_000 };
 

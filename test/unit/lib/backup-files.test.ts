@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isBackup, isBackupOfKeys } from '../../../src/lib/backup-files.js';
+import { isBackup, isBackupOfKeys } from '../../../src/lib/backup-files.ts';
 
 const NEIGHBORS = new Set(['example.com', 'pool', 'a.yaml']);
 

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { Mutex, mapConcurrently } from '../../../src/lib/concurrency.js';
+import { Mutex, mapConcurrently } from '../../../src/lib/concurrency.ts';
 
 test('a mutex runs its tasks one at a time and in order, also after a failure', async () => {
   const mutex = new Mutex();

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../src/lib/crc32c.js';
+import { crc32c } from '../../../src/lib/crc32c.ts';
 
 /** Bit by bit, from the definition. */
 function slow(crc: number, bytes: Uint8Array): number {

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { maskCredentials, protectCredentials, uninheritedNames } from '../../../src/lib/credentials/index.js';
-import { pinoLog, textLog } from '../../../src/lib/log/index.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { maskCredentials, protectCredentials, uninheritedNames } from '../../../src/lib/credentials/index.ts';
+import { pinoLog, textLog } from '../../../src/lib/log/index.ts';
 
 afterEach(() => protectCredentials([], []));
 

@@ -5,7 +5,7 @@ afterEach(() => vi.unstubAllEnvs());
 
 test("after a snapshot, process.env isn't read again until the next snapshot", async () => {
   // The query makes a separate instance of the module, so that other tests don't get the snapshot.
-  const { givenEnvironment, snapshotEnvironment }: typeof import('../../../src/lib/masked-variables.js') =
+  const { givenEnvironment, snapshotEnvironment }: typeof import('../../../src/lib/masked-variables.ts') =
     await import(`${resolve('src/lib/masked-variables.ts')}?snapshot`);
   vi.stubEnv('NOTIFY_SOCKET', '/run/notify');
   snapshotEnvironment();

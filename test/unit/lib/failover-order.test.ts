@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FailoverOrder } from '../../../src/lib/failover-order.js';
+import { FailoverOrder } from '../../../src/lib/failover-order.ts';
 
 test('a late failure of an earlier server does not move the client away from one that works', () => {
   const order = new FailoverOrder(['a', 'b', 'c'], String);

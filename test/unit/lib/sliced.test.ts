@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { runInSlices, runToCompletion, SliceBudget, type Sliced } from '../../../src/lib/sliced.js';
+import { runInSlices, runToCompletion, SliceBudget, type Sliced } from '../../../src/lib/sliced.ts';
 
 function* count(to: number, pace: SliceBudget): Sliced<number> {
   let sum = 0;

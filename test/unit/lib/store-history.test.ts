@@ -5,7 +5,7 @@ import {
   firstTermAfter,
   isSameHistory,
   storeOrigin,
-} from '../../../src/lib/store-history.js';
+} from '../../../src/lib/store-history.ts';
 
 test('a restored cluster is told from the lost one, and from one that was restored from another snapshot', () => {
   const first = firstTermAfter({ index: 40n, term: 2n });

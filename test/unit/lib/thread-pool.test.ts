@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { threadsForFiles } from '../../../src/lib/thread-pool.js';
+import { threadsForFiles } from '../../../src/lib/thread-pool.ts';
 
 test.each([
   [undefined, 28],

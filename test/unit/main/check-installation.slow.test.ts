@@ -3,8 +3,8 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { run } from '../../support/child.js';
-import { scratch } from '../../support/daemon.js';
+import { run } from '../../support/child.ts';
+import { scratch } from '../../support/daemon.ts';
 
 /** Runs before the program and gives this Node.js another version. */
 const fake = (version: string) =>

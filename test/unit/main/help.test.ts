@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { DAEMON_FLAGS } from '../../../src/config/flags.js';
-import { findFlag, parseFlags } from '../../../src/lib/flags/parse.js';
-import { completeConfetd } from '../../../src/main/complete.js';
-import { daemonHelp, referToConfetctl, subcommandHelp } from '../../../src/main/help.js';
-import { SUBCOMMANDS } from '../../../src/main/subcommands.js';
-import { confetctl } from '../../support/confetctl.js';
-import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../support/help-text.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { DAEMON_FLAGS } from '../../../src/config/flags.ts';
+import { findFlag, parseFlags } from '../../../src/lib/flags/parse.ts';
+import { completeConfetd } from '../../../src/main/complete.ts';
+import { daemonHelp, referToConfetctl, subcommandHelp } from '../../../src/main/help.ts';
+import { SUBCOMMANDS } from '../../../src/main/subcommands.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../support/help-text.ts';
 
 const SHORT_HELP = daemonHelp(['--help']);
 

@@ -2,9 +2,9 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
-import { chooseStateDirectory } from '../../../src/main/state-directory/index.js';
-import { defaultStateDirectory } from '../../../src/main/state-directory/name.js';
+import { readConfig } from '../../../src/config/config.ts';
+import { chooseStateDirectory } from '../../../src/main/state-directory/index.ts';
+import { defaultStateDirectory } from '../../../src/main/state-directory/name.ts';
 
 function flagsOf(args: string) {
   const config = readConfig(args.split(' '), {});

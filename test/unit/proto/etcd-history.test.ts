@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { type EtcdReader, MAX_SEARCHED_REVISIONS, searchChanges } from '../../../src/proto/etcd-history.js';
-import { RangeResponse, WatchResponse } from '../../../src/proto/generated/etcd_rpc.js';
-import { ChangesRequest } from '../../../src/proto/generated/history.js';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { type EtcdReader, MAX_SEARCHED_REVISIONS, searchChanges } from '../../../src/proto/etcd-history.ts';
+import { RangeResponse, WatchResponse } from '../../../src/proto/generated/etcd_rpc.ts';
+import { ChangesRequest } from '../../../src/proto/generated/history.ts';
 
 const CURRENT = 5_000_000;
 const key = Buffer.from('/a');

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { framed, MessageReader } from '../../../src/proto/grpc-framing.js';
+import { framed, MessageReader } from '../../../src/proto/grpc-framing.ts';
 
 test('messages are found however their bytes are split, and stay as they are', async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 20 });

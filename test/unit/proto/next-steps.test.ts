@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { commandLine } from '../../../src/proto/next-steps.js';
+import { commandLine } from '../../../src/proto/next-steps.ts';
 
 test('a step from another host can name no other command, and pass no flag', () => {
   expect(commandLine({ text: '', command: 'del', operands: ['/a'] })).toBeUndefined();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Problem } from '../../../src/proto/generated/render.js';
-import { abridgeProblems } from '../../../src/proto/problems.js';
+import { Problem } from '../../../src/proto/generated/render.ts';
+import { abridgeProblems } from '../../../src/proto/problems.ts';
 
 const problem = (subject: string, code: string, severity = 'warning', isError = false): Problem =>
   Problem.fromPartial({ subject, reason: { code, severity, isError } });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { RenderReconcile_Trigger, Status_State } from '../../../src/proto/generated/render.js';
-import { describeTrigger, STATES, stateName } from '../../../src/proto/render-status.js';
+import { RenderReconcile_Trigger, Status_State } from '../../../src/proto/generated/render.ts';
+import { describeTrigger, STATES, stateName } from '../../../src/proto/render-status.ts';
 
 const values = <Value extends number>(names: Record<string, Value>) =>
   Object.values(names).filter((value) => value > 0);

@@ -1,9 +1,9 @@
 import * as reference from '@bufbuild/protobuf/wire';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { BinaryReader, BinaryWriter, takeWriter } from '../../../src/proto/wire.js';
-import { anyText } from '../../support/any-text.js';
+import { PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { BinaryReader, BinaryWriter, takeWriter } from '../../../src/proto/wire.ts';
+import { anyText } from '../../support/any-text.ts';
 
 const signed = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const unsigned = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });

@@ -1,23 +1,23 @@
 import { once } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
-import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.js';
-import { Status_State } from '../../../src/proto/generated/render.js';
-import type { FileSelection } from '../../../src/proto/index.js';
-import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.js';
-import { NO_COORDINATOR } from '../../../src/render/hooks/index.js';
+import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.ts';
+import { Status_State } from '../../../src/proto/generated/render.ts';
+import type { FileSelection } from '../../../src/proto/index.ts';
+import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.ts';
+import { NO_COORDINATOR } from '../../../src/render/hooks/index.ts';
 import {
   HOOK_GRACE_MS,
   RendererSession,
   type SessionDeps,
   type SessionWaitOptions,
-} from '../../../src/render/session.js';
-import type { WaitOptions } from '../../../src/render/status/index.js';
-import { formatRenderReadiness } from '../../../src/server/http/render-readiness.js';
-import { fails, keysMeantForUnloadable } from '../../../src/success/index.js';
-import { briefOf } from '../../support/brief-status.js';
-import { hook } from './hooks/rig.js';
-import { Rig, resource, sourceOf } from './scenarios/support/rig.js';
-import { SimulatedService, SPEC } from './scenarios/support/simulated-service.js';
+} from '../../../src/render/session.ts';
+import type { WaitOptions } from '../../../src/render/status/index.ts';
+import { formatRenderReadiness } from '../../../src/server/http/render-readiness.ts';
+import { fails, keysMeantForUnloadable } from '../../../src/success/index.ts';
+import { briefOf } from '../../support/brief-status.ts';
+import { hook } from './hooks/rig.ts';
+import { Rig, resource, sourceOf } from './scenarios/support/rig.ts';
+import { SimulatedService, SPEC } from './scenarios/support/simulated-service.ts';
 
 async function startSession(rig: Rig, read: () => Promise<Partial<Configuration>>, digest = async () => '') {
   const deps: SessionDeps = {

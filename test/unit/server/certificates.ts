@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject 
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createCertificate } from '../../../src/lib/net/x509.js';
+import { createCertificate } from '../../../src/lib/net/x509.ts';
 
 export interface Pair {
   readonly certFile: string;

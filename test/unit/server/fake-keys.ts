@@ -1,14 +1,14 @@
-import { type ByteString, toByteString, toBytes } from '../../../src/lib/bytes.js';
-import { ConfetdError } from '../../../src/lib/errors.js';
-import type { KeyValue as WireKeyValue } from '../../../src/proto/generated/etcd_kv.js';
-import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
+import { type ByteString, toByteString, toBytes } from '../../../src/lib/bytes.ts';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import type { KeyValue as WireKeyValue } from '../../../src/proto/generated/etcd_kv.ts';
+import type * as rpc from '../../../src/proto/generated/etcd_rpc.ts';
 import {
   type Compare,
   type ResponseHeader,
   type ResponseOp,
   Compare_CompareResult as Result,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import type { KeyValue, StoreEvent } from '../../../src/store/mvcc/types.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import type { KeyValue, StoreEvent } from '../../../src/store/mvcc/types.ts';
 
 /** The current keys of a fake member. Changes are appended to `events`; the member's commit advances the revision. */
 export class FakeKeys {

@@ -1,25 +1,25 @@
-import { type ByteString, type KeyRange, toBytes } from '../../../src/lib/bytes.js';
-import { ConfetdError } from '../../../src/lib/errors.js';
-import { etcdError } from '../../../src/lib/etcd-errors.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { enumName } from '../../../src/proto/enum-name.js';
-import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
+import { type ByteString, type KeyRange, toBytes } from '../../../src/lib/bytes.ts';
+import { ConfetdError } from '../../../src/lib/errors.ts';
+import { etcdError } from '../../../src/lib/etcd-errors.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { enumName } from '../../../src/proto/enum-name.ts';
+import type * as rpc from '../../../src/proto/generated/etcd_rpc.ts';
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
   type ResponseHeader,
-} from '../../../src/proto/generated/etcd_rpc.js';
-import { type ChangesRequest, ChangesResponse } from '../../../src/proto/generated/history.js';
-import { ANONYMOUS, type Authenticator, type Principal } from '../../../src/store/auth/types.js';
-import type { MemberStatistics } from '../../../src/store/member/consensus/statistics.js';
-import type { MemberIdentity } from '../../../src/store/member/directory/identity.js';
-import type { MemberService, MemberStatus } from '../../../src/store/member/member-service.js';
-import type { StoreEvent, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.js';
-import type { V2Keys } from '../../../src/store/v2/types.js';
-import { FakeKeys, toWire } from './fake-keys.js';
-import { FakeRules } from './fake-rules.js';
-import { FakeUsers } from './fake-users.js';
-import { FakeWatcher } from './fake-watcher.js';
+} from '../../../src/proto/generated/etcd_rpc.ts';
+import { type ChangesRequest, ChangesResponse } from '../../../src/proto/generated/history.ts';
+import { ANONYMOUS, type Authenticator, type Principal } from '../../../src/store/auth/types.ts';
+import type { MemberStatistics } from '../../../src/store/member/consensus/statistics.ts';
+import type { MemberIdentity } from '../../../src/store/member/directory/identity.ts';
+import type { MemberService, MemberStatus } from '../../../src/store/member/member-service.ts';
+import type { StoreEvent, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.ts';
+import type { V2Keys } from '../../../src/store/v2/types.ts';
+import { FakeKeys, toWire } from './fake-keys.ts';
+import { FakeRules } from './fake-rules.ts';
+import { FakeUsers } from './fake-users.ts';
+import { FakeWatcher } from './fake-watcher.ts';
 
 interface Lease {
   ttl: number;

@@ -1,5 +1,5 @@
-import { type ByteString, prefixEnd } from '../../../src/lib/bytes.js';
-import { etcdError } from '../../../src/lib/etcd-errors.js';
+import { type ByteString, prefixEnd } from '../../../src/lib/bytes.ts';
+import { etcdError } from '../../../src/lib/etcd-errors.ts';
 import {
   type Access,
   ANONYMOUS,
@@ -7,7 +7,7 @@ import {
   type AuthRules,
   type Credentials,
   type Principal,
-} from '../../../src/store/auth/types.js';
+} from '../../../src/store/auth/types.ts';
 
 /**
  * Users whose token is their name, and who may access the keys that begin with one of their prefixes. Authentication is

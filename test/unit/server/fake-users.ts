@@ -1,4 +1,4 @@
-import type { UserService } from '../../../src/store/member/services/users.js';
+import type { UserService } from '../../../src/store/member/services/users.ts';
 
 const notFaked = () => Promise.reject(new Error('not faked'));
 

@@ -1,4 +1,4 @@
-import type { StoreEvent, WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.js';
+import type { StoreEvent, WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../src/store/mvcc/types.ts';
 
 /** The part of a member that a watcher reads. */
 export interface WatchedMember {

@@ -1,9 +1,9 @@
 import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { KVService, PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { Prng } from '../../../src/store/raft/prng.js';
-import { repeats } from '../../support/nightly.js';
-import { Harness } from './harness.js';
+import { KVService, PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.ts';
+import { Prng } from '../../../src/store/raft/prng.ts';
+import { repeats } from '../../support/nightly.ts';
+import { Harness } from './harness.ts';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const CONNECTIONS = repeats(6_000);

@@ -1,8 +1,8 @@
 import { Client, credentials, type Metadata, type MethodDefinition, type ServiceError } from '@grpc/grpc-js';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { ClientApi, type ClientApiOptions } from '../../../src/server/client-api.js';
-import { FakeMember } from './fake-member.js';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { ClientApi, type ClientApiOptions } from '../../../src/server/client-api.ts';
+import { FakeMember } from './fake-member.ts';
 
 /** An API on a real port, with a real client. */
 export class Harness {

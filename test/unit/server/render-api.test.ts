@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { Client } from '../../../src/client/client.js';
-import { silentLog } from '../../../src/lib/io/log.js';
-import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../src/lib/node/random.js';
-import { RenderService } from '../../../src/proto/generated/render.js';
-import { RenderApi } from '../../../src/server/render-api.js';
-import { briefOf } from '../../support/brief-status.js';
+import { Client } from '../../../src/client/client.ts';
+import { silentLog } from '../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../src/lib/node/random.ts';
+import { RenderService } from '../../../src/proto/generated/render.ts';
+import { RenderApi } from '../../../src/server/render-api.ts';
+import { briefOf } from '../../support/brief-status.ts';
 
 test('a daemon without a member serves its renderer, and nothing else', async () => {
   const clock = new NodeClock();

@@ -1,5 +1,5 @@
-import type { ServiceSpec } from '../../../src/services/types.js';
-import type { SimulatedHost, SimulatedProcess } from './simulated-host.js';
+import type { ServiceSpec } from '../../../src/services/types.ts';
+import type { SimulatedHost, SimulatedProcess } from './simulated-host.ts';
 
 export const CONFIG = '/etc/web.conf';
 const PID_FILE = '/run/web.pid';

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
-import { sleep } from '../../../src/lib/io/clock.js';
-import type { ServiceSpec } from '../../../src/services/types.js';
-import { webSpec } from './fake-web-server.js';
-import { apply, host, newHost, services, web } from './service-fixture.js';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import type { ServiceSpec } from '../../../src/services/types.ts';
+import { webSpec } from './fake-web-server.ts';
+import { apply, host, newHost, services, web } from './service-fixture.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -1,8 +1,8 @@
-import { createServices } from '../../../src/services/services.js';
-import type { ServiceResult, ServiceSpec } from '../../../src/services/types.js';
-import { activate, type TestChange } from '../../support/activate.js';
-import { CONFIG, FakeWebServer, webSpec } from './fake-web-server.js';
-import { SimulatedHost } from './simulated-host.js';
+import { createServices } from '../../../src/services/services.ts';
+import type { ServiceResult, ServiceSpec } from '../../../src/services/types.ts';
+import { activate, type TestChange } from '../../support/activate.ts';
+import { CONFIG, FakeWebServer, webSpec } from './fake-web-server.ts';
+import { SimulatedHost } from './simulated-host.ts';
 
 export let host: SimulatedHost;
 export let web: FakeWebServer;

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { sleep } from '../../../src/lib/io/clock.js';
-import { withProbeDoubt } from '../../../src/render/model/index.js';
-import { probeKey, type ServiceResult } from '../../../src/services/index.js';
-import { UNIT_PROPERTIES } from '../../../src/services/process/systemd.js';
-import { redactQuotes } from '../../../src/services/report/quotes.js';
-import type { Proof } from '../../../src/services/types.js';
-import { shownConflicts } from '../../support/activate.js';
-import { PROBE_STILL_FAILS, portUsedBy, STOPPED_AT_CHANGE } from '../../support/messages.js';
-import { CONFIG, webSpec } from './fake-web-server.js';
+import { sleep } from '../../../src/lib/io/clock.ts';
+import { withProbeDoubt } from '../../../src/render/model/index.ts';
+import { probeKey, type ServiceResult } from '../../../src/services/index.ts';
+import { UNIT_PROPERTIES } from '../../../src/services/process/systemd.ts';
+import { redactQuotes } from '../../../src/services/report/quotes.ts';
+import type { Proof } from '../../../src/services/types.ts';
+import { shownConflicts } from '../../support/activate.ts';
+import { PROBE_STILL_FAILS, portUsedBy, STOPPED_AT_CHANGE } from '../../support/messages.ts';
+import { CONFIG, webSpec } from './fake-web-server.ts';
 import {
   apply,
   filesWith,
@@ -19,8 +19,8 @@ import {
   spec,
   steps,
   web,
-} from './service-fixture.js';
-import { systemError } from './simulated-host.js';
+} from './service-fixture.ts';
+import { systemError } from './simulated-host.ts';
 
 beforeEach(newHost);
 

@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
-import { formatServerAddress } from '../../../src/lib/address.js';
-import type { HttpResponse } from '../../../src/lib/io/http.js';
-import type { CommandOptions, CommandResult, CommandSpec } from '../../../src/lib/subprocess/types.js';
+import { formatServerAddress } from '../../../src/lib/address.ts';
+import type { HttpResponse } from '../../../src/lib/io/http.ts';
+import type { CommandOptions, CommandResult, CommandSpec } from '../../../src/lib/subprocess/types.ts';
 import type {
   LaunchedCommand,
   ListeningSocket,
@@ -11,8 +11,8 @@ import type {
   TcpConnection,
   Traffic,
   User,
-} from '../../../src/services/os/operating-system.js';
-import { VirtualClock } from '../../sim/clock.js';
+} from '../../../src/services/os/operating-system.ts';
+import { VirtualClock } from '../../sim/clock.ts';
 
 export interface SimulatedProcess extends ProcessInfo {
   title: string;

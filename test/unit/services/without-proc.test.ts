@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { webSpec } from './fake-web-server.js';
-import { apply, host, newHost, prepareAndApply, setSpec, web } from './service-fixture.js';
+import { webSpec } from './fake-web-server.ts';
+import { apply, host, newHost, prepareAndApply, setSpec, web } from './service-fixture.ts';
 
 const PID_FILE = '/run/web.pid';
 let kill: string;

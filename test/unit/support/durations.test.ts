@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { maskDurations } from '../../support/durations.js';
+import { maskDurations } from '../../support/durations.ts';
 
 const MICROSECONDS = '972.392µs';
 

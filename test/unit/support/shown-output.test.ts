@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { expectShown } from '../../support/shown-output.js';
+import { expectShown } from '../../support/shown-output.ts';
 
 const OUTPUT = 'OK\nup to date   /tmp/a.conf  rev 12 (1.5 s)\ndone\n';
 

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { EnvSource } from '../../../src/backends/env/source.js';
-import { LayeredSource } from '../../../src/backends/layered/source.js';
-import { Mirror } from '../../../src/backends/mirror.js';
-import type { Source } from '../../../src/backends/source.js';
-import { MirrorView } from '../../../src/render/desired/keys/view.js';
-import { checkKeyPath, checkReference } from '../../../src/render/preview/references.js';
-import { sourceOf } from '../render/scenarios/support/rig.js';
-import * as go from './engines/gotemplate/support.js';
-import { compile, render, renderContext, renderError } from './support.js';
+import { EnvSource } from '../../../src/backends/env/source.ts';
+import { LayeredSource } from '../../../src/backends/layered/source.ts';
+import { Mirror } from '../../../src/backends/mirror.ts';
+import type { Source } from '../../../src/backends/source.ts';
+import { MirrorView } from '../../../src/render/desired/keys/view.ts';
+import { checkKeyPath, checkReference } from '../../../src/render/preview/references.ts';
+import { sourceOf } from '../render/scenarios/support/rig.ts';
+import * as go from './engines/gotemplate/support.ts';
+import { compile, render, renderContext, renderError } from './support.ts';
 
 const setup = {
   origin: 'env',

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../src/lib/index.js';
-import * as go from './engines/gotemplate/support.js';
-import * as handlebars from './support.js';
+import { ConfetdError } from '../../../src/lib/index.ts';
+import * as go from './engines/gotemplate/support.ts';
+import * as handlebars from './support.ts';
 
 const keys = { '/p/s/a': '{"w":1}', '/p/s/b': 'TOPSECRET', '/p/t/a': '{"w":1}', '/p/t/b': '{}' };
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { findAddresses, type NameSources } from '../../../src/templates/host-names.js';
+import { findAddresses, type NameSources } from '../../../src/templates/host-names.ts';
 
 // test/compat/confd/lookups.test.ts compares the rules for names with confd. These are the cases without an answer.
 

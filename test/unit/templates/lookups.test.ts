@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
-import type { Clock } from '../../../src/lib/io/clock.js';
+import type { Clock } from '../../../src/lib/io/clock.ts';
 import {
   type Lookup,
   LookupCache,
   type LookupResults,
   MissingLookups,
   type Resolver,
-} from '../../../src/templates/lookups.js';
-import { plain } from '../../../src/templates/phrase.js';
-import { renderWithLookups } from '../../../src/templates/render-with-lookups.js';
-import type { Template } from '../../../src/templates/types.js';
-import { ManualClock } from '../../support/clocks.js';
-import { callWith, contextFor } from './functions/support.js';
-import { compile, render, renderContext } from './support.js';
+} from '../../../src/templates/lookups.ts';
+import { plain } from '../../../src/templates/phrase.ts';
+import { renderWithLookups } from '../../../src/templates/render-with-lookups.ts';
+import type { Template } from '../../../src/templates/types.ts';
+import { ManualClock } from '../../support/clocks.ts';
+import { callWith, contextFor } from './functions/support.ts';
+import { compile, render, renderContext } from './support.ts';
 
 class FakeResolver implements Resolver {
   readonly requests: Lookup[] = [];

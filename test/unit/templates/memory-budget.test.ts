@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Memory } from '../../../src/lib/io/memory.js';
-import { MemoryBudget } from '../../../src/templates/memory-budget.js';
-import { compile, renderContext } from './support.js';
+import type { Memory } from '../../../src/lib/io/memory.ts';
+import { MemoryBudget } from '../../../src/templates/memory-budget.ts';
+import { compile, renderContext } from './support.ts';
 
 const MIB = 1024 * 1024;
 

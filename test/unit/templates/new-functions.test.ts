@@ -1,14 +1,14 @@
 // A function that a later release adds must leave its name to the user's helpers, partials, keys and fields.
 import { beforeAll, describe, expect, test } from 'vitest';
-import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.js';
-import { findFunction, goFunctions } from '../../../src/templates/engines/gotemplate/functions.js';
-import type { GoFunction } from '../../../src/templates/engines/gotemplate/signature.js';
-import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.js';
-import { define, type TemplateFunction } from '../../../src/templates/function.js';
-import { functions } from '../../../src/templates/functions/registry.js';
-import { RESERVED_NAMES } from '../../../src/templates/functions/reserved-names.js';
-import { Helpers } from '../../../src/templates/helpers/helpers.js';
-import { readOnlyDisk, renderContext } from './support.js';
+import { GoTemplateEngine } from '../../../src/templates/engines/gotemplate/engine.ts';
+import { findFunction, goFunctions } from '../../../src/templates/engines/gotemplate/functions.ts';
+import type { GoFunction } from '../../../src/templates/engines/gotemplate/signature.ts';
+import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.ts';
+import { define, type TemplateFunction } from '../../../src/templates/function.ts';
+import { functions } from '../../../src/templates/functions/registry.ts';
+import { RESERVED_NAMES } from '../../../src/templates/functions/reserved-names.ts';
+import { Helpers } from '../../../src/templates/helpers/helpers.ts';
+import { readOnlyDisk, renderContext } from './support.ts';
 
 // Test files share their modules, so the functions are added to the real tables, and removed afterwards.
 beforeAll(() => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../src/lib/index.js';
-import { functions } from '../../../src/templates/functions/registry.js';
-import { renderWithLookups } from '../../../src/templates/render-with-lookups.js';
-import { nodeResolver } from '../../../src/templates/resolver.js';
-import { ManualClock } from '../../support/clocks.js';
-import * as go from './engines/gotemplate/support.js';
-import * as handlebars from './support.js';
+import { ConfetdError } from '../../../src/lib/index.ts';
+import { functions } from '../../../src/templates/functions/registry.ts';
+import { renderWithLookups } from '../../../src/templates/render-with-lookups.ts';
+import { nodeResolver } from '../../../src/templates/resolver.ts';
+import { ManualClock } from '../../support/clocks.ts';
+import * as go from './engines/gotemplate/support.ts';
+import * as handlebars from './support.ts';
 
 const keys = { '/s': 'hunter2', '/json': '{"hunter2":1}', '/dir/hunter2/a': '1' };
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { CurrentTemplate, Quarantine } from '../../../src/templates/quarantine.js';
-import { OUT_OF_MEMORY } from '../../support/messages.js';
-import { renderContext } from './support.js';
+import { CurrentTemplate, Quarantine } from '../../../src/templates/quarantine.ts';
+import { OUT_OF_MEMORY } from '../../support/messages.ts';
+import { renderContext } from './support.ts';
 
 test('a template stays in quarantine until it is compiled again, and others record that they run', async () => {
   const current = new CurrentTemplate();

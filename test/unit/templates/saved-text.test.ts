@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import * as go from './engines/gotemplate/support.js';
-import { render, renderError } from './support.js';
+import * as go from './engines/gotemplate/support.ts';
+import { render, renderError } from './support.ts';
 
 describe('a template', () => {
   test('loses its byte order mark, and so does what it includes', async () => {

@@ -1,10 +1,10 @@
-import { Mirror } from '../../../src/backends/mirror.js';
-import type { Disk, DiskFile } from '../../../src/lib/io/disk.js';
-import type { FileSyntax, Syntax } from '../../../src/lib/syntax/index.js';
-import { MirrorView } from '../../../src/render/desired/keys/view.js';
-import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.js';
-import type { LookupCache } from '../../../src/templates/lookups.js';
-import type { RenderContext, RenderResult, Template } from '../../../src/templates/types.js';
+import { Mirror } from '../../../src/backends/mirror.ts';
+import type { Disk, DiskFile } from '../../../src/lib/io/disk.ts';
+import type { FileSyntax, Syntax } from '../../../src/lib/syntax/index.ts';
+import { MirrorView } from '../../../src/render/desired/keys/view.ts';
+import { HandlebarsEngine } from '../../../src/templates/engines/handlebars/engine.ts';
+import type { LookupCache } from '../../../src/templates/lookups.ts';
+import type { RenderContext, RenderResult, Template } from '../../../src/templates/types.ts';
 
 /** Creates a mirror with these keys at revision 7. */
 export function createMirror(keys: Readonly<Record<string, string>>, origin = 'test'): Mirror {

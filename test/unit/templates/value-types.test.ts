@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseValueType } from '../../../src/templates/value-types.js';
+import { parseValueType } from '../../../src/templates/value-types.ts';
 
 const FIELDS = 'host=ip port=port meta.zone?=name';
 const node = (fields: object): string => JSON.stringify({ host: '10.0.0.1', port: 80, ...fields });

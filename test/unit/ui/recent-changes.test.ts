@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ALL_KEYS } from '../../../src/lib/index.js';
-import { fetchChangesSince, fetchTransaction, RecentChanges } from '../../../src/ui/recent-changes.js';
+import { ALL_KEYS } from '../../../src/lib/index.ts';
+import { fetchChangesSince, fetchTransaction, RecentChanges } from '../../../src/ui/recent-changes.ts';
 
 interface Request {
   readonly key: string;

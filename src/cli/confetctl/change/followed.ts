@@ -7,13 +7,13 @@ import {
   type ListSync,
   listFollowed,
   readListSyncKeys,
-} from '../../../fleet/index.js';
-import { codeOf } from '../../../lib/index.js';
-import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { abbreviateList } from '../../progress.js';
-import { isUnder } from '../keys/bulk.js';
-import type { PlannedChange, PlannedPut } from '../wait/change.js';
+} from '../../../fleet/index.ts';
+import { codeOf } from '../../../lib/index.ts';
+import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import { abbreviateList } from '../../progress.ts';
+import { isUnder } from '../keys/bulk.ts';
+import type { PlannedChange, PlannedPut } from '../wait/change.ts';
 
 export interface UndoneWrites {
   readonly listSync: ListSync;

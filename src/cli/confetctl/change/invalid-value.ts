@@ -1,9 +1,9 @@
-import type { Client } from '../../../client/index.js';
-import { codeOf } from '../../../lib/index.js';
-import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
-import type { ProposedKey } from '../../../proto/generated/render.js';
-import { failure } from '../../exit-error.js';
-import { REVEAL_UNKNOWN } from './reveal.js';
+import type { Client } from '../../../client/index.ts';
+import { codeOf } from '../../../lib/index.ts';
+import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
+import type { ProposedKey } from '../../../proto/generated/render.ts';
+import { failure } from '../../exit-error.ts';
+import { REVEAL_UNKNOWN } from './reveal.ts';
 
 /** Longer than a daemon takes to load and render edited templates. A renderer that hangs must not prevent the write. */
 const MAX_TIMEOUT_MS = 15_000;

@@ -1,7 +1,7 @@
-import type { ChangeMessage } from '../../../client/index.js';
-import { flag } from '../../../lib/flags/index.js';
-import { changeMessageProblem, MAX_CHANGE_MESSAGE_BYTES, MESSAGE_NOT_KEPT } from '../../../lib/index.js';
-import { badArguments, type Invocation } from '../invocation/command.js';
+import type { ChangeMessage } from '../../../client/index.ts';
+import { flag } from '../../../lib/flags/index.ts';
+import { changeMessageProblem, MAX_CHANGE_MESSAGE_BYTES, MESSAGE_NOT_KEPT } from '../../../lib/index.ts';
+import { badArguments, type Invocation } from '../invocation/command.ts';
 
 /** For the commands that change keys. */
 export const MESSAGE_FLAG = {

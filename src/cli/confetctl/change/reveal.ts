@@ -1,4 +1,4 @@
-import { flag } from '../../../lib/flags/index.js';
+import { flag } from '../../../lib/flags/index.ts';
 
 /** For the commands that have a host examine a change before they store it. */
 export const REVEAL_FLAG = {

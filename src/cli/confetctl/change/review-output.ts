@@ -1,4 +1,4 @@
-import { REPORTS_PERMISSION } from '../../../lib/index.js';
+import { REPORTS_PERMISSION } from '../../../lib/index.ts';
 import {
   type Colors,
   changedLines,
@@ -11,21 +11,21 @@ import {
   printable,
   printableLine,
   withoutDiffHeader,
-} from '../../../lib/text/index.js';
+} from '../../../lib/text/index.ts';
 import {
   PreviewedFile_Effect as Effect,
   type PreviewedFile,
   type RenderPreviewResponse,
   FileCheck_Result as Result,
-} from '../../../proto/generated/render.js';
-import { asLines, goQuote } from '../../output/text.js';
-import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
-import { abbreviateList } from '../../progress.js';
-import { enumJson, reasonJson } from '../files/json.js';
-import { shortenPath } from '../files/paths.js';
-import { type IsMasked, MASK } from '../keys/masking.js';
-import type { PlannedKeyChange } from '../keys/plan.js';
-import { unreadText } from '../wait/change.js';
+} from '../../../proto/generated/render.ts';
+import { asLines, goQuote } from '../../output/text.ts';
+import { excerpts, quotedIfNeeded } from '../../output/value-change.ts';
+import { abbreviateList } from '../../progress.ts';
+import { enumJson, reasonJson } from '../files/json.ts';
+import { shortenPath } from '../files/paths.ts';
+import { type IsMasked, MASK } from '../keys/masking.ts';
+import type { PlannedKeyChange } from '../keys/plan.ts';
+import { unreadText } from '../wait/change.ts';
 
 export type CheckOutcome =
   { readonly type: 'checked'; readonly response: RenderPreviewResponse } | SkippedCheck;

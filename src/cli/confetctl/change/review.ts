@@ -1,18 +1,18 @@
 // The review of a change before it is written: shows the keys, and has a host check its files with them.
 
-import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.js';
-import { codeOf, messageOf } from '../../../lib/index.js';
-import { humanBytes } from '../../../lib/text/index.js';
-import { type Finding, findingsOfCheck, type Strictness } from '../../../success/index.js';
-import { failure } from '../../exit-error.js';
-import { colorsOf } from '../../output/colors.js';
-import { formatElapsed } from '../../progress.js';
-import type { Invocation } from '../invocation/command.js';
-import type { Report } from '../invocation/report.js';
-import { maskedSubtrees, masking, readHostResources } from '../keys/masking.js';
-import type { PlannedKeyChange } from '../keys/plan.js';
-import { enforceContract } from '../wait/judge.js';
-import { REVEAL_UNKNOWN } from './reveal.js';
+import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.ts';
+import { codeOf, messageOf } from '../../../lib/index.ts';
+import { humanBytes } from '../../../lib/text/index.ts';
+import { type Finding, findingsOfCheck, type Strictness } from '../../../success/index.ts';
+import { failure } from '../../exit-error.ts';
+import { colorsOf } from '../../output/colors.ts';
+import { formatElapsed } from '../../progress.ts';
+import type { Invocation } from '../invocation/command.ts';
+import type { Report } from '../invocation/report.ts';
+import { maskedSubtrees, masking, readHostResources } from '../keys/masking.ts';
+import type { PlannedKeyChange } from '../keys/plan.ts';
+import { enforceContract } from '../wait/judge.ts';
+import { REVEAL_UNKNOWN } from './reveal.ts';
 import {
   type CheckOutcome,
   changesJson,
@@ -20,7 +20,7 @@ import {
   checkJson,
   checkText,
   type SkippedCheck,
-} from './review-output.js';
+} from './review-output.ts';
 
 /** An upper bound for what a request needs for each proposed key, besides the key and its value. */
 const KEY_OVERHEAD_BYTES = 12;

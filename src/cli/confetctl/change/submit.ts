@@ -1,24 +1,24 @@
 // The steps of `put`, `del`, `txn`, `apply` and `rollback`. Only those that the flags ask for load their modules.
 
-import type { Client } from '../../../client/index.js';
-import { messageOf } from '../../../lib/index.js';
-import type { GoJsonObject } from '../../../lib/text/index.js';
-import type { ProposedKey } from '../../../proto/generated/render.js';
-import type { Strictness } from '../../../success/index.js';
-import { ExitError, exitCodeOf, failure } from '../../exit-error.js';
-import type { Output } from '../../output/printer.js';
-import { goQuote } from '../../output/text.js';
-import { endpointHost, hostAt } from '../hosts/endpoint.js';
-import type { HostFlags } from '../hosts/flags.js';
-import type { RangeSelector } from '../invocation/arguments.js';
-import type { Invocation } from '../invocation/command.js';
-import { withReport } from '../invocation/report.js';
-import { warnOfMissingSlash } from '../keys/other-spelling.js';
-import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
-import type { WaitResult } from '../wait/report.js';
-import { changeMessage } from './message.js';
-import type { Proposal } from './review.js';
-import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.js';
+import type { Client } from '../../../client/index.ts';
+import { messageOf } from '../../../lib/index.ts';
+import type { GoJsonObject } from '../../../lib/text/index.ts';
+import type { ProposedKey } from '../../../proto/generated/render.ts';
+import type { Strictness } from '../../../success/index.ts';
+import { ExitError, exitCodeOf, failure } from '../../exit-error.ts';
+import type { Output } from '../../output/printer.ts';
+import { goQuote } from '../../output/text.ts';
+import { endpointHost, hostAt } from '../hosts/endpoint.ts';
+import type { HostFlags } from '../hosts/flags.ts';
+import type { RangeSelector } from '../invocation/arguments.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { withReport } from '../invocation/report.ts';
+import { warnOfMissingSlash } from '../keys/other-spelling.ts';
+import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.ts';
+import type { WaitResult } from '../wait/report.ts';
+import { changeMessage } from './message.ts';
+import type { Proposal } from './review.ts';
+import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.ts';
 
 /** A change of keys, as a command describes it. */
 export interface Change<Reviewed extends Proposal> extends PlannedChange {
@@ -71,7 +71,7 @@ export async function submitChange<Reviewed extends Proposal>(
       wait = await prepareWait(invocation, flags, origins, change.readPrevious);
       await checkListSyncs(invocation, flags, change);
       if (change.validated !== undefined) {
-        const { refuseInvalidValue } = await import('./invalid-value.js');
+        const { refuseInvalidValue } = await import('./invalid-value.ts');
         await refuseInvalidValue(
           client,
           await change.validated(),
@@ -89,7 +89,7 @@ export async function submitChange<Reviewed extends Proposal>(
     if (change.defaultJson !== undefined) await report('', change.defaultJson);
     const proposal = await change.propose?.();
     if (proposal !== undefined) {
-      const { review } = await import('./review.js');
+      const { review } = await import('./review.ts');
       await review(invocation, report, proposal, flags, flags.reveal);
     }
     if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
@@ -123,7 +123,7 @@ export async function submitChange<Reviewed extends Proposal>(
 /** The `readPrevious` of a change that hasn't read its keys itself. */
 export function previousIn(invocation: Invocation, ranges: readonly RangeSelector[]): ReadPrevious {
   return async (revision) => {
-    const { readRanges } = await import('../keys/bulk.js');
+    const { readRanges } = await import('../keys/bulk.ts');
     return (await readRanges(await invocation.client(), ranges, revision)).pairs;
   };
 }
@@ -134,11 +134,11 @@ async function checkListSyncs(
   flags: WaitFlags,
   planned: PlannedChange,
 ): Promise<void> {
-  const { describeUndone, findUndone } = await import('./followed.js');
+  const { describeUndone, findUndone } = await import('./followed.ts');
   for (const undone of await findUndone(await invocation.client(), planned)) {
     if (flags.drain !== '') throw failure(describeUndone(undone));
     await invocation.deps.stderr(`warning: ${describeUndone(undone)}\n`);
-    const { enforceContract } = await import('../wait/judge.js');
+    const { enforceContract } = await import('../wait/judge.ts');
     enforceContract(['undone'], flags, (clause) => clause);
   }
 }
@@ -150,12 +150,12 @@ async function checkDeletions(
   { unmatched = [] }: RequestedChange,
 ): Promise<void> {
   if (unmatched.length === 0) return;
-  const { keysBelowHint } = await import('../keys/neighbours.js');
+  const { keysBelowHint } = await import('../keys/neighbours.ts');
   for (const range of unmatched) {
     const hint = await keysBelowHint(await invocation.client(), range);
     await invocation.deps.stderr(`warning: there is no key to delete at ${goQuote(range.key)}${hint}\n`);
   }
-  const { enforceContract } = await import('../wait/judge.js');
+  const { enforceContract } = await import('../wait/judge.ts');
   enforceContract(['unmatched'], strictness, (clause) => `${clause}: check the name of the key`);
 }
 
@@ -170,7 +170,7 @@ export async function prepareWait(
   const strictness = { check, strict };
   const plainWait = () => preparePlainWait(invocation, { hosts, local }, timeoutMs, strictness);
   if (drain === '') return await plainWait();
-  const { prepareDrain } = await import('../drain/change.js');
+  const { prepareDrain } = await import('../drain/change.ts');
   const named = drain === PREVIOUS ? undefined : drain;
   const settings = { named, list, hosts, local, timeoutMs, strictness };
   return await prepareDrain(invocation, settings, readPrevious, plainWait);
@@ -185,11 +185,11 @@ async function preparePlainWait(
   const own = local ? await endpointHost(invocation) : await hostAt(await invocation.client());
   let ask: (change: RequestedChange, limitMs?: number) => Promise<WaitResult>;
   if (own !== undefined && (local || (own.isOnly && hosts === ''))) {
-    const { awaitChange } = await import('../wait/one-daemon.js');
+    const { awaitChange } = await import('../wait/one-daemon.ts');
     ask = (change, limitMs = timeoutMs) => awaitChange(invocation, own.name, change, limitMs);
   } else {
-    const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
-    const { awaitHosts, requestForChange } = await import('../wait/all-hosts.js');
+    const fleet = await (await import('../hosts/request.ts')).prepareWaitRequest(invocation, 'wait', hosts);
+    const { awaitHosts, requestForChange } = await import('../wait/all-hosts.ts');
     ask = (change, limitMs = timeoutMs) =>
       awaitHosts(invocation, {
         fleet,
@@ -199,7 +199,7 @@ async function preparePlainWait(
         strictness,
       });
   }
-  const { areFilesDone, awaitInParts, judgeWait } = await import('../wait/judge.js');
+  const { areFilesDone, awaitInParts, judgeWait } = await import('../wait/judge.ts');
   return async (report, change) => {
     const result = await awaitInParts(change, ask);
     await judgeWait(invocation, report, result, strictness).catch((error: unknown) => {

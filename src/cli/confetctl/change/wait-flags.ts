@@ -1,7 +1,7 @@
-import { type FlagOrigin, type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.js';
-import type { Strictness } from '../../../success/index.js';
-import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.js';
-import { badArguments } from '../invocation/command.js';
+import { type FlagOrigin, type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.ts';
+import type { Strictness } from '../../../success/index.ts';
+import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.ts';
+import { badArguments } from '../invocation/command.ts';
 
 /** The value of a `--drain` that names no address. */
 export const PREVIOUS = 'previous';

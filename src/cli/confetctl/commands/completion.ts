@@ -1,5 +1,5 @@
-import { completionInstructions, completionScript, SHELLS } from '../../completion.js';
-import { command } from '../invocation/command.js';
+import { completionInstructions, completionScript, SHELLS } from '../../completion.ts';
+import { command } from '../invocation/command.ts';
 
 export const completion = command({
   synopsis: SHELLS.join('|'),

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
-import type { Control } from '../../../fleet/index.js';
-import { flag } from '../../../lib/flags/index.js';
-import { FILE_HELP } from '../files/selection.js';
-import { sendControl } from '../hosts/control.js';
-import { badArguments, command, type Invocation } from '../invocation/command.js';
+import type { Control } from '../../../fleet/index.ts';
+import { flag } from '../../../lib/flags/index.ts';
+import { FILE_HELP } from '../files/selection.ts';
+import { sendControl } from '../hosts/control.ts';
+import { badArguments, command, type Invocation } from '../invocation/command.ts';
 
 const REACH_FLAGS = {
   local: flag.boolean('only the daemon that is asked, without naming the other hosts'),

@@ -1,4 +1,4 @@
-import type { Client } from '../../../client/index.js';
+import type { Client } from '../../../client/index.ts';
 import {
   ALIVE_PREFIX,
   forgetFollowed,
@@ -8,17 +8,17 @@ import {
   readFollowed,
   removedMembers,
   withPresence,
-} from '../../../fleet/index.js';
-import { printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { MemberState } from '../../../proto/generated/cluster_view.js';
-import { Compare, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.js';
-import { deleteOp, downMembers } from '../../../proto/index.js';
-import { failure } from '../../exit-error.js';
-import { readHosts } from '../hosts/reports.js';
-import { utf8 } from '../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../invocation/command.js';
-import { readClusterView } from '../invocation/majority.js';
-import { storeConnection, suggest } from '../invocation/suggestions.js';
+} from '../../../fleet/index.ts';
+import { printableLine, truncatedList } from '../../../lib/text/index.ts';
+import type { MemberState } from '../../../proto/generated/cluster_view.ts';
+import { Compare, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.ts';
+import { deleteOp, downMembers } from '../../../proto/index.ts';
+import { failure } from '../../exit-error.ts';
+import { readHosts } from '../hosts/reports.ts';
+import { utf8 } from '../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../invocation/command.ts';
+import { readClusterView } from '../invocation/majority.ts';
+import { storeConnection, suggest } from '../invocation/suggestions.ts';
 
 const MAX_NAMES = 10;
 

@@ -1,4 +1,4 @@
-import type { Client } from '../../../client/index.js';
+import type { Client } from '../../../client/index.ts';
 import {
   afterAction,
   HOSTS_PREFIX,
@@ -12,21 +12,21 @@ import {
   rolloutState,
   toEntry,
   withPrefix,
-} from '../../../fleet/index.js';
-import { lacksPermission } from '../../../lib/index.js';
-import { pauseText, printableLine, printableLines } from '../../../lib/text/index.js';
-import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp, type Step } from '../../../proto/index.js';
-import { nextSteps } from '../../../render/index.js';
-import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/json-line.js';
-import { INDENT, labeled, wrap } from '../../output/layout.js';
-import { textOrJson } from '../../output/printer.js';
-import { formatTimestamp } from '../../output/time.js';
-import { onlyArgument } from '../invocation/arguments.js';
-import { commandAuthor } from '../invocation/author.js';
-import { badArguments, command, type Invocation } from '../invocation/command.js';
-import { type ConnectionContext, stepLines, storeConnection, suggest } from '../invocation/suggestions.js';
+} from '../../../fleet/index.ts';
+import { lacksPermission } from '../../../lib/index.ts';
+import { pauseText, printableLine, printableLines } from '../../../lib/text/index.ts';
+import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.ts';
+import { modifiedAt, putOp, type Step } from '../../../proto/index.ts';
+import { nextSteps } from '../../../render/index.ts';
+import { failure } from '../../exit-error.ts';
+import { jsonLine } from '../../output/json-line.ts';
+import { INDENT, labeled, wrap } from '../../output/layout.ts';
+import { textOrJson } from '../../output/printer.ts';
+import { formatTimestamp } from '../../output/time.ts';
+import { onlyArgument } from '../invocation/arguments.ts';
+import { commandAuthor } from '../invocation/author.ts';
+import { badArguments, command, type Invocation } from '../invocation/command.ts';
+import { type ConnectionContext, stepLines, storeConnection, suggest } from '../invocation/suggestions.ts';
 
 const MAX_WARNINGS = 10;
 const MAX_CONFLICTS = 20;

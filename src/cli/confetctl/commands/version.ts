@@ -1,5 +1,5 @@
-import { API_VERSION, versionText } from '../../version.js';
-import { command } from '../invocation/command.js';
+import { API_VERSION, versionText } from '../../version.ts';
+import { command } from '../invocation/command.ts';
 
 export const version = command({
   async run(invocation) {

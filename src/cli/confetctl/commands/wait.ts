@@ -1,19 +1,19 @@
-import { flag } from '../../../lib/flags/index.js';
-import { messageOf } from '../../../lib/index.js';
-import { textOrJson } from '../../output/printer.js';
-import { DRAIN_TIMEOUT_MS } from '../change/wait-flags.js';
-import { parseAddressList } from '../drain/addresses.js';
-import { awaitDrain } from '../drain/wait.js';
-import { requireSingleEndpoint } from '../hosts/endpoint.js';
-import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.js';
-import { prepareWaitRequest, selectHosts } from '../hosts/request.js';
-import { findScope, findStore } from '../hosts/scope.js';
-import { revisionArgument } from '../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../invocation/command.js';
-import { withReport } from '../invocation/report.js';
-import { awaitHosts } from '../wait/all-hosts.js';
-import { judgeWait } from '../wait/judge.js';
-import { awaitRevision } from '../wait/one-daemon.js';
+import { flag } from '../../../lib/flags/index.ts';
+import { messageOf } from '../../../lib/index.ts';
+import { textOrJson } from '../../output/printer.ts';
+import { DRAIN_TIMEOUT_MS } from '../change/wait-flags.ts';
+import { parseAddressList } from '../drain/addresses.ts';
+import { awaitDrain } from '../drain/wait.ts';
+import { requireSingleEndpoint } from '../hosts/endpoint.ts';
+import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.ts';
+import { prepareWaitRequest, selectHosts } from '../hosts/request.ts';
+import { findScope, findStore } from '../hosts/scope.ts';
+import { revisionArgument } from '../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../invocation/command.ts';
+import { withReport } from '../invocation/report.ts';
+import { awaitHosts } from '../wait/all-hosts.ts';
+import { judgeWait } from '../wait/judge.ts';
+import { awaitRevision } from '../wait/one-daemon.ts';
 
 export const waitForHosts = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS | --local] [flags]',

@@ -1,10 +1,10 @@
 // Which servers a command drains.
 
-import { MAX_DRAIN_ADDRESSES } from '../../../fleet/index.js';
-import { formatServerAddress } from '../../../lib/index.js';
-import { addressesInValue, byteText, parseAddressOrUrl } from '../../../lib/text/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { badArguments } from '../invocation/command.js';
+import { MAX_DRAIN_ADDRESSES } from '../../../fleet/index.ts';
+import { formatServerAddress } from '../../../lib/index.ts';
+import { addressesInValue, byteText, parseAddressOrUrl } from '../../../lib/text/index.ts';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import { badArguments } from '../invocation/command.ts';
 
 /** Parses the value of a flag that names servers, such as `10.0.0.5:80,[::1]:80`. */
 export function parseAddressList(flag: string, list: string): readonly string[] {

@@ -1,18 +1,18 @@
-import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { fails, type Strictness } from '../../../success/index.js';
-import { failure } from '../../exit-error.js';
-import { abbreviateList } from '../../progress.js';
-import type { HostFlags } from '../hosts/flags.js';
-import { prepareWaitRequest, selectHosts } from '../hosts/request.js';
-import type { Invocation } from '../invocation/command.js';
-import { waitCommand } from '../wait/again.js';
-import { requestForChange } from '../wait/all-hosts.js';
-import type { ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.js';
-import { compareAddresses, limited, parseAddressList } from './addresses.js';
-import { examineGoneKeys } from './gone-keys.js';
-import { requestDrain } from './request.js';
-import { awaitDrain, nextSteps, whyUndrained } from './wait.js';
+import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import { fails, type Strictness } from '../../../success/index.ts';
+import { failure } from '../../exit-error.ts';
+import { abbreviateList } from '../../progress.ts';
+import type { HostFlags } from '../hosts/flags.ts';
+import { prepareWaitRequest, selectHosts } from '../hosts/request.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { waitCommand } from '../wait/again.ts';
+import { requestForChange } from '../wait/all-hosts.ts';
+import type { ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.ts';
+import { compareAddresses, limited, parseAddressList } from './addresses.ts';
+import { examineGoneKeys } from './gone-keys.ts';
+import { requestDrain } from './request.ts';
+import { awaitDrain, nextSteps, whyUndrained } from './wait.ts';
 
 export interface DrainSettings extends HostFlags {
   /** The value of `--drain=`; undefined if the addresses are those in the previous values. */

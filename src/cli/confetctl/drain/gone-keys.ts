@@ -1,14 +1,14 @@
 // Tells a repeated drain from a misspelled key, by what the key held before it was deleted or expired.
 
-import { messageOf } from '../../../lib/index.js';
-import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.js';
-import { ChangesRequest, type KeyChange } from '../../../proto/generated/history.js';
-import { abbreviateList } from '../../progress.js';
-import type { RangeSelector } from '../invocation/arguments.js';
-import type { Invocation } from '../invocation/command.js';
-import { keysBelowHint } from '../keys/neighbours.js';
-import { readHistory } from '../keys/read-history.js';
-import type { RequestedChange } from '../wait/change.js';
+import { messageOf } from '../../../lib/index.ts';
+import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
+import { ChangesRequest, type KeyChange } from '../../../proto/generated/history.ts';
+import { abbreviateList } from '../../progress.ts';
+import type { RangeSelector } from '../invocation/arguments.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { keysBelowHint } from '../keys/neighbours.ts';
+import { readHistory } from '../keys/read-history.ts';
+import type { RequestedChange } from '../wait/change.ts';
 
 /** How many changes of a range are searched. */
 const MAX_CHANGES = 10_000;

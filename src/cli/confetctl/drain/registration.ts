@@ -1,23 +1,23 @@
 // What `register` waits for between the removal of its key and the stop of its server.
 
-import { ASKING_READS, hasPermissions, roleAdvice } from '../../../fleet/index.js';
-import { messageOf } from '../../../lib/index.js';
-import { sleep, unlessAborted } from '../../../lib/io/index.js';
-import { printableLine } from '../../../lib/text/index.js';
-import { ExitError, failure } from '../../exit-error.js';
-import type { HostFlags } from '../hosts/flags.js';
-import { NO_HOSTS } from '../hosts/reports.js';
+import { ASKING_READS, hasPermissions, roleAdvice } from '../../../fleet/index.ts';
+import { messageOf } from '../../../lib/index.ts';
+import { sleep, unlessAborted } from '../../../lib/io/index.ts';
+import { printableLine } from '../../../lib/text/index.ts';
+import { ExitError, failure } from '../../exit-error.ts';
+import type { HostFlags } from '../hosts/flags.ts';
+import { NO_HOSTS } from '../hosts/reports.ts';
 import {
   type KnownFleet,
   prepareRequest,
   RequestDenial,
   selectHosts,
   whyUnmatched,
-} from '../hosts/request.js';
-import type { Invocation } from '../invocation/command.js';
-import { requestDrain } from './request.js';
-import { whyUnverified } from './unverified.js';
-import { drainAdvice, whyUndrained } from './wait.js';
+} from '../hosts/request.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { requestDrain } from './request.ts';
+import { whyUnverified } from './unverified.ts';
+import { drainAdvice, whyUndrained } from './wait.ts';
 
 /** Timeout for the renderers to apply the removal; their reloads may be rate-limited. */
 const RENDER_TIMEOUT_MS = 15_000;

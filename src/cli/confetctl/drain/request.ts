@@ -1,16 +1,16 @@
 // Asks the hosts to drain servers, and describes what they answer.
 
-import type { FleetAnswer, FleetRequest, Host, Replies } from '../../../fleet/index.js';
-import { groupBy } from '../../../lib/index.js';
-import type { Timer } from '../../../lib/io/index.js';
-import { printableLine } from '../../../lib/text/index.js';
-import { abbreviateList, formatElapsed } from '../../progress.js';
-import { ask, type KnownFleet, noAnswerText } from '../hosts/request.js';
-import type { Invocation } from '../invocation/command.js';
-import { storeConnection, suggest } from '../invocation/suggestions.js';
-import { EarlyFailures } from '../wait/early-failures.js';
-import { hostsByMessage } from '../wait/host-lines.js';
-import { describeAnswer, type HostResult } from '../wait/report.js';
+import type { FleetAnswer, FleetRequest, Host, Replies } from '../../../fleet/index.ts';
+import { groupBy } from '../../../lib/index.ts';
+import type { Timer } from '../../../lib/io/index.ts';
+import { printableLine } from '../../../lib/text/index.ts';
+import { abbreviateList, formatElapsed } from '../../progress.ts';
+import { ask, type KnownFleet, noAnswerText } from '../hosts/request.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { storeConnection, suggest } from '../invocation/suggestions.ts';
+import { EarlyFailures } from '../wait/early-failures.ts';
+import { hostsByMessage } from '../wait/host-lines.ts';
+import { describeAnswer, type HostResult } from '../wait/report.ts';
 
 /** Where there is no terminal, lines are printed at most this often. */
 const LINE_INTERVAL_MS = 2_000;

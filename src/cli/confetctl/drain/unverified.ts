@@ -1,5 +1,5 @@
-import type { FleetRequest, Replies } from '../../../fleet/index.js';
-import { abbreviateList } from '../../progress.js';
+import type { FleetRequest, Replies } from '../../../fleet/index.ts';
+import { abbreviateList } from '../../progress.ts';
 
 /**
  * Says for which addresses it proves nothing that the hosts have found no connections. One sentence for each cause.

@@ -1,26 +1,26 @@
-import type { FleetRequest, Replies } from '../../../fleet/index.js';
-import { formatDuration, messageOf, REPORTS_PERMISSION } from '../../../lib/index.js';
-import { plural, printableLine } from '../../../lib/text/index.js';
-import { failure } from '../../exit-error.js';
-import { abbreviateList } from '../../progress.js';
-import { printUncounted } from '../hosts/request.js';
-import type { Invocation } from '../invocation/command.js';
-import type { Report } from '../invocation/report.js';
+import type { FleetRequest, Replies } from '../../../fleet/index.ts';
+import { formatDuration, messageOf, REPORTS_PERMISSION } from '../../../lib/index.ts';
+import { plural, printableLine } from '../../../lib/text/index.ts';
+import { failure } from '../../exit-error.ts';
+import { abbreviateList } from '../../progress.ts';
+import { printUncounted } from '../hosts/request.ts';
+import type { Invocation } from '../invocation/command.ts';
+import type { Report } from '../invocation/report.ts';
 import {
   absentHostsAdvice,
   leaveOut,
   type RepeatedWait,
   waitCommand,
   waitForOthersCommand,
-} from '../wait/again.js';
-import { type FleetWait, requestForChange } from '../wait/all-hosts.js';
-import type { RequestedChange } from '../wait/change.js';
-import { hostLines, hostsByMessage } from '../wait/host-lines.js';
-import { awaitInParts, isDone, judgeWait } from '../wait/judge.js';
-import type { WaitResult } from '../wait/report.js';
-import type { GoneKeys } from './gone-keys.js';
-import { describeHosts, type HostDrain, requestDrain } from './request.js';
-import { whyUnverified } from './unverified.js';
+} from '../wait/again.ts';
+import { type FleetWait, requestForChange } from '../wait/all-hosts.ts';
+import type { RequestedChange } from '../wait/change.ts';
+import { hostLines, hostsByMessage } from '../wait/host-lines.ts';
+import { awaitInParts, isDone, judgeWait } from '../wait/judge.ts';
+import type { WaitResult } from '../wait/report.ts';
+import type { GoneKeys } from './gone-keys.ts';
+import { describeHosts, type HostDrain, requestDrain } from './request.ts';
+import { whyUnverified } from './unverified.ts';
 
 const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
   routed:

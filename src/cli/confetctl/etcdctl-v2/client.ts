@@ -1,9 +1,9 @@
-import type { TlsOptions } from '../../../client/index.js';
-import { type Clock, type HttpResponse, retryFor } from '../../../lib/io/index.js';
-import type { HttpTransport } from '../../../lib/net/index.js';
-import { goQuote } from '../../output/text.js';
-import { badArguments, explanationOf, RequestError } from './errors.js';
-import { createTransport, sendHttp } from './http.js';
+import type { TlsOptions } from '../../../client/index.ts';
+import { type Clock, type HttpResponse, retryFor } from '../../../lib/io/index.ts';
+import type { HttpTransport } from '../../../lib/net/index.ts';
+import { goQuote } from '../../output/text.ts';
+import { badArguments, explanationOf, RequestError } from './errors.ts';
+import { createTransport, sendHttp } from './http.ts';
 
 const MAX_REDIRECTS = 10;
 /** The server doesn't accept the host name, and hasn't looked at the request. */

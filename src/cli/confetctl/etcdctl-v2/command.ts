@@ -1,19 +1,19 @@
-import { messageOf } from '../../../lib/index.js';
-import { retryFor } from '../../../lib/io/index.js';
-import type { GoJson } from '../../../lib/text/index.js';
-import { type Command as CommandFor, commandsFor } from '../../command-set.js';
-import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/json-line.js';
-import { srvEndpoints } from '../../srv-discovery.js';
-import type { CliDeps } from '../invocation/deps.js';
-import { loadTlsOptions } from '../invocation/globals.js';
-import { lineReader } from '../invocation/lines.js';
-import { promptPassword } from '../invocation/password.js';
-import { V2Client } from './client.js';
-import { badArguments, EXIT, RequestError } from './errors.js';
-import type { Globals } from './globals.js';
-import type { KeyNode, KeysResponse } from './keys-api.js';
-import { listMembers } from './members-api.js';
+import { messageOf } from '../../../lib/index.ts';
+import { retryFor } from '../../../lib/io/index.ts';
+import type { GoJson } from '../../../lib/text/index.ts';
+import { type Command as CommandFor, commandsFor } from '../../command-set.ts';
+import { failure } from '../../exit-error.ts';
+import { jsonLine } from '../../output/json-line.ts';
+import { srvEndpoints } from '../../srv-discovery.ts';
+import type { CliDeps } from '../invocation/deps.ts';
+import { loadTlsOptions } from '../invocation/globals.ts';
+import { lineReader } from '../invocation/lines.ts';
+import { promptPassword } from '../invocation/password.ts';
+import { V2Client } from './client.ts';
+import { badArguments, EXIT, RequestError } from './errors.ts';
+import type { Globals } from './globals.ts';
+import type { KeyNode, KeysResponse } from './keys-api.ts';
+import { listMembers } from './members-api.ts';
 
 /** One run of one command. */
 export class V2Invocation {

@@ -1,6 +1,6 @@
-import type { HttpResponse } from '../../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../../lib/text/index.js';
-import { ExitError } from '../../exit-error.js';
+import type { HttpResponse } from '../../../lib/io/index.ts';
+import { fieldsOf, parseJson } from '../../../lib/text/index.ts';
+import { ExitError } from '../../exit-error.ts';
 
 /** Exit codes of etcdctl's API 2. */
 export const EXIT = {

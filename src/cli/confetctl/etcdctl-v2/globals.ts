@@ -1,5 +1,5 @@
-import { type FlagValues, flag } from '../../../lib/flags/index.js';
-import { PASS_ENV_FLAG } from '../invocation/credentials.js';
+import { type FlagValues, flag } from '../../../lib/flags/index.ts';
+import { PASS_ENV_FLAG } from '../invocation/credentials.ts';
 
 /** Flags of every API 2 command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {

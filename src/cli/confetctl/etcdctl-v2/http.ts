@@ -1,9 +1,9 @@
-import { diagnoseTlsFailure, type TlsOptions } from '../../../client/index.js';
-import { messageOf, systemCode, withBrackets, withoutBrackets } from '../../../lib/index.js';
-import type { Clock, HttpResponse } from '../../../lib/io/index.js';
-import { findPrivateSocket } from '../../../lib/local-socket/index.js';
-import { HttpTimeoutError, HttpTransport, hostCaOption } from '../../../lib/net/index.js';
-import { RequestError } from './errors.js';
+import { diagnoseTlsFailure, type TlsOptions } from '../../../client/index.ts';
+import { messageOf, systemCode, withBrackets, withoutBrackets } from '../../../lib/index.ts';
+import type { Clock, HttpResponse } from '../../../lib/io/index.ts';
+import { findPrivateSocket } from '../../../lib/local-socket/index.ts';
+import { HttpTimeoutError, HttpTransport, hostCaOption } from '../../../lib/net/index.ts';
+import { RequestError } from './errors.ts';
 
 /** Maximum size of a response; a longer one doesn't fit into a string. */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;

@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import * as v from 'valibot';
-import type { HttpResponse } from '../../../lib/io/index.js';
-import { parseJson } from '../../../lib/text/index.js';
-import type { ApiRequest, V2Client } from './client.js';
-import { explanationOf, RequestError } from './errors.js';
+import type { HttpResponse } from '../../../lib/io/index.ts';
+import { parseJson } from '../../../lib/text/index.ts';
+import type { ApiRequest, V2Client } from './client.ts';
+import { explanationOf, RequestError } from './errors.ts';
 
 /** A key or a directory. The server omits empty fields. */
 export interface KeyNode {

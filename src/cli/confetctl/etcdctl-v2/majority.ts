@@ -1,7 +1,7 @@
-import { parseFlags, resolveSettings } from '../../../lib/flags/index.js';
-import { GLOBAL_FLAGS } from '../invocation/globals.js';
-import { findLostMajority, MAJORITY_ADVICE } from '../invocation/majority.js';
-import type { V2Invocation } from './command.js';
+import { parseFlags, resolveSettings } from '../../../lib/flags/index.ts';
+import { GLOBAL_FLAGS } from '../invocation/globals.ts';
+import { findLostMajority, MAJORITY_ADVICE } from '../invocation/majority.ts';
+import type { V2Invocation } from './command.ts';
 
 /** Says on standard error if the cluster has no majority. The command's own error keeps etcdctl's form and exit code. */
 export async function reportLostMajority({ globals, deps }: V2Invocation): Promise<void> {

@@ -1,10 +1,10 @@
 // The members API of etcd v2. Its functions reject with a RequestError.
 
 import * as v from 'valibot';
-import type { HttpResponse } from '../../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../../lib/text/index.js';
-import type { V2Client } from './client.js';
-import { RequestError } from './errors.js';
+import type { HttpResponse } from '../../../lib/io/index.ts';
+import { fieldsOf, parseJson } from '../../../lib/text/index.ts';
+import type { V2Client } from './client.ts';
+import { RequestError } from './errors.ts';
 
 const Text = v.fallback(v.string(), '');
 const Urls = v.fallback(v.array(v.pipe(v.unknown(), v.transform(String))), []);

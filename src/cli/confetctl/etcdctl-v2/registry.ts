@@ -1,14 +1,14 @@
-import { type CommandEntry, type CommandSet, lazyCommand } from '../../command-set.js';
-import type { V2Invocation } from './command.js';
-import { badArguments } from './errors.js';
-import { GLOBAL_FLAGS } from './globals.js';
+import { type CommandEntry, type CommandSet, lazyCommand } from '../../command-set.ts';
+import type { V2Invocation } from './command.ts';
+import { badArguments } from './errors.ts';
+import { GLOBAL_FLAGS } from './globals.ts';
 
-const clusterHealth = () => import('./commands/cluster-health.js');
-const exportKeys = () => import('./commands/export.js');
-const member = () => import('./commands/member.js');
-const read = () => import('./commands/read.js');
-const write = () => import('./commands/write.js');
-const watch = () => import('./commands/watch.js');
+const clusterHealth = () => import('./commands/cluster-health.ts');
+const exportKeys = () => import('./commands/export.ts');
+const member = () => import('./commands/member.ts');
+const read = () => import('./commands/read.ts');
+const write = () => import('./commands/write.ts');
+const watch = () => import('./commands/watch.ts');
 
 /** The commands of etcd's API 2. Their modules are loaded when they run. */
 const COMMANDS: Readonly<Record<string, CommandEntry<V2Invocation>>> = {

@@ -1,20 +1,20 @@
-import { flag, flagLines, parseFlags, resolveSettings } from '../../../lib/flags/index.js';
+import { flag, flagLines, parseFlags, resolveSettings } from '../../../lib/flags/index.ts';
 import {
   commandUsage,
   findCommand,
   hasCommandOrGroup,
   parseCommand,
   summaryLines,
-} from '../../command-set.js';
-import { ExitError, failure } from '../../exit-error.js';
-import { srvConflicts } from '../../srv-discovery.js';
-import { versionText } from '../../version.js';
-import { protectPasswords } from '../invocation/credentials.js';
-import type { CliDeps } from '../invocation/deps.js';
-import { V2Invocation } from './command.js';
-import { EXIT, RequestError } from './errors.js';
-import { GLOBAL_FLAGS } from './globals.js';
-import { API_2 } from './registry.js';
+} from '../../command-set.ts';
+import { ExitError, failure } from '../../exit-error.ts';
+import { srvConflicts } from '../../srv-discovery.ts';
+import { versionText } from '../../version.ts';
+import { protectPasswords } from '../invocation/credentials.ts';
+import type { CliDeps } from '../invocation/deps.ts';
+import { V2Invocation } from './command.ts';
+import { EXIT, RequestError } from './errors.ts';
+import { GLOBAL_FLAGS } from './globals.ts';
+import { API_2 } from './registry.ts';
 
 /** Not a global flag, because ETCDCTL_VERSION in the environment often holds the version that an image installs. */
 const VERSION_FLAG = {
@@ -60,7 +60,7 @@ async function run(name: string, argv: readonly string[], deps: CliDeps): Promis
   try {
     await command.start(invocation, given);
   } catch (error) {
-    if (mayBeOutage(error)) await (await import('./majority.js')).reportLostMajority(invocation);
+    if (mayBeOutage(error)) await (await import('./majority.ts')).reportLostMajority(invocation);
     throw error;
   }
 }

@@ -1,18 +1,18 @@
 // A client sends each request to any one of its endpoints, but every endpoint has its own files. So the commands
 // that concern files ask each endpoint separately.
 
-import type { Client } from '../../../client/index.js';
-import { codeOf, messageOf } from '../../../lib/index.js';
-import { type GoJsonObject, printableLine } from '../../../lib/text/index.js';
-import type { RenderStatusResponse } from '../../../proto/generated/render.js';
-import { failure, NoRendererError } from '../../exit-error.js';
-import { type Paint, painted } from '../../output/colors.js';
-import { fieldLine } from '../../output/fields.js';
-import { jsonLine } from '../../output/json-line.js';
-import { goQuote } from '../../output/text.js';
-import type { Invocation } from '../invocation/command.js';
-import { type ConnectionContext, daemonConnection } from '../invocation/suggestions.js';
-import { callRenderer } from './renderer.js';
+import type { Client } from '../../../client/index.ts';
+import { codeOf, messageOf } from '../../../lib/index.ts';
+import { type GoJsonObject, printableLine } from '../../../lib/text/index.ts';
+import type { RenderStatusResponse } from '../../../proto/generated/render.ts';
+import { failure, NoRendererError } from '../../exit-error.ts';
+import { type Paint, painted } from '../../output/colors.ts';
+import { fieldLine } from '../../output/fields.ts';
+import { jsonLine } from '../../output/json-line.ts';
+import { goQuote } from '../../output/text.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { type ConnectionContext, daemonConnection } from '../invocation/suggestions.ts';
+import { callRenderer } from './renderer.ts';
 
 /** Works with one host, whose status has just been read. */
 type Task<Value> = (

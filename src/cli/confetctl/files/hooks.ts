@@ -1,8 +1,8 @@
-import type { GoJsonObject } from '../../../lib/text/index.js';
-import type { HookStatus } from '../../../proto/generated/render.js';
-import { stateName } from '../../../proto/index.js';
-import { snakeCaseExcept } from '../../output/json-line.js';
-import { statusJson } from './json.js';
+import type { GoJsonObject } from '../../../lib/text/index.ts';
+import type { HookStatus } from '../../../proto/generated/render.ts';
+import { stateName } from '../../../proto/index.ts';
+import { snakeCaseExcept } from '../../output/json-line.ts';
+import { statusJson } from './json.ts';
 
 /** Such as `notify#1: failed: hook failed on /a of revision 3: exit 1`. */
 export function hookSummary({ name, status }: HookStatus): string {

@@ -1,6 +1,6 @@
 // The parts of the JSON output that `status` and `why` share.
 
-import type { GoJson, GoJsonObject } from '../../../lib/text/index.js';
+import type { GoJson, GoJsonObject } from '../../../lib/text/index.ts';
 import {
   type CommandStatus,
   Exit_Type,
@@ -9,9 +9,9 @@ import {
   ServiceStatus_Result,
   ServiceStep_Kind,
   Status,
-} from '../../../proto/generated/render.js';
-import { commandLine, type Step, stateName } from '../../../proto/index.js';
-import { omitEmpty, snakeCaseExcept } from '../../output/json-line.js';
+} from '../../../proto/generated/render.ts';
+import { commandLine, type Step, stateName } from '../../../proto/index.ts';
+import { omitEmpty, snakeCaseExcept } from '../../output/json-line.ts';
 
 /** Formats a time in RFC 3339; 0 means never, and becomes null. */
 export function timeJson(unixMs: number): GoJson {

@@ -1,16 +1,16 @@
-import type { Client } from '../../../client/index.js';
-import { codeOf } from '../../../lib/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
-import { groupEqualFiles } from '../../../lib/text/index.js';
-import type { RenderedFile, RenderWaitRequest, RenderWaitResponse } from '../../../proto/generated/render.js';
-import { stateName } from '../../../proto/index.js';
-import { verdictOf } from '../../../success/index.js';
-import { NoRendererError } from '../../exit-error.js';
-import { formatMilliseconds } from '../../output/time.js';
-import { abbreviateList, formatElapsed } from '../../progress.js';
-import { maxDisplayWidth, padToWidth } from '../../width.js';
-import type { Invocation } from '../invocation/command.js';
-import { shortenPath } from './paths.js';
+import type { Client } from '../../../client/index.ts';
+import { codeOf } from '../../../lib/index.ts';
+import { type Clock, sleep } from '../../../lib/io/index.ts';
+import { groupEqualFiles } from '../../../lib/text/index.ts';
+import type { RenderedFile, RenderWaitRequest, RenderWaitResponse } from '../../../proto/generated/render.ts';
+import { stateName } from '../../../proto/index.ts';
+import { verdictOf } from '../../../success/index.ts';
+import { NoRendererError } from '../../exit-error.ts';
+import { formatMilliseconds } from '../../output/time.ts';
+import { abbreviateList, formatElapsed } from '../../progress.ts';
+import { maxDisplayWidth, padToWidth } from '../../width.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { shortenPath } from './paths.ts';
 
 /** Longest wait that a single call may request from the daemon, in milliseconds. */
 const MAX_CALL_MS = 600_000;

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { filesNamed, type NamedFile } from '../../../lib/text/index.js';
-import { failure } from '../../exit-error.js';
-import { abbreviateList } from '../../progress.js';
-import { shortenPath } from './paths.js';
+import { filesNamed, type NamedFile } from '../../../lib/text/index.ts';
+import { failure } from '../../exit-error.ts';
+import { abbreviateList } from '../../progress.ts';
+import { shortenPath } from './paths.ts';
 
 /** The sentence about the argument FILE in the help of each command. */
 export const FILE_HELP =

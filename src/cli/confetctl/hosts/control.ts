@@ -1,4 +1,4 @@
-import type { Client } from '../../../client/index.js';
+import type { Client } from '../../../client/index.ts';
 import {
   applyControl,
   type Control,
@@ -6,18 +6,18 @@ import {
   type FleetAnswer,
   readFleet,
   unmatchedGlobs,
-} from '../../../fleet/index.js';
-import { messageOf } from '../../../lib/index.js';
-import { printableLine } from '../../../lib/text/index.js';
-import { RenderService } from '../../../proto/generated/render.js';
-import { failure } from '../../exit-error.js';
-import { abbreviateList } from '../../progress.js';
-import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { askEndpoints } from '../files/endpoints.js';
-import { commandAuthor } from '../invocation/author.js';
-import { badArguments, type Invocation } from '../invocation/command.js';
-import { printIgnored, reader } from './reports.js';
-import { noAnswerText, prepareRequest, sendRequest } from './request.js';
+} from '../../../fleet/index.ts';
+import { messageOf } from '../../../lib/index.ts';
+import { printableLine } from '../../../lib/text/index.ts';
+import { RenderService } from '../../../proto/generated/render.ts';
+import { failure } from '../../exit-error.ts';
+import { abbreviateList } from '../../progress.ts';
+import { maxDisplayWidth, padToWidth } from '../../width.ts';
+import { askEndpoints } from '../files/endpoints.ts';
+import { commandAuthor } from '../invocation/author.ts';
+import { badArguments, type Invocation } from '../invocation/command.ts';
+import { printIgnored, reader } from './reports.ts';
+import { noAnswerText, prepareRequest, sendRequest } from './request.ts';
 
 const TIMEOUT_MS = 30_000;
 /** A control must also work while the store doesn't, so the list of the other hosts isn't awaited for long. */

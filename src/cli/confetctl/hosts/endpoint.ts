@@ -1,10 +1,10 @@
 // The host of the endpoint. A plain `put --wait` loads this file, so it imports nothing of the fleet.
 
-import type { Client } from '../../../client/index.js';
-import { codeOf } from '../../../lib/index.js';
-import type { RenderHostResponse } from '../../../proto/generated/render.js';
-import { badArguments, type Invocation } from '../invocation/command.js';
-import { ifImplemented } from '../invocation/request.js';
+import type { Client } from '../../../client/index.ts';
+import { codeOf } from '../../../lib/index.ts';
+import type { RenderHostResponse } from '../../../proto/generated/render.ts';
+import { badArguments, type Invocation } from '../invocation/command.ts';
+import { ifImplemented } from '../invocation/request.ts';
 
 /** Undefined if the server renders no files, or hides its renderer from this caller. */
 export function hostAt(client: Client): Promise<RenderHostResponse | undefined> {

@@ -1,5 +1,5 @@
-import { type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.js';
-import { badArguments } from '../invocation/command.js';
+import { type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.ts';
+import { badArguments } from '../invocation/command.ts';
 
 export const HOST_FLAGS = {
   hosts: flag.string("wait only for the hosts whose names match, such as 'web-*,lb-?,!web-3'"),

@@ -1,4 +1,4 @@
-import type { Client } from '../../../client/index.js';
+import type { Client } from '../../../client/index.ts';
 import {
   type Fleet,
   type FleetApi,
@@ -6,15 +6,15 @@ import {
   type IgnoredRecord,
   type Problem,
   readFleet,
-} from '../../../fleet/index.js';
-import { codeOf, lacksPermission, RESERVED_DIRECTORY } from '../../../lib/index.js';
-import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
-import { KVService } from '../../../proto/generated/etcd_rpc.js';
-import { failure } from '../../exit-error.js';
-import { snakeCaseExcept } from '../../output/json-line.js';
-import { stepsJson } from '../files/json.js';
-import type { Invocation } from '../invocation/command.js';
-import { hostAt } from './endpoint.js';
+} from '../../../fleet/index.ts';
+import { codeOf, lacksPermission, RESERVED_DIRECTORY } from '../../../lib/index.ts';
+import { type GoJson, plural, printableLine } from '../../../lib/text/index.ts';
+import { KVService } from '../../../proto/generated/etcd_rpc.ts';
+import { failure } from '../../exit-error.ts';
+import { snakeCaseExcept } from '../../output/json-line.ts';
+import { stepsJson } from '../files/json.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { hostAt } from './endpoint.ts';
 
 const MAX_IGNORED = 5;
 

@@ -4,11 +4,11 @@ import {
   type RequestKind,
   SHARED_SCOPE,
   scopePrefix,
-} from '../../../fleet/index.js';
-import { mapConcurrently } from '../../../lib/index.js';
-import { AuthService } from '../../../proto/generated/etcd_rpc.js';
-import { storeUser } from '../invocation/author.js';
-import type { Invocation } from '../invocation/command.js';
+} from '../../../fleet/index.ts';
+import { mapConcurrently } from '../../../lib/index.ts';
+import { AuthService } from '../../../proto/generated/etcd_rpc.ts';
+import { storeUser } from '../invocation/author.ts';
+import type { Invocation } from '../invocation/command.ts';
 
 const CONCURRENT_ROLES = 8;
 

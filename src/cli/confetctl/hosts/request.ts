@@ -22,27 +22,27 @@ import {
   unmatchedGlobs,
   withoutHosts,
   withoutSuffixes,
-} from '../../../fleet/index.js';
+} from '../../../fleet/index.ts';
 import {
   formatDuration,
   groupBy,
   lacksPermission,
   messageOf,
   RESERVED_DIRECTORY,
-} from '../../../lib/index.js';
-import { sleep } from '../../../lib/io/index.js';
-import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
-import { AlarmType, type Member } from '../../../proto/generated/etcd_rpc.js';
-import type { RenderHostResponse } from '../../../proto/generated/render.js';
-import { EXIT, ExitError, failure } from '../../exit-error.js';
-import { abbreviateList, formatElapsed } from '../../progress.js';
-import { packageVersion } from '../../version.js';
-import { badArguments, type Invocation } from '../invocation/command.js';
-import { storeConnection, suggest } from '../invocation/suggestions.js';
-import { endpointHost, hostAt } from './endpoint.js';
-import type { HostFlags } from './flags.js';
-import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
-import { writableScopes } from './request-scopes.js';
+} from '../../../lib/index.ts';
+import { sleep } from '../../../lib/io/index.ts';
+import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.ts';
+import { AlarmType, type Member } from '../../../proto/generated/etcd_rpc.ts';
+import type { RenderHostResponse } from '../../../proto/generated/render.ts';
+import { EXIT, ExitError, failure } from '../../exit-error.ts';
+import { abbreviateList, formatElapsed } from '../../progress.ts';
+import { packageVersion } from '../../version.ts';
+import { badArguments, type Invocation } from '../invocation/command.ts';
+import { storeConnection, suggest } from '../invocation/suggestions.ts';
+import { endpointHost, hostAt } from './endpoint.ts';
+import type { HostFlags } from './flags.ts';
+import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.ts';
+import { writableScopes } from './request-scopes.ts';
 
 const MAX_NAMED_HOSTS = 10;
 const POLL_MS = 500;

@@ -1,11 +1,11 @@
 // Whom `status`, `why` and `wait` ask: one daemon for its own files, and the store for the other hosts.
 
-import { flag } from '../../../lib/flags/index.js';
-import { parseUnixUrl } from '../../../lib/index.js';
-import type { RenderHostResponse } from '../../../proto/generated/render.js';
-import type { Invocation } from '../invocation/command.js';
-import { GLOBAL_FLAGS, type Globals } from '../invocation/globals.js';
-import { hostAt } from './endpoint.js';
+import { flag } from '../../../lib/flags/index.ts';
+import { parseUnixUrl } from '../../../lib/index.ts';
+import type { RenderHostResponse } from '../../../proto/generated/render.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { GLOBAL_FLAGS, type Globals } from '../invocation/globals.ts';
+import { hostAt } from './endpoint.ts';
 
 export const LOCAL_FLAG = flag.boolean('only the daemon that is asked, and no other host');
 

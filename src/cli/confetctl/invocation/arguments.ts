@@ -1,7 +1,7 @@
-import { type FlagValues, flag, parseInteger } from '../../../lib/flags/index.js';
-import { prefixEnd, toByteString, toBytes } from '../../../lib/index.js';
-import { EXIT, ExitError } from '../../exit-error.js';
-import { badArguments, type Invocation } from './command.js';
+import { type FlagValues, flag, parseInteger } from '../../../lib/flags/index.ts';
+import { prefixEnd, toByteString, toBytes } from '../../../lib/index.ts';
+import { EXIT, ExitError } from '../../exit-error.ts';
+import { badArguments, type Invocation } from './command.ts';
 
 /** A key range as in etcd's API: an empty `rangeEnd` selects only `key`, and `\0` all keys from `key` on. */
 export interface RangeSelector {

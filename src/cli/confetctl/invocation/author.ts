@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import type { Invocation } from './command.js';
-import { withHostCertificate } from './globals.js';
+import type { Invocation } from './command.ts';
+import { withHostCertificate } from './globals.ts';
 
 /** Names who runs the command, for a record in the store: the user, else the certificate, else the local account. */
 export async function commandAuthor({ globals, deps }: Invocation): Promise<string> {

@@ -4,14 +4,14 @@ import {
   importClient,
   type Method,
   type UserCredentials,
-} from '../../../client/index.js';
-import { commandsFor } from '../../command-set.js';
-import { EXIT, ExitError } from '../../exit-error.js';
-import type { Output, Printer } from '../../output/printer.js';
-import { ProgressLine } from '../../progress.js';
-import type { CliDeps } from './deps.js';
-import { type Globals, loadTlsOptions, withHostCertificate } from './globals.js';
-import { lineReader } from './lines.js';
+} from '../../../client/index.ts';
+import { commandsFor } from '../../command-set.ts';
+import { EXIT, ExitError } from '../../exit-error.ts';
+import type { Output, Printer } from '../../output/printer.ts';
+import { ProgressLine } from '../../progress.ts';
+import type { CliDeps } from './deps.ts';
+import { type Globals, loadTlsOptions, withHostCertificate } from './globals.ts';
+import { lineReader } from './lines.ts';
 
 const CONNECT_ADVICE = 'start confetd, or give its address with --endpoints or ETCDCTL_ENDPOINTS';
 
@@ -77,7 +77,7 @@ export class Invocation {
       : await loadTlsOptions(await withHostCertificate(this.globals, endpoints, this.deps), this.deps);
     // A command may have several clients, but prompts for the password only once.
     if (this.globals.user !== '') {
-      this.#credentials ??= import('./password.js').then(({ resolveCredentials }) =>
+      this.#credentials ??= import('./password.ts').then(({ resolveCredentials }) =>
         resolveCredentials(this.globals, this),
       );
     }
@@ -139,13 +139,13 @@ export class Invocation {
     const { 'write-out': format, hex } = this.globals;
     switch (format) {
       case 'simple':
-        return (await import('../../output/simple.js')).simplePrinter({ hex, valueOnly });
+        return (await import('../../output/simple.ts')).simplePrinter({ hex, valueOnly });
       case 'fields':
-        return (await import('../../output/fields.js')).fieldsPrinter(hex);
+        return (await import('../../output/fields.ts')).fieldsPrinter(hex);
       case 'json':
-        return (await import('../../output/json.js')).jsonPrinter(hex);
+        return (await import('../../output/json.ts')).jsonPrinter(hex);
       case 'table':
-        return (await import('../../output/table.js')).tablePrinter;
+        return (await import('../../output/table.ts')).tablePrinter;
       default:
         throw new ExitError(EXIT.badFeature, 'unsupported output format');
     }

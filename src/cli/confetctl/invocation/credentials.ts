@@ -4,8 +4,8 @@ import {
   passwordOfLogin,
   passwordsOfUrls,
   wholeValue,
-} from '../../../lib/flags/index.js';
-import type { CliDeps } from './deps.js';
+} from '../../../lib/flags/index.ts';
+import type { CliDeps } from './deps.ts';
 
 export const PASS_ENV_FLAG = flag.list(
   'variable with a password, such as ETCDCTL_USER, that a command after -- inherits nevertheless; may be repeated',

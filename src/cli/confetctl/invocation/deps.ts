@@ -1,13 +1,13 @@
-import type { KeyFiles } from '../../../backends/index.js';
-import type { HealthCheck, ProcessIdentity } from '../../../fleet/index.js';
-import type { Credential } from '../../../lib/credentials/index.js';
-import type { Clock, Dns, Random } from '../../../lib/io/index.js';
-import type { LocalSocket } from '../../../lib/local-socket/index.js';
-import type { RunCommand, StartChild } from '../../../lib/subprocess/index.js';
-import type { Member } from '../../../proto/generated/etcd_rpc.js';
-import type { OperatingSystem, Probe } from '../../../services/index.js';
-import type { Output } from '../../output/printer.js';
-import type { StatusStream } from '../../progress.js';
+import type { KeyFiles } from '../../../backends/index.ts';
+import type { HealthCheck, ProcessIdentity } from '../../../fleet/index.ts';
+import type { Credential } from '../../../lib/credentials/index.ts';
+import type { Clock, Dns, Random } from '../../../lib/io/index.ts';
+import type { LocalSocket } from '../../../lib/local-socket/index.ts';
+import type { RunCommand, StartChild } from '../../../lib/subprocess/index.ts';
+import type { Member } from '../../../proto/generated/etcd_rpc.ts';
+import type { OperatingSystem, Probe } from '../../../services/index.ts';
+import type { Output } from '../../output/printer.ts';
+import type { StatusStream } from '../../progress.ts';
 
 /** The exit code of a child process, the signal that killed it, or the reason why it couldn't start. */
 export type CommandExit =

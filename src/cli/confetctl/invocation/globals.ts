@@ -1,12 +1,12 @@
-import { importTlsOptions, type TlsOptions } from '../../../client/index.js';
-import { type FlagValues, flag } from '../../../lib/flags/index.js';
-import { messageOf, systemCode } from '../../../lib/index.js';
-import { logTo, retryFor } from '../../../lib/io/index.js';
-import { importReloadableTls } from '../../../lib/net/index.js';
-import { EXIT, ExitError } from '../../exit-error.js';
-import { srvEndpoints } from '../../srv-discovery.js';
-import { PASS_ENV_FLAG } from './credentials.js';
-import type { CliDeps } from './deps.js';
+import { importTlsOptions, type TlsOptions } from '../../../client/index.ts';
+import { type FlagValues, flag } from '../../../lib/flags/index.ts';
+import { messageOf, systemCode } from '../../../lib/index.ts';
+import { logTo, retryFor } from '../../../lib/io/index.ts';
+import { importReloadableTls } from '../../../lib/net/index.ts';
+import { EXIT, ExitError } from '../../exit-error.ts';
+import { srvEndpoints } from '../../srv-discovery.ts';
+import { PASS_ENV_FLAG } from './credentials.ts';
+import type { CliDeps } from './deps.ts';
 
 export const DEFAULT_ADDRESS = { host: '127.0.0.1', port: 2379 };
 

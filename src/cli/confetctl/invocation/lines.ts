@@ -1,5 +1,5 @@
-import { decodeText } from '../../../lib/text/index.js';
-import { EXIT, ExitError } from '../../exit-error.js';
+import { decodeText } from '../../../lib/text/index.ts';
+import { EXIT, ExitError } from '../../exit-error.ts';
 
 /** Maximum length of a line or a value on standard input. */
 const MAX_BYTES = 64 * 1024 * 1024;

@@ -1,11 +1,11 @@
 // Without a majority, etcd's API only lets requests time out. So confetctl asks the member whom it can reach.
 
-import { codeOf, messageOf, parseUnixUrl } from '../../../lib/index.js';
-import { printableLine } from '../../../lib/text/index.js';
-import type { ClusterViewResponse } from '../../../proto/generated/cluster_view.js';
-import { describeLostMajority } from '../../../proto/index.js';
-import { EXIT, exitCodeOf, failure } from '../../exit-error.js';
-import { Invocation } from './command.js';
+import { codeOf, messageOf, parseUnixUrl } from '../../../lib/index.ts';
+import { printableLine } from '../../../lib/text/index.ts';
+import type { ClusterViewResponse } from '../../../proto/generated/cluster_view.ts';
+import { describeLostMajority } from '../../../proto/index.ts';
+import { EXIT, exitCodeOf, failure } from '../../exit-error.ts';
+import { Invocation } from './command.ts';
 
 const TIMEOUT_MS = 1_000;
 const MAX_ENDPOINTS = 7;

@@ -1,8 +1,8 @@
 // A point in the history, as a user writes it: a revision, a time or an age.
 
-import { parseInteger } from '../../../lib/flags/index.js';
-import { parseDuration } from '../../../lib/index.js';
-import { badArguments } from './command.js';
+import { parseInteger } from '../../../lib/flags/index.ts';
+import { parseDuration } from '../../../lib/index.ts';
+import { badArguments } from './command.ts';
 
 /** In Unix milliseconds. The history shows whole seconds, so a time that ends with its seconds stands for all of that second. */
 export interface Time {

@@ -1,6 +1,6 @@
-import type { UserCredentials } from '../../../client/index.js';
-import { EXIT, ExitError } from '../../exit-error.js';
-import type { CliDeps } from './deps.js';
+import type { UserCredentials } from '../../../client/index.ts';
+import { EXIT, ExitError } from '../../exit-error.ts';
+import type { CliDeps } from './deps.ts';
 
 /** The inputs from which a password can be read. */
 interface PasswordInput {

@@ -1,7 +1,7 @@
-import type { GoJsonObject } from '../../../lib/text/index.js';
-import { jsonLine } from '../../output/json-line.js';
-import type { Output } from '../../output/printer.js';
-import type { Invocation } from './command.js';
+import type { GoJsonObject } from '../../../lib/text/index.ts';
+import { jsonLine } from '../../output/json-line.ts';
+import type { Output } from '../../output/printer.ts';
+import type { Invocation } from './command.ts';
 
 /** Reports the result of one step of a command, as text and as fields of the command's JSON document. */
 export type Report = (text: Output, fields: GoJsonObject) => Promise<void>;

@@ -1,9 +1,9 @@
-import type { Method } from '../../../client/index.js';
-import { codeOf } from '../../../lib/index.js';
-import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
-import { failure } from '../../exit-error.js';
-import type { Message } from '../../output/printer.js';
-import type { Invocation } from './command.js';
+import type { Method } from '../../../client/index.ts';
+import { codeOf } from '../../../lib/index.ts';
+import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.ts';
+import { failure } from '../../exit-error.ts';
+import type { Message } from '../../output/printer.ts';
+import type { Invocation } from './command.ts';
 
 /** Makes a write whose response has only a header, and prints the response; `text` is for the `simple` format. */
 export async function writeAndPrint<

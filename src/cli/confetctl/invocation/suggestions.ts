@@ -1,12 +1,12 @@
 // Prints the daemon's explanations, and completes the commands in them, so that they work as printed for this user.
 
-import { type Cause, headingOf } from '../../../fleet/index.js';
-import { parseUnixUrl } from '../../../lib/index.js';
-import { shellQuote } from '../../../lib/text/index.js';
-import { commandLine, isForOwnHost, type Step } from '../../../proto/index.js';
-import { INDENT, wrap } from '../../output/layout.js';
-import type { Invocation } from './command.js';
-import { GLOBAL_FLAGS, type Globals } from './globals.js';
+import { type Cause, headingOf } from '../../../fleet/index.ts';
+import { parseUnixUrl } from '../../../lib/index.ts';
+import { shellQuote } from '../../../lib/text/index.ts';
+import { commandLine, isForOwnHost, type Step } from '../../../proto/index.ts';
+import { INDENT, wrap } from '../../output/layout.ts';
+import type { Invocation } from './command.ts';
+import { GLOBAL_FLAGS, type Globals } from './globals.ts';
 
 /** How the user has reached the server whose answer is printed. */
 export interface ConnectionContext {

@@ -1,6 +1,6 @@
-import { type FlagSet, parseFlags, resolveSettings } from '../../../lib/flags/index.js';
-import { ConfetdError, toByteString, toBytes } from '../../../lib/index.js';
-import { bytesOf, unquote } from '../../../lib/text/index.js';
+import { type FlagSet, parseFlags, resolveSettings } from '../../../lib/flags/index.ts';
+import { ConfetdError, toByteString, toBytes } from '../../../lib/index.ts';
+import { bytesOf, unquote } from '../../../lib/text/index.ts';
 
 /** Splits a line into words: `"…"` with Go's escapes, `'…'` literally, and anything else up to the next space. */
 export function tokenize(line: string): Buffer[] {

@@ -1,7 +1,7 @@
 // Reading and writing more keys than fit into one request.
 
-import type { Client } from '../../../client/index.js';
-import { flag } from '../../../lib/flags/index.js';
+import type { Client } from '../../../client/index.ts';
+import { flag } from '../../../lib/flags/index.ts';
 import {
   type KeyRange,
   lacksPermission,
@@ -10,10 +10,10 @@ import {
   toBytes,
   utf8ToByteString,
   withoutReserved,
-} from '../../../lib/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { failure } from '../../exit-error.js';
-import type { RangeSelector } from '../invocation/arguments.js';
+} from '../../../lib/index.ts';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import { failure } from '../../exit-error.ts';
+import type { RangeSelector } from '../invocation/arguments.ts';
 
 const PAGE = { minKeys: 1_000, maxKeys: 50_000, bytes: 4 << 20 };
 const MAX_KEYS = 1_000_000;

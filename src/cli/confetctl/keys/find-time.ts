@@ -1,14 +1,14 @@
 // Turns a time into revisions. The member narrows them down, and the times of the user's own changes decide the rest.
 
-import type { Client } from '../../../client/index.js';
-import { codeOf } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { ChangesRequest, HistoryService, type TimePosition } from '../../../proto/generated/history.js';
-import { failure } from '../../exit-error.js';
-import { localTime } from '../../output/time.js';
-import type { RangeSelector } from '../invocation/arguments.js';
-import type { Time } from '../invocation/moment.js';
-import { readHistory } from './read-history.js';
+import type { Client } from '../../../client/index.ts';
+import { codeOf } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import { ChangesRequest, HistoryService, type TimePosition } from '../../../proto/generated/history.ts';
+import { failure } from '../../exit-error.ts';
+import { localTime } from '../../output/time.ts';
+import type { RangeSelector } from '../invocation/arguments.ts';
+import type { Time } from '../invocation/moment.ts';
+import { readHistory } from './read-history.ts';
 
 /** Keys that the user may read. Any of them will do for a search, because all keys share their revisions. */
 export type Readable = RangeSelector & { readonly serializable?: boolean };

@@ -1,10 +1,10 @@
-import { cleanKey } from '../../../backends/index.js';
-import type { Client } from '../../../client/index.js';
-import { mayReadElsewhere } from '../../../fleet/index.js';
-import { byteText } from '../../../lib/text/index.js';
-import { hostAt } from '../hosts/endpoint.js';
-import { prefixRange } from '../invocation/arguments.js';
-import { readHostResources } from './masking.js';
+import { cleanKey } from '../../../backends/index.ts';
+import type { Client } from '../../../client/index.ts';
+import { mayReadElsewhere } from '../../../fleet/index.ts';
+import { byteText } from '../../../lib/text/index.ts';
+import { hostAt } from '../hosts/endpoint.ts';
+import { prefixRange } from '../invocation/arguments.ts';
+import { readHostResources } from './masking.ts';
 
 /** The command may have no --wait, so a slow reload must not hold it up. */
 const WAIT_MS = 500;

@@ -1,6 +1,6 @@
-import { formatKeysFile } from '../../../backends/index.js';
-import { MAX_DOCUMENT_BYTES } from '../../../lib/documents/index.js';
-import type { CliDeps } from '../invocation/deps.js';
+import { formatKeysFile } from '../../../backends/index.ts';
+import { MAX_DOCUMENT_BYTES } from '../../../lib/documents/index.ts';
+import type { CliDeps } from '../invocation/deps.ts';
 
 /** Prints the result of `export`, and on standard error what its reader should know. */
 export async function printKeysFile(

@@ -1,11 +1,11 @@
 // Which values commands keep off the screen, as the web page does. This is not access control: `get` prints any value.
 
-import { cleanKey, inSubtrees } from '../../../backends/index.js';
-import type { Client } from '../../../client/index.js';
-import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.js';
-import { codeOf } from '../../../lib/index.js';
-import { byteText, hasPrivateKey, isSecretName } from '../../../lib/text/index.js';
-import { reader } from '../hosts/reports.js';
+import { cleanKey, inSubtrees } from '../../../backends/index.ts';
+import type { Client } from '../../../client/index.ts';
+import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.ts';
+import { codeOf } from '../../../lib/index.ts';
+import { byteText, hasPrivateKey, isSecretName } from '../../../lib/text/index.ts';
+import { reader } from '../hosts/reports.ts';
 
 export const MASK = '(sensitive)';
 

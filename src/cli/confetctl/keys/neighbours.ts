@@ -1,14 +1,14 @@
 // A prefix of etcd is not a path: `/tenants/acme` also matches `/tenants/acme-eu`, and as a key it matches nothing below it.
 
-import type { Client } from '../../../client/index.js';
-import { lacksPermission, messageOf } from '../../../lib/index.js';
-import { plural } from '../../../lib/text/index.js';
-import type { Compare } from '../../../proto/generated/etcd_rpc.js';
-import { createdAt } from '../../../proto/index.js';
-import { failure } from '../../exit-error.js';
-import { goQuote } from '../../output/text.js';
-import { prefixRange, type RangeSelector } from '../invocation/arguments.js';
-import { keyAfter } from './bulk.js';
+import type { Client } from '../../../client/index.ts';
+import { lacksPermission, messageOf } from '../../../lib/index.ts';
+import { plural } from '../../../lib/text/index.ts';
+import type { Compare } from '../../../proto/generated/etcd_rpc.ts';
+import { createdAt } from '../../../proto/index.ts';
+import { failure } from '../../exit-error.ts';
+import { goQuote } from '../../output/text.ts';
+import { prefixRange, type RangeSelector } from '../invocation/arguments.ts';
+import { keyAfter } from './bulk.ts';
 
 const SLASH = Buffer.from('/');
 

@@ -6,9 +6,9 @@ import {
   Compare_CompareResult,
   type RequestOp,
   TxnRequest,
-} from '../../../proto/generated/etcd_rpc.js';
-import { modifiedAt } from '../../../proto/index.js';
-import type { TransactionLimits } from './bulk.js';
+} from '../../../proto/generated/etcd_rpc.ts';
+import { modifiedAt } from '../../../proto/index.ts';
+import type { TransactionLimits } from './bulk.ts';
 
 /** A put or a delete of one key. */
 export interface KeyWrite {

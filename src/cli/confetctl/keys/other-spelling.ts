@@ -1,9 +1,9 @@
 // API 2 stores the key `foo` as `/foo`, whereas for API 3 these are two keys. Commands of both work without ETCDCTL_API,
 // so `set foo 1` and `get foo` would silently miss each other.
 
-import type { Client } from '../../../client/index.js';
-import { goQuote } from '../../output/text.js';
-import type { CliDeps } from '../invocation/deps.js';
+import type { Client } from '../../../client/index.ts';
+import { goQuote } from '../../output/text.ts';
+import type { CliDeps } from '../invocation/deps.ts';
 
 const SLASH = Buffer.from('/');
 
@@ -40,7 +40,7 @@ export async function warnOfMissingSlash(
 ): Promise<void> {
   const keys = written.filter((key) => withLeadingSlash(key) !== undefined);
   if (keys.length === 0) return;
-  const { keysInUse } = await import('./in-use.js');
+  const { keysInUse } = await import('./in-use.ts');
   for (const key of await keysInUse(client, keys, revision))
     await deps.stderr(
       `warning: ${goQuote(key)} has no leading slash: templates read it as ${goQuote(Buffer.concat([SLASH, key]))}, but get, del, export and rollback don't find it under that name. Delete the key, and put it again with the slash\n`,

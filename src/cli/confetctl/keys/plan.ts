@@ -1,9 +1,9 @@
-import type { Client } from '../../../client/index.js';
-import { bytesOf, byteText, goQuote, truncatedList } from '../../../lib/text/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { rangeOp } from '../../../proto/index.js';
-import { failure } from '../../exit-error.js';
-import type { RangeSelector } from '../invocation/arguments.js';
+import type { Client } from '../../../client/index.ts';
+import { bytesOf, byteText, goQuote, truncatedList } from '../../../lib/text/index.ts';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import { rangeOp } from '../../../proto/index.ts';
+import { failure } from '../../exit-error.ts';
+import type { RangeSelector } from '../invocation/arguments.ts';
 import {
   keyAfter,
   type RangeContents,
@@ -11,7 +11,7 @@ import {
   readRanges,
   splitIntoTransactions,
   type TransactionLimits,
-} from './bulk.js';
+} from './bulk.ts';
 
 export interface PlannedKeyChange {
   readonly key: Buffer;

@@ -1,8 +1,8 @@
-import type { Client } from '../../../client/index.js';
-import { ConfetdError, codeOf, isInRange, RESERVED, RESERVED_DIRECTORY } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { type ChangesRequest, HistoryService, type KeyChange } from '../../../proto/generated/history.js';
-import { type EtcdReader, type SearchedChanges, searchChanges } from '../../../proto/index.js';
+import type { Client } from '../../../client/index.ts';
+import { ConfetdError, codeOf, isInRange, RESERVED, RESERVED_DIRECTORY } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import { type ChangesRequest, HistoryService, type KeyChange } from '../../../proto/generated/history.ts';
+import { type EtcdReader, type SearchedChanges, searchChanges } from '../../../proto/index.ts';
 
 export interface HistoryPage extends Omit<SearchedChanges, 'next'> {
   /** Whether there may be older changes. */

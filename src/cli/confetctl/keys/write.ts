@@ -1,19 +1,19 @@
-import type { Client } from '../../../client/index.js';
-import { isRemoteEtcdError, mapConcurrently, messageOf } from '../../../lib/index.js';
-import { humanBytes, plural } from '../../../lib/text/index.js';
+import type { Client } from '../../../client/index.ts';
+import { isRemoteEtcdError, mapConcurrently, messageOf } from '../../../lib/index.ts';
+import { humanBytes, plural } from '../../../lib/text/index.ts';
 import {
   type Compare,
   Compare_CompareResult,
   type RequestOp,
   type TxnRequest,
-} from '../../../proto/generated/etcd_rpc.js';
-import { createdAt, deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
-import { failure } from '../../exit-error.js';
-import { goQuote } from '../../output/text.js';
-import type { RangeSelector } from '../invocation/arguments.js';
-import { splitIntoTransactions, type TransactionLimits } from './bulk.js';
-import { type KeyWrite, maxChanges, nestedTransaction } from './nested-transaction.js';
-import type { Plan } from './plan.js';
+} from '../../../proto/generated/etcd_rpc.ts';
+import { createdAt, deleteOp, modifiedAt, putOp } from '../../../proto/index.ts';
+import { failure } from '../../exit-error.ts';
+import { goQuote } from '../../output/text.ts';
+import type { RangeSelector } from '../invocation/arguments.ts';
+import { splitIntoTransactions, type TransactionLimits } from './bulk.ts';
+import { type KeyWrite, maxChanges, nestedTransaction } from './nested-transaction.ts';
+import type { Plan } from './plan.ts';
 
 /** The default of the server's --max-request-bytes. */
 const DEFAULT_REQUEST_BYTES = 1_572_864;

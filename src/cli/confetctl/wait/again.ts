@@ -1,10 +1,10 @@
 // The commands that a wait or a drain suggests when it fails.
 
-import { type Host, type Replies, type RequestKind, withoutHosts } from '../../../fleet/index.js';
-import { groupBy } from '../../../lib/index.js';
-import { printableLine } from '../../../lib/text/index.js';
-import type { Invocation } from '../invocation/command.js';
-import { forgetCommand, storeConnection, suggest } from '../invocation/suggestions.js';
+import { type Host, type Replies, type RequestKind, withoutHosts } from '../../../fleet/index.ts';
+import { groupBy } from '../../../lib/index.ts';
+import { printableLine } from '../../../lib/text/index.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { forgetCommand, storeConnection, suggest } from '../invocation/suggestions.ts';
 
 /** The arguments of `wait`. */
 export interface RepeatedWait {

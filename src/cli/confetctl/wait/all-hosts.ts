@@ -1,27 +1,27 @@
-import type { Client } from '../../../client/index.js';
+import type { Client } from '../../../client/index.ts';
 import {
   type FleetRequest,
   type Host,
   type HostDetails,
   type Replies,
   readDetails,
-} from '../../../fleet/index.js';
-import { byteText } from '../../../lib/text/index.js';
-import type { Strictness } from '../../../success/index.js';
-import { reader, readHosts } from '../hosts/reports.js';
+} from '../../../fleet/index.ts';
+import { byteText } from '../../../lib/text/index.ts';
+import type { Strictness } from '../../../success/index.ts';
+import { reader, readHosts } from '../hosts/reports.ts';
 import {
   type KnownFleet,
   noAnswerText,
   printUncounted,
   sendRequest,
   whyIncomplete,
-} from '../hosts/request.js';
-import type { Invocation } from '../invocation/command.js';
-import { absentHostsAdvice, waitForOthersCommand } from './again.js';
-import { keyTestOf, type RequestedChange, waitRequestOf } from './change.js';
-import { EarlyFailures } from './early-failures.js';
-import { hostLines } from './host-lines.js';
-import { describeAnswer, type HostResult, type WaitResult } from './report.js';
+} from '../hosts/request.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { absentHostsAdvice, waitForOthersCommand } from './again.ts';
+import { keyTestOf, type RequestedChange, waitRequestOf } from './change.ts';
+import { EarlyFailures } from './early-failures.ts';
+import { hostLines } from './host-lines.ts';
+import { describeAnswer, type HostResult, type WaitResult } from './report.ts';
 
 /** How much is read to explain why hosts haven't answered. */
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };

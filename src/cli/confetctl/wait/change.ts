@@ -1,16 +1,16 @@
 // The change that a command waits for, and which of its keys nothing reads.
 
-import { cleanKey, inSubtrees } from '../../../backends/index.js';
-import { prefixEnd, toByteString } from '../../../lib/index.js';
-import { byteText, goQuote, printableLine } from '../../../lib/text/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
-import type { RenderWaitRequest } from '../../../proto/generated/render.js';
-import { fitsInWait } from '../../../proto/index.js';
-import { abbreviateList } from '../../progress.js';
-import { shortenPath } from '../files/paths.js';
-import type { RangeSelector } from '../invocation/arguments.js';
-import type { Report } from '../invocation/report.js';
+import { cleanKey, inSubtrees } from '../../../backends/index.ts';
+import { prefixEnd, toByteString } from '../../../lib/index.ts';
+import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import type { PutRequest } from '../../../proto/generated/etcd_rpc.ts';
+import type { RenderWaitRequest } from '../../../proto/generated/render.ts';
+import { fitsInWait } from '../../../proto/index.ts';
+import { abbreviateList } from '../../progress.ts';
+import { shortenPath } from '../files/paths.ts';
+import type { RangeSelector } from '../invocation/arguments.ts';
+import type { Report } from '../invocation/report.ts';
 
 /** What a command has asked the store to do. */
 export interface RequestedChange {

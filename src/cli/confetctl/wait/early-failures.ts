@@ -1,8 +1,8 @@
-import type { Timer } from '../../../lib/io/index.js';
-import type { Invocation } from '../invocation/command.js';
-import { hostLines } from './host-lines.js';
-import { isDone } from './judge.js';
-import type { HostResult } from './report.js';
+import type { Timer } from '../../../lib/io/index.ts';
+import type { Invocation } from '../invocation/command.ts';
+import { hostLines } from './host-lines.ts';
+import { isDone } from './judge.ts';
+import type { HostResult } from './report.ts';
 
 /** Most waits end within this time after a failure, and their result then shows it. Failures that arrive meanwhile share lines. */
 const DELAY_MS = 2_000;

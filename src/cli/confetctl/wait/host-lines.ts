@@ -1,12 +1,12 @@
 // Formats the results of the hosts in a wait or a drain, so that hosts with the same result share its message.
 
-import { groupsOf } from '../../../lib/index.js';
-import { printableLines, truncatedList } from '../../../lib/text/index.js';
-import { labeled } from '../../output/layout.js';
-import { abbreviateList } from '../../progress.js';
-import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { isDone } from './judge.js';
-import type { HostResult } from './report.js';
+import { groupsOf } from '../../../lib/index.ts';
+import { printableLines, truncatedList } from '../../../lib/text/index.ts';
+import { labeled } from '../../output/layout.ts';
+import { abbreviateList } from '../../progress.ts';
+import { maxDisplayWidth, padToWidth } from '../../width.ts';
+import { isDone } from './judge.ts';
+import type { HostResult } from './report.ts';
 
 /** With more hosts than this, even those that have succeeded share their lines. */
 const MAX_HOST_LINES = 10;

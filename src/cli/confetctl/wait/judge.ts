@@ -1,24 +1,24 @@
 // Decides the exit code of every wait and drain. Each host has judged itself, so only what takes all answers is left.
 
 import { isAbsolute } from 'node:path';
-import { cleanKey } from '../../../backends/index.js';
-import { nearlyReadByAny, type Problem, possibleReadsOf, unreadByAll } from '../../../fleet/index.js';
-import { byteText, printable } from '../../../lib/text/index.js';
-import { partsForWaits } from '../../../proto/index.js';
+import { cleanKey } from '../../../backends/index.ts';
+import { nearlyReadByAny, type Problem, possibleReadsOf, unreadByAll } from '../../../fleet/index.ts';
+import { byteText, printable } from '../../../lib/text/index.ts';
+import { partsForWaits } from '../../../proto/index.ts';
 import {
   FINDINGS,
   type Finding,
   fails,
   keysMeantForUnloadable,
   type Strictness,
-} from '../../../success/index.js';
-import { failure } from '../../exit-error.js';
-import { abbreviateList } from '../../progress.js';
-import type { Invocation } from '../invocation/command.js';
-import type { Report } from '../invocation/report.js';
-import { suggest } from '../invocation/suggestions.js';
-import { describeUnread, type RequestedChange, type Unread, unreadText, waitRequestOf } from './change.js';
-import { type HostResult, printWait, type WaitResult } from './report.js';
+} from '../../../success/index.ts';
+import { failure } from '../../exit-error.ts';
+import { abbreviateList } from '../../progress.ts';
+import type { Invocation } from '../invocation/command.ts';
+import type { Report } from '../invocation/report.ts';
+import { suggest } from '../invocation/suggestions.ts';
+import { describeUnread, type RequestedChange, type Unread, unreadText, waitRequestOf } from './change.ts';
+import { type HostResult, printWait, type WaitResult } from './report.ts';
 
 /** How long the hosts have to say that their files are done. */
 const FILES_MS = 5_000;

@@ -1,32 +1,32 @@
 // Waits for one daemon through its own API, which needs no permission for requests in the store.
 
-import { problemOf } from '../../../fleet/index.js';
-import { formatDuration, messageOf } from '../../../lib/index.js';
-import { sleep } from '../../../lib/io/index.js';
-import { printableLine } from '../../../lib/text/index.js';
+import { problemOf } from '../../../fleet/index.ts';
+import { formatDuration, messageOf } from '../../../lib/index.ts';
+import { sleep } from '../../../lib/io/index.ts';
+import { printableLine } from '../../../lib/text/index.ts';
 import type {
   HookStatus,
   RenderStatusRequest,
   RenderStatusResponse,
   RenderWaitResponse,
-} from '../../../proto/generated/render.js';
-import { stateName } from '../../../proto/index.js';
-import { verdictOf } from '../../../success/index.js';
-import { failure } from '../../exit-error.js';
-import { abbreviateList } from '../../progress.js';
-import { deliveredLines } from '../files/hooks.js';
-import { shortenPath } from '../files/paths.js';
-import { awaitRender, callRenderer, fileLines } from '../files/renderer.js';
-import type { Invocation } from '../invocation/command.js';
+} from '../../../proto/generated/render.ts';
+import { stateName } from '../../../proto/index.ts';
+import { verdictOf } from '../../../success/index.ts';
+import { failure } from '../../exit-error.ts';
+import { abbreviateList } from '../../progress.ts';
+import { deliveredLines } from '../files/hooks.ts';
+import { shortenPath } from '../files/paths.ts';
+import { awaitRender, callRenderer, fileLines } from '../files/renderer.ts';
+import type { Invocation } from '../invocation/command.ts';
 import {
   type ConnectionContext,
   daemonConnection,
   storeConnection,
   suggest,
-} from '../invocation/suggestions.js';
-import { type RequestedChange, waitRequestOf } from './change.js';
-import { CLAUSES } from './judge.js';
-import { type Answer, describeAnswer, type WaitResult } from './report.js';
+} from '../invocation/suggestions.ts';
+import { type RequestedChange, waitRequestOf } from './change.ts';
+import { CLAUSES } from './judge.ts';
+import { type Answer, describeAnswer, type WaitResult } from './report.ts';
 
 /** How often the daemon is asked whether it has the configuration of --confdir. */
 const POLL_MS = 500;

@@ -8,26 +8,26 @@ import {
   headingOf,
   type Problem,
   type Replies,
-} from '../../../fleet/index.js';
-import { groupsOf } from '../../../lib/index.js';
-import { type GoJsonObject, groupEqualFiles, printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { PossibleReads } from '../../../proto/generated/render.js';
-import { mainSteps, type PreviousFile, warningLabel } from '../../../proto/index.js';
-import { omitEmpty } from '../../output/json-line.js';
-import { INDENT, wrap } from '../../output/layout.js';
-import { abbreviateList } from '../../progress.js';
-import { stepsJson } from '../files/json.js';
-import { shortenPathsIn } from '../files/paths.js';
-import type { Invocation } from '../invocation/command.js';
-import type { Report } from '../invocation/report.js';
+} from '../../../fleet/index.ts';
+import { groupsOf } from '../../../lib/index.ts';
+import { type GoJsonObject, groupEqualFiles, printableLine, truncatedList } from '../../../lib/text/index.ts';
+import type { PossibleReads } from '../../../proto/generated/render.ts';
+import { mainSteps, type PreviousFile, warningLabel } from '../../../proto/index.ts';
+import { omitEmpty } from '../../output/json-line.ts';
+import { INDENT, wrap } from '../../output/layout.ts';
+import { abbreviateList } from '../../progress.ts';
+import { stepsJson } from '../files/json.ts';
+import { shortenPathsIn } from '../files/paths.ts';
+import type { Invocation } from '../invocation/command.ts';
+import type { Report } from '../invocation/report.ts';
 import {
   type ConnectionContext,
   causeLines,
   stepLines,
   storeConnection,
   suggest,
-} from '../invocation/suggestions.js';
-import type { RequestedChange, Unread } from './change.js';
+} from '../invocation/suggestions.ts';
+import type { RequestedChange, Unread } from './change.ts';
 
 /** Bounds the causes that are printed for all hosts together. */
 const MAX_CAUSES = 10;

@@ -1,13 +1,13 @@
 import { fork } from 'node:child_process';
-import { Mutex } from '../../concurrency.js';
-import { withoutCredentials } from '../../credentials/protection.js';
-import { ConfetdError, messageOf, systemError } from '../../errors.js';
-import type { Clock, Timer } from '../../io/clock.js';
-import type { Log } from '../../io/log.js';
-import { helperCommand } from '../../package.js';
-import { printableLine } from '../../text/printable.js';
-import type { HelperMessage, Request, Response } from './protocol.js';
-import type { RemoteMount } from './table.js';
+import { Mutex } from '../../concurrency.ts';
+import { withoutCredentials } from '../../credentials/protection.ts';
+import { ConfetdError, messageOf, systemError } from '../../errors.ts';
+import type { Clock, Timer } from '../../io/clock.ts';
+import type { Log } from '../../io/log.ts';
+import { helperCommand } from '../../package.ts';
+import { printableLine } from '../../text/printable.ts';
+import type { HelperMessage, Request, Response } from './protocol.ts';
+import type { RemoteMount } from './table.ts';
 
 /** How long an operation may take, from when the helper gets it. */
 export const TIMEOUT_MS = 5_000;

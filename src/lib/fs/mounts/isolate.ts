@@ -1,10 +1,10 @@
 // Keeps a mount that hangs from blocking this thread: see docs/decisions/0016-mounts-that-hang.md.
 import { readFileSync } from 'node:fs';
-import { type Log, silentLog } from '../../io/log.js';
-import { NodeClock } from '../../node/clock.js';
-import type { MountHelpers } from './helpers.js';
-import type { PathOperation } from './protocol.js';
-import { MountTable, type RemoteMount } from './table.js';
+import { type Log, silentLog } from '../../io/log.ts';
+import { NodeClock } from '../../node/clock.ts';
+import type { MountHelpers } from './helpers.ts';
+import type { PathOperation } from './protocol.ts';
+import { MountTable, type RemoteMount } from './table.ts';
 
 let table: MountTable | undefined;
 /** Loaded when a remote mount is first used. All callers on this thread share them, and so the order of their calls. */
@@ -26,7 +26,7 @@ export function isolate<Args extends readonly unknown[], Result>(
   return (...args) => {
     const mount = firstRemoteMount(operation.paths(...args));
     if (mount === undefined) return operation.run(...args);
-    helpers ??= import('./helpers.js').then(
+    helpers ??= import('./helpers.ts').then(
       ({ MountHelpers, forkHelper }) => new MountHelpers(new NodeClock(), forkHelper),
     );
     return helpers.then((all) => all.call(mount, { name: operation.name, args }, log) as Promise<Result>);

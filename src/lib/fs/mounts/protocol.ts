@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../errors.js';
-import type { Log } from '../../io/log.js';
+import type { ErrorCode } from '../../errors.ts';
+import type { Log } from '../../io/log.ts';
 
 /** A file operation that can run in this process or in a helper. Its arguments and result must be plain data. */
 export interface PathOperation<Args extends readonly unknown[], Result> {

@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
-import { ConfetdError, messageOf } from '../../errors.js';
-import { type Log, logTo } from '../../io/log.js';
-import { prctl } from '../../linux/libc.js';
-import type { HelperMessage, PathOperation, Request, Response } from './protocol.js';
+import { ConfetdError, messageOf } from '../../errors.ts';
+import { type Log, logTo } from '../../io/log.ts';
+import { prctl } from '../../linux/libc.ts';
+import type { HelperMessage, PathOperation, Request, Response } from './protocol.ts';
 
 /** Shorter than the time after which the preview thread ends, so that this thread can still reap its helpers. */
 const IDLE_MS = 30_000;

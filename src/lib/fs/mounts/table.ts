@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
-import { isWithin } from '../../is-within.js';
-import { linkTarget } from '../link-target.js';
-import { parseMountInfo } from './mountinfo.js';
+import { isWithin } from '../../is-within.ts';
+import { linkTarget } from '../link-target.ts';
+import { parseMountInfo } from './mountinfo.ts';
 
 /** A mount whose system calls wait for a server or a user-space daemon, and so may never return. */
 export interface RemoteMount {

@@ -8,12 +8,12 @@ import {
   listPackageFiles,
   PACKAGE_ROOT,
   readPackageFile,
-} from '../../../lib/index.js';
-import { didYouMean, shellOperand } from '../../../lib/text/index.js';
-import { CONFD_DIRECTORY, CONFETD_DIRECTORY } from '../../../render/confdir/index.js';
-import { SCHEMA_FILE, schemaText } from '../schema.js';
-import { simpleCommand } from '../simple-command.js';
-import { executableCommand, ownCommand, serviceCommand } from './programs.js';
+} from '../../../lib/index.ts';
+import { didYouMean, shellOperand } from '../../../lib/text/index.ts';
+import { CONFD_DIRECTORY, CONFETD_DIRECTORY } from '../../../render/confdir/index.ts';
+import { SCHEMA_FILE, schemaText } from '../schema.ts';
+import { simpleCommand } from '../simple-command.ts';
+import { executableCommand, ownCommand, serviceCommand } from './programs.ts';
 
 /** For each kind, the guide in docs/how-to/ that leads to a real installation. */
 const GUIDES: Readonly<Record<string, string>> = {

@@ -2,8 +2,8 @@
 
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { searchPath } from '../../../lib/subprocess/index.js';
-import { shellQuote } from '../../../lib/text/index.js';
+import { searchPath } from '../../../lib/subprocess/index.ts';
+import { shellQuote } from '../../../lib/text/index.ts';
 
 const NPM_BIN = 'node_modules/.bin';
 

@@ -1,7 +1,7 @@
-import { messageOf } from '../../../lib/index.js';
-import type { Bcrypt } from '../../../store/auth/index.js';
-import { startThread } from '../../adapters/start-thread.js';
-import { Rpc } from '../rpc.js';
+import { messageOf } from '../../../lib/index.ts';
+import type { Bcrypt } from '../../../store/auth/index.ts';
+import { startThread } from '../../adapters/start-thread.ts';
+import { Rpc } from '../rpc.ts';
 
 /** Runs bcrypt in a worker thread, which is started for the first password. */
 export class BcryptClient implements Bcrypt {

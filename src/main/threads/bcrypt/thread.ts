@@ -1,9 +1,9 @@
 // Entry point of the thread that hashes passwords, one at a time.
 import { parentPort } from 'node:worker_threads';
 import { compareSync, hashSync } from 'bcryptjs';
-import type { Bcrypt } from '../../../store/auth/index.js';
-import { lowerPriority } from '../../adapters/thread-limits.js';
-import { Rpc } from '../rpc.js';
+import type { Bcrypt } from '../../../store/auth/index.ts';
+import { lowerPriority } from '../../adapters/thread-limits.ts';
+import { Rpc } from '../rpc.ts';
 
 // Only slightly lower, so that clients can still log in on a busy host.
 lowerPriority(5);

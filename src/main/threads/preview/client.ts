@@ -1,12 +1,12 @@
-import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../backends/index.js';
-import { ConfetdError, Mutex } from '../../../lib/index.js';
-import type { Clock, Timer } from '../../../lib/io/index.js';
-import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
-import type { OutdatedFile, ProposedKey, ReadProvenance } from '../../../render/preview/index.js';
-import { startThread } from '../../adapters/start-thread.js';
-import { renderThreadOptions } from '../../adapters/thread-limits.js';
-import type { MainThreadMethods, RendererSettings } from '../renderer-protocol.js';
-import { Rpc, type WorkerHandle } from '../rpc.js';
+import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../backends/index.ts';
+import { ConfetdError, Mutex } from '../../../lib/index.ts';
+import type { Clock, Timer } from '../../../lib/io/index.ts';
+import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
+import type { OutdatedFile, ProposedKey, ReadProvenance } from '../../../render/preview/index.ts';
+import { startThread } from '../../adapters/start-thread.ts';
+import { renderThreadOptions } from '../../adapters/thread-limits.ts';
+import type { MainThreadMethods, RendererSettings } from '../renderer-protocol.ts';
+import { Rpc, type WorkerHandle } from '../rpc.ts';
 
 /** The methods of the preview thread. */
 export interface PreviewMethods {

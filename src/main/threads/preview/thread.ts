@@ -1,11 +1,11 @@
 // Entry point of the thread that renders files with proposed values, for `PreviewClient`.
 import { parentPort, workerData } from 'node:worker_threads';
-import { EmbeddedSource, openSource, type Subtree } from '../../../backends/index.js';
-import { snapshotEnvironment } from '../../../lib/index.js';
-import { silentLog } from '../../../lib/io/index.js';
-import { NodeClock } from '../../../lib/node/index.js';
-import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
-import { load, watchPaths } from '../../../render/confdir/index.js';
+import { EmbeddedSource, openSource, type Subtree } from '../../../backends/index.ts';
+import { snapshotEnvironment } from '../../../lib/index.ts';
+import { silentLog } from '../../../lib/io/index.ts';
+import { NodeClock } from '../../../lib/node/index.ts';
+import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
+import { load, watchPaths } from '../../../render/confdir/index.ts';
 import {
   checkProposedKeys,
   type MayRead,
@@ -15,11 +15,11 @@ import {
   type ProposedKey,
   previewProposedKeys,
   requireHistory,
-} from '../../../render/preview/index.js';
-import { renderDeps } from '../../adapters/render-deps.js';
-import type { RendererSettings } from '../renderer-protocol.js';
-import { Rpc } from '../rpc.js';
-import type { PreviewCallbacks, PreviewMethods } from './client.js';
+} from '../../../render/preview/index.ts';
+import { renderDeps } from '../../adapters/render-deps.ts';
+import type { RendererSettings } from '../renderer-protocol.ts';
+import { Rpc } from '../rpc.ts';
+import type { PreviewCallbacks, PreviewMethods } from './client.ts';
 
 if (parentPort === null)
   throw new Error('preview-thread.cjs must be started as a worker thread of the daemon');

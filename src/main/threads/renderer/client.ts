@@ -1,16 +1,16 @@
 import { relative, resolve } from 'node:path';
-import type { SourcePosition } from '../../../backends/index.js';
+import type { SourcePosition } from '../../../backends/index.ts';
 import {
   confdirOptions,
   type DaemonFlags,
   renderOptions,
   sourceSpec,
   storeFlags,
-} from '../../../config/index.js';
-import { fleetHostName } from '../../../fleet/index.js';
-import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
-import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.js';
-import { byteText } from '../../../lib/text/index.js';
+} from '../../../config/index.ts';
+import { fleetHostName } from '../../../fleet/index.ts';
+import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.ts';
+import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.ts';
+import { byteText } from '../../../lib/text/index.ts';
 import {
   FileCheck_Result,
   type ProposedKey,
@@ -18,21 +18,21 @@ import {
   type RenderPreviewResponse,
   type RenderRefreshResponse,
   type RenderStatusResponse,
-} from '../../../proto/generated/render.js';
-import type { BriefStatus, FileSelection } from '../../../proto/index.js';
-import { formatProblem } from '../../../render/confdir/index.js';
-import { listProblems, type RenderSummary } from '../../../render/index.js';
-import type { CheckRequest, RenderControl } from '../../../server/index.js';
-import type { ExecSettings } from '../../../services/index.js';
-import { CurrentTemplate } from '../../../templates/index.js';
-import { startThread } from '../../adapters/start-thread.js';
-import { renderThreadOptions } from '../../adapters/thread-limits.js';
-import type { StateChoice } from '../../state-directory/index.js';
-import { PreviewClient } from '../preview/client.js';
-import type { RendererMethods, RendererSettings } from '../renderer-protocol.js';
-import type { WorkerHandle } from '../rpc.js';
-import { RendererConnection, type RendererConnectionOptions } from './connection.js';
-import { type LongRun, LongRuns } from './long-runs.js';
+} from '../../../proto/generated/render.ts';
+import type { BriefStatus, FileSelection } from '../../../proto/index.ts';
+import { formatProblem } from '../../../render/confdir/index.ts';
+import { listProblems, type RenderSummary } from '../../../render/index.ts';
+import type { CheckRequest, RenderControl } from '../../../server/index.ts';
+import type { ExecSettings } from '../../../services/index.ts';
+import { CurrentTemplate } from '../../../templates/index.ts';
+import { startThread } from '../../adapters/start-thread.ts';
+import { renderThreadOptions } from '../../adapters/thread-limits.ts';
+import type { StateChoice } from '../../state-directory/index.ts';
+import { PreviewClient } from '../preview/client.ts';
+import type { RendererMethods, RendererSettings } from '../renderer-protocol.ts';
+import type { WorkerHandle } from '../rpc.ts';
+import { RendererConnection, type RendererConnectionOptions } from './connection.ts';
+import { type LongRun, LongRuns } from './long-runs.ts';
 
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */

@@ -1,13 +1,13 @@
-import { type ClusterClient, type EmbeddedFeed, FeedServer, RelayServer } from '../../../backends/index.js';
-import type { RolloutHalts } from '../../../fleet/index.js';
-import { ConfetdError } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
-import type { RenderStatusResponse } from '../../../proto/generated/render.js';
-import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
-import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
-import type { SupervisedProgram } from '../../../services/index.js';
-import type { MainThreadMethods, RendererMethods } from '../renderer-protocol.js';
-import { Rpc, type RpcPort } from '../rpc.js';
+import { type ClusterClient, type EmbeddedFeed, FeedServer, RelayServer } from '../../../backends/index.ts';
+import type { RolloutHalts } from '../../../fleet/index.ts';
+import { ConfetdError } from '../../../lib/index.ts';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import type { RenderStatusResponse } from '../../../proto/generated/render.ts';
+import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.ts';
+import type { RenderEvent, RolloutSlots } from '../../../render/index.ts';
+import type { SupervisedProgram } from '../../../services/index.ts';
+import type { MainThreadMethods, RendererMethods } from '../renderer-protocol.ts';
+import { Rpc, type RpcPort } from '../rpc.ts';
 
 export interface RendererConnectionOptions {
   readonly clock: Clock;

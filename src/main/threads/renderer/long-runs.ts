@@ -1,5 +1,5 @@
-import { type Clock, withTimeout } from '../../../lib/io/index.js';
-import type { CurrentTemplate, TemplateRun } from '../../../templates/index.js';
+import { type Clock, withTimeout } from '../../../lib/io/index.ts';
+import type { CurrentTemplate, TemplateRun } from '../../../templates/index.ts';
 
 const POLL_MS = 500;
 

@@ -1,20 +1,20 @@
 import { join } from 'node:path';
-import { EmbeddedSource, openSource, RelayedClient } from '../../../backends/index.js';
-import { ConfetdError } from '../../../lib/index.js';
-import { logTo } from '../../../lib/io/index.js';
-import { configDirectory, reservedDirectories, watchPaths } from '../../../render/confdir/index.js';
-import type { HookCoordinator } from '../../../render/hooks/index.js';
+import { EmbeddedSource, openSource, RelayedClient } from '../../../backends/index.ts';
+import { ConfetdError } from '../../../lib/index.ts';
+import { logTo } from '../../../lib/io/index.ts';
+import { configDirectory, reservedDirectories, watchPaths } from '../../../render/confdir/index.ts';
+import type { HookCoordinator } from '../../../render/hooks/index.ts';
 import {
   type RenderDeps,
   RendererSession,
   type RolloutSlots,
   type SessionDeps,
-} from '../../../render/index.js';
-import type { SupervisedProgram } from '../../../services/index.js';
-import { CurrentTemplate, Quarantine } from '../../../templates/index.js';
-import { hostServices } from '../../adapters/render-deps.js';
-import type { MainThreadMethods, RendererMethods, RendererSettings } from '../renderer-protocol.js';
-import { Rpc, type RpcPort } from '../rpc.js';
+} from '../../../render/index.ts';
+import type { SupervisedProgram } from '../../../services/index.ts';
+import { CurrentTemplate, Quarantine } from '../../../templates/index.ts';
+import { hostServices } from '../../adapters/render-deps.ts';
+import type { MainThreadMethods, RendererMethods, RendererSettings } from '../renderer-protocol.ts';
+import { Rpc, type RpcPort } from '../rpc.ts';
 
 /** The renderer's dependencies without the log, because the thread sends its log entries to the main thread. */
 export type RendererThreadDeps = Omit<RenderDeps, 'log'> & Pick<SessionDeps, 'send'>;

@@ -1,11 +1,11 @@
 // Entry point of the thread that runs the renderer and the hooks.
 import { parentPort } from 'node:worker_threads';
-import { snapshotEnvironment } from '../../../lib/index.js';
-import { type SendHttp, silentLog } from '../../../lib/io/index.js';
-import { importHttp } from '../../../lib/net/index.js';
-import { NodeClock } from '../../../lib/node/index.js';
-import { renderDeps } from '../../adapters/render-deps.js';
-import { serveRenderer } from './server.js';
+import { snapshotEnvironment } from '../../../lib/index.ts';
+import { type SendHttp, silentLog } from '../../../lib/io/index.ts';
+import { importHttp } from '../../../lib/net/index.ts';
+import { NodeClock } from '../../../lib/node/index.ts';
+import { renderDeps } from '../../adapters/render-deps.ts';
+import { serveRenderer } from './server.ts';
 
 if (parentPort === null)
   throw new Error('renderer-thread.cjs must be started as a worker thread of the daemon');

@@ -1,5 +1,5 @@
-import { startThread } from '../../adapters/start-thread.js';
-import type { SnapshotThreadData } from './thread.js';
+import { startThread } from '../../adapters/start-thread.ts';
+import type { SnapshotThreadData } from './thread.ts';
 
 /** Writes a copy of the state as an etcd database, in a new worker thread. Resolves with the revision of the copy. */
 export function exportInThread(

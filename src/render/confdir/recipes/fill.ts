@@ -1,4 +1,4 @@
-import { type CommandSpec, substitute } from '../../../lib/subprocess/index.js';
+import { type CommandSpec, substitute } from '../../../lib/subprocess/index.ts';
 import {
   type Loading,
   type Probe,
@@ -6,9 +6,9 @@ import {
   type ProofQuery,
   type ServiceSpec,
   UNIT_USER,
-} from '../../../services/index.js';
-import { fillCommand, fillGlob, fillPattern, fillText, type SettingValues } from './placeholders.js';
-import { loadingOf, type Recipe, type RoleChecks } from './types.js';
+} from '../../../services/index.ts';
+import { fillCommand, fillGlob, fillPattern, fillText, type SettingValues } from './placeholders.ts';
+import { loadingOf, type Recipe, type RoleChecks } from './types.ts';
 
 /** A recipe (the definition of a kind of service) with its placeholders replaced by the values of its settings. */
 export interface FilledRecipe {

@@ -4,8 +4,8 @@ import {
   commandTitle,
   hasPlaceholder,
   hasPreviousPlaceholder,
-} from '../../../lib/subprocess/index.js';
-import type { Fields } from '../toml/fields.js';
+} from '../../../lib/subprocess/index.ts';
+import type { Fields } from '../toml/fields.ts';
 
 /** The bodies of shell functions, by name. */
 export type ShellFunctions = ReadonlyMap<string, string>;

@@ -1,5 +1,5 @@
-import { type CommandSpec, withQuotedPaths } from '../../../lib/subprocess/index.js';
-import { shellQuote } from '../../../lib/text/index.js';
+import { type CommandSpec, withQuotedPaths } from '../../../lib/subprocess/index.ts';
+import { shellQuote } from '../../../lib/text/index.ts';
 
 /** The values of a service's settings, by name. */
 export type SettingValues = ReadonlyMap<string, string>;

@@ -1,10 +1,10 @@
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { PROBE_ADDRESSES, type Probe } from '../../../services/index.js';
-import { type Environment, expandVariables } from '../environment.js';
-import { fillItem } from '../for-each.js';
-import { PROBE, RELOAD } from '../settings/declarations.js';
-import type { Fields } from '../toml/fields.js';
-import type { Recipe } from './types.js';
+import type { CommandSpec } from '../../../lib/subprocess/index.ts';
+import { PROBE_ADDRESSES, type Probe } from '../../../services/index.ts';
+import { type Environment, expandVariables } from '../environment.ts';
+import { fillItem } from '../for-each.ts';
+import { PROBE, RELOAD } from '../settings/declarations.ts';
+import type { Fields } from '../toml/fields.ts';
+import type { Recipe } from './types.ts';
 
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;
 /** A URL that names a machine instead of a site. It isn't parsed, because it may have placeholders. */

@@ -1,25 +1,25 @@
-import { compileGlob, doubleStarMistake, messageOf } from '../../../lib/index.js';
+import { compileGlob, doubleStarMistake, messageOf } from '../../../lib/index.ts';
 import {
   type CommandSpec,
   commandText,
   hasPlaceholder,
   hasPreviousPlaceholder,
   namesSrc,
-} from '../../../lib/subprocess/index.js';
-import { closestMatch } from '../../../lib/text/index.js';
+} from '../../../lib/subprocess/index.ts';
+import { closestMatch } from '../../../lib/text/index.ts';
 import {
   FORWARDED_SIGNALS,
   type Loading,
   type Proof,
   type ProofQuery,
   UNIT_USER,
-} from '../../../services/index.js';
-import type { Problem } from '../problem.js';
-import { type Fields, openDocument } from '../toml/fields.js';
-import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';
-import { settingsIn } from './placeholders.js';
-import { readProbe, requireSiteName } from './probe.js';
-import { FRAGMENT_ROLE, loadingOf, MAIN_ROLE, type Recipe, type Role, type Setting } from './types.js';
+} from '../../../services/index.ts';
+import type { Problem } from '../problem.ts';
+import { type Fields, openDocument } from '../toml/fields.ts';
+import { readFunctions, type ShellFunctions, withFunctions } from './functions.ts';
+import { settingsIn } from './placeholders.ts';
+import { readProbe, requireSiteName } from './probe.ts';
+import { FRAGMENT_ROLE, loadingOf, MAIN_ROLE, type Recipe, type Role, type Setting } from './types.ts';
 
 const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
 const DEFAULT_HEALTHY_FOR_MS = 500;

@@ -1,14 +1,14 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.js';
-import { closestMatch } from '../../../lib/text/index.js';
-import type { GracefulStop } from '../../../services/index.js';
-import { findTomlFiles, readConfigFile } from '../directory.js';
-import { fileProblem, type Problem } from '../problem.js';
-import { type ConfdFile, NO_DEFINITIONS } from '../types.js';
-import { type ParsedRecipe, readRecipe } from './read-recipe.js';
-import type { Recipe, RecipeOrError, Setting } from './types.js';
+import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.ts';
+import { closestMatch } from '../../../lib/text/index.ts';
+import type { GracefulStop } from '../../../services/index.ts';
+import { findTomlFiles, readConfigFile } from '../directory.ts';
+import { fileProblem, type Problem } from '../problem.ts';
+import { type ConfdFile, NO_DEFINITIONS } from '../types.ts';
+import { type ParsedRecipe, readRecipe } from './read-recipe.ts';
+import type { Recipe, RecipeOrError, Setting } from './types.ts';
 
 /** The directory of the recipes that ship with confetd, relative to the package. */
 const SHIPPED_DIRECTORY = 'src/assets/recipes';

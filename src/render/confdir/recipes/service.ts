@@ -1,13 +1,13 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import { isWithin } from '../../../lib/index.js';
-import { type Environment, expandVariables } from '../environment.js';
-import { RELOAD, SERVICE } from '../settings/declarations.js';
-import type { Fields } from '../toml/fields.js';
-import { type FilledRecipe, fillRecipe, instanceId } from './fill.js';
-import { fillText, type SettingValues } from './placeholders.js';
-import { environmentReader, readProbe, requireSiteName } from './probe.js';
-import type { Recipes } from './recipes.js';
-import type { Recipe, ServiceDeclaration } from './types.js';
+import { isWithin } from '../../../lib/index.ts';
+import { type Environment, expandVariables } from '../environment.ts';
+import { RELOAD, SERVICE } from '../settings/declarations.ts';
+import type { Fields } from '../toml/fields.ts';
+import { type FilledRecipe, fillRecipe, instanceId } from './fill.ts';
+import { fillText, type SettingValues } from './placeholders.ts';
+import { environmentReader, readProbe, requireSiteName } from './probe.ts';
+import type { Recipes } from './recipes.ts';
+import type { Recipe, ServiceDeclaration } from './types.ts';
 
 export interface ServiceContext {
   readonly recipes: Recipes;

@@ -1,6 +1,6 @@
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import type { Loading, Probe, ServiceSpec } from '../../../services/index.js';
-import type { SettingValues } from './placeholders.js';
+import type { CommandSpec } from '../../../lib/subprocess/index.ts';
+import type { Loading, Probe, ServiceSpec } from '../../../services/index.ts';
+import type { SettingValues } from './placeholders.ts';
 
 /**
  * A recipe defines one kind of service, such as nginx: how to check its files, how to reload it, and how to verify that

@@ -2,8 +2,8 @@
 // from these declarations. A default that depends on other settings is in the description, and in the code that reads
 // the setting. So are the rules that involve several settings.
 
-import { SYNTAXES } from '../../../lib/syntax/index.js';
-import { setting } from './setting.js';
+import { SYNTAXES } from '../../../lib/syntax/index.ts';
+import { setting } from './setting.ts';
 import {
   BOOLEAN,
   choice,
@@ -20,7 +20,7 @@ import {
   tableOrTables,
   tables,
   texts,
-} from './value-types.js';
+} from './value-types.ts';
 
 /** Just under V8's maximum string length. */
 export const MAX_OUTPUT_BYTES = 512 * 1024 * 1024 - 32;

@@ -1,5 +1,5 @@
-import type { Fields } from '../toml/fields.js';
-import type { JsonSchema } from './json-schema.js';
+import type { Fields } from '../toml/fields.ts';
+import type { JsonSchema } from './json-schema.ts';
 
 /** The type of a setting: how its value is read, and how editors check it. */
 export interface ValueType<Value> {

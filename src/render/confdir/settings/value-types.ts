@@ -1,9 +1,9 @@
 // The types that a setting can have. Each pairs a reader of toml/fields.ts with the JSON Schema of what it accepts.
 
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { type Fields, MAX_DURATION_MS } from '../toml/fields.js';
-import { union } from './json-schema.js';
-import { type Setting, type Settings, tableSchema, type ValueType } from './setting.js';
+import type { CommandSpec } from '../../../lib/subprocess/index.ts';
+import { type Fields, MAX_DURATION_MS } from '../toml/fields.ts';
+import { union } from './json-schema.ts';
+import { type Setting, type Settings, tableSchema, type ValueType } from './setting.ts';
 
 const STRING = { type: 'string' } as const;
 const DURATION_PATTERN = '^\\+?(0+(\\.0+)?|(([0-9]+\\.?[0-9]*|\\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$';

@@ -1,11 +1,11 @@
 import { constants } from 'node:os';
-import { parseDuration } from '../../../lib/index.js';
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { closestMatch, decodeText, NotUtf8Error, type TextPosition } from '../../../lib/text/index.js';
-import type { Position, Problem } from '../problem.js';
-import { withoutConfdSyntax } from './confd-syntax.js';
-import { parseToml, type TomlTable } from './parse.js';
-import { type KeyPath, Positions } from './positions.js';
+import { parseDuration } from '../../../lib/index.ts';
+import type { CommandSpec } from '../../../lib/subprocess/index.ts';
+import { closestMatch, decodeText, NotUtf8Error, type TextPosition } from '../../../lib/text/index.ts';
+import type { Position, Problem } from '../problem.ts';
+import { withoutConfdSyntax } from './confd-syntax.ts';
+import { parseToml, type TomlTable } from './parse.ts';
+import { type KeyPath, Positions } from './positions.ts';
 
 const UNKNOWN_POSITION: TextPosition = { line: 0, column: 0 };
 /** Further problems of the same file aren't reported. */

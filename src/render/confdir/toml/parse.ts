@@ -1,8 +1,8 @@
 // Imports only the parser: loading the whole package, with its streams and writer, would add 3 ms to every one-shot
 // run.
 import parse from '@iarna/toml/parse-string.js';
-import { messageOf } from '../../../lib/index.js';
-import { positionAt, printableLine, type TextPosition } from '../../../lib/text/index.js';
+import { messageOf } from '../../../lib/index.ts';
+import { positionAt, printableLine, type TextPosition } from '../../../lib/text/index.ts';
 
 export type TomlTable = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
 import type * as TomlParser from 'toml-eslint-parser';
-import { loadPackage } from '../../../lib/index.js';
-import type { TextPosition } from '../../../lib/text/index.js';
+import { loadPackage } from '../../../lib/index.ts';
+import type { TextPosition } from '../../../lib/text/index.ts';
 
 /** The keys and array indexes that lead from the root table to a value. */
 export type KeyPath = readonly (string | number)[];

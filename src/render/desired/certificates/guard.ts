@@ -1,10 +1,10 @@
-import type { Clock } from '../../../lib/io/index.js';
-import type { Resource } from '../../confdir/index.js';
-import { isPem, sha256 } from '../../disk/index.js';
-import type { FileRecord, Reason, Warning } from '../../model/index.js';
-import type { Sensitivity } from '../sensitive/sensitivity.js';
-import type { Pem, PemParser } from './pem.js';
-import { CLOCK_SKEW_MS, isKeyProblem, lostNames, problemsOf, reasonToKeep } from './problems.js';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import { isPem, sha256 } from '../../disk/index.ts';
+import type { FileRecord, Reason, Warning } from '../../model/index.ts';
+import type { Sensitivity } from '../sensitive/sensitivity.ts';
+import type { Pem, PemParser } from './pem.ts';
+import { CLOCK_SKEW_MS, isKeyProblem, lostNames, problemsOf, reasonToKeep } from './problems.ts';
 
 /** The number of parsed versions that are kept: the file in place and the desired one, also while both are replaced. */
 const MAX_VERSIONS = 3;

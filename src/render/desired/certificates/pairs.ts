@@ -1,18 +1,18 @@
 /** Checks certificates and keys that a service reads from separate files, before any of them is replaced. */
 
-import type { Clock } from '../../../lib/io/index.js';
-import type { KeyPair, Services } from '../../../services/index.js';
-import type { Resource } from '../../confdir/index.js';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { KeyPair, Services } from '../../../services/index.ts';
+import type { Resource } from '../../confdir/index.ts';
 import {
   type Attributes,
   type FileNow,
   isPem,
   type RenderFiles,
   tryReadDestination,
-} from '../../disk/index.js';
-import type { PairProblem } from '../../model/index.js';
-import type { Pem } from './pem.js';
-import { keyProblem } from './problems.js';
+} from '../../disk/index.ts';
+import type { PairProblem } from '../../model/index.ts';
+import type { Pem } from './pem.ts';
+import { keyProblem } from './problems.ts';
 
 /** A file of the service as it is about to be. Without content, it is removed. */
 export interface ProposedVersion {

@@ -1,13 +1,13 @@
 /** Reads certificates, private keys and revocation lists from files in PEM format. */
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { Mutex } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
+import { Mutex } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
 import {
   alternativeHostsOf,
   hostNamesOf,
   type RevocationList,
   readRevocationList,
-} from '../../../lib/net/index.js';
+} from '../../../lib/net/index.ts';
 
 /** A file with more certificates is a collection of authorities, and not the chain of a server. */
 const MAX_CHAIN = 10;

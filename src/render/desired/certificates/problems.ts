@@ -1,8 +1,8 @@
 /** Decides whether a file's certificate or revocation list is usable, and may replace another. All functions are pure. */
 import type { KeyObject } from 'node:crypto';
-import { coversHost, type Validity, validityWithIssuers } from '../../../lib/net/index.js';
-import type { CertificateProblem, KeyProblem } from '../../model/index.js';
-import type { Certificate, Pem } from './pem.js';
+import { coversHost, type Validity, validityWithIssuers } from '../../../lib/net/index.ts';
+import type { CertificateProblem, KeyProblem } from '../../model/index.ts';
+import type { Certificate, Pem } from './pem.ts';
 
 /** A certificate that becomes valid this soon counts as valid, because the clock of this host may be behind. */
 export const CLOCK_SKEW_MS = 300_000;

@@ -1,6 +1,6 @@
-import { isWithin } from '../../../lib/index.js';
-import { truncatedList } from '../../../lib/text/index.js';
-import type { ReservedDirectory, Resource } from '../../confdir/index.js';
+import { isWithin } from '../../../lib/index.ts';
+import { truncatedList } from '../../../lib/text/index.ts';
+import type { ReservedDirectory, Resource } from '../../confdir/index.ts';
 
 /** Maximum number of other resources named in a conflict. */
 const MAX_NAMED = 10;

@@ -1,5 +1,5 @@
-import { outermostSubtrees, type Subtree } from '../../../backends/index.js';
-import { type ErrorPosition, groupBy, isWithin } from '../../../lib/index.js';
+import { outermostSubtrees, type Subtree } from '../../../backends/index.ts';
+import { type ErrorPosition, groupBy, isWithin } from '../../../lib/index.ts';
 import {
   type Configuration,
   type Draft,
@@ -8,7 +8,7 @@ import {
   type Resource,
   templateId,
   unknownDraft,
-} from '../../confdir/index.js';
+} from '../../confdir/index.ts';
 
 /** An error in conf.d, a template or a `for_each` item. */
 export interface ConfigError {

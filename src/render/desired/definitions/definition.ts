@@ -1,6 +1,6 @@
-import type { Template } from '../../../templates/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { FileVersion } from '../../model/index.js';
+import type { Template } from '../../../templates/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import type { FileVersion } from '../../model/index.ts';
 
 /** What a file is rendered from, apart from keys. */
 export interface Definition {

@@ -1,11 +1,11 @@
-import type { Clock, Log } from '../../../lib/io/index.js';
-import { type Resource, type TemplateSpec, templateId } from '../../confdir/index.js';
-import type { Backups, Records } from '../../disk/index.js';
-import type { RenderEvent } from '../../model/index.js';
-import type { Sensitivity } from '../sensitive/sensitivity.js';
-import { type ConfigError, ConfigErrorList } from './config-errors.js';
-import { type Definition, fingerprint } from './definition.js';
-import type { Templates, Usable } from './templates.js';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import { type Resource, type TemplateSpec, templateId } from '../../confdir/index.ts';
+import type { Backups, Records } from '../../disk/index.ts';
+import type { RenderEvent } from '../../model/index.ts';
+import type { Sensitivity } from '../sensitive/sensitivity.ts';
+import { type ConfigError, ConfigErrorList } from './config-errors.ts';
+import { type Definition, fingerprint } from './definition.ts';
+import type { Templates, Usable } from './templates.ts';
 
 /** Number of files that are set up in one turn of the event loop. */
 const SLICE = 128;

@@ -1,21 +1,21 @@
 import { dirname, join } from 'node:path';
-import type { Mirror, Subtree } from '../../../backends/index.js';
-import { messageOf } from '../../../lib/index.js';
+import type { Mirror, Subtree } from '../../../backends/index.ts';
+import { messageOf } from '../../../lib/index.ts';
 import {
   type Item,
   instantiate,
   type ReservedDirectory,
   type Resource,
   type Staying,
-} from '../../confdir/index.js';
-import type { RenderFiles } from '../../disk/index.js';
-import type { Policy } from '../../model/index.js';
-import { Claims } from './claims.js';
-import type { ConfigError } from './config-errors.js';
-import { parseScope, scopeOf } from './definition.js';
-import type { Declared, FormerFiles } from './former-files.js';
-import { type ItemSource, otherSource } from './item-source.js';
-import { ItemSet, type SkipWarning } from './items.js';
+} from '../../confdir/index.ts';
+import type { RenderFiles } from '../../disk/index.ts';
+import type { Policy } from '../../model/index.ts';
+import { Claims } from './claims.ts';
+import type { ConfigError } from './config-errors.ts';
+import { parseScope, scopeOf } from './definition.ts';
+import type { Declared, FormerFiles } from './former-files.ts';
+import { type ItemSource, otherSource } from './item-source.ts';
+import { ItemSet, type SkipWarning } from './items.ts';
 
 /** Maximum number of items of one `for_each`. More are probably a mistake in its glob, so no new one gets a file. */
 export const MAX_ITEMS = 10_000;

@@ -1,6 +1,6 @@
-import type { Declaration, Resource } from '../../confdir/index.js';
-import type { Records, StoredRecord } from '../../disk/index.js';
-import { parseScope } from './definition.js';
+import type { Declaration, Resource } from '../../confdir/index.ts';
+import type { Records, StoredRecord } from '../../disk/index.ts';
+import { parseScope } from './definition.ts';
 
 /** What conf.d declares besides the resources that a process renders. */
 export interface Declared {

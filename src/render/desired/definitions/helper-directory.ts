@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf, systemCode } from '../../../lib/index.js';
-import { decodeText } from '../../../lib/text/index.js';
-import type { Helpers, HelperTexts } from '../../../templates/index.js';
-import { isHelperFile } from '../../confdir/index.js';
-import type { DesiredDeps } from '../deps.js';
+import { messageOf, systemCode } from '../../../lib/index.ts';
+import { decodeText } from '../../../lib/text/index.ts';
+import type { Helpers, HelperTexts } from '../../../templates/index.ts';
+import { isHelperFile } from '../../confdir/index.ts';
+import type { DesiredDeps } from '../deps.ts';
 
 export type HelperDeps = Pick<DesiredDeps, 'files' | 'loadHelpers' | 'completeFiles'>;
 

@@ -1,10 +1,10 @@
 // Tells whether a one-shot run reads the source that has created the file of an item. Only that source can show that the
 // item was deleted: any other may never have had it.
 
-import { ENVIRONMENT, type LayerKeys, type Mirror } from '../../../backends/index.js';
-import { clusterOf } from '../../../lib/index.js';
-import { backendOf, hasHistory, hasKeys, isLocal } from '../../guards/index.js';
-import type { FileVersion } from '../../model/index.js';
+import { ENVIRONMENT, type LayerKeys, type Mirror } from '../../../backends/index.ts';
+import { clusterOf } from '../../../lib/index.ts';
+import { backendOf, hasHistory, hasKeys, isLocal } from '../../guards/index.ts';
+import type { FileVersion } from '../../model/index.ts';
 
 /** A path such as that of a shell's `<(command)`, which names another file of keys in each run. */
 const DESCRIPTOR = /\/dev\/stdin|\/(?:dev|proc\/[^/]+)\/fd\//;

@@ -1,8 +1,8 @@
-import { denialOf, inSubtrees, listDenialOf, type Mirror } from '../../../backends/index.js';
-import { compileGlob, messageOf } from '../../../lib/index.js';
-import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
-import { instantiate, itemNameError, type Resource } from '../../confdir/index.js';
-import type { ConfigError } from './config-errors.js';
+import { denialOf, inSubtrees, listDenialOf, type Mirror } from '../../../backends/index.ts';
+import { compileGlob, messageOf } from '../../../lib/index.ts';
+import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.ts';
+import { instantiate, itemNameError, type Resource } from '../../confdir/index.ts';
+import type { ConfigError } from './config-errors.ts';
 
 /** Maximum number of skipped keys of one `for_each` that get a warning of their own. */
 const MAX_NAMED = 10;

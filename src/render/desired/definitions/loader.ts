@@ -1,15 +1,15 @@
-import type { Mirror } from '../../../backends/index.js';
-import { isWithin, Mutex, messageOf } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
-import { type Configuration, formatProblem, type Resource, templateId } from '../../confdir/index.js';
-import { type Journals, type RenderFiles, readDestination } from '../../disk/index.js';
-import type { RenderEvent } from '../../model/index.js';
-import type { KeysChanged, Range } from '../keys/changes.js';
-import { type ConfigError, errorsOf } from './config-errors.js';
-import type { Definitions, DefinitionUpdate } from './definitions.js';
-import type { Expanded, Expansion } from './expansion.js';
-import type { ConfigurationCopy, SavedConfiguration } from './saved-configuration.js';
-import type { Templates } from './templates.js';
+import type { Mirror } from '../../../backends/index.ts';
+import { isWithin, Mutex, messageOf } from '../../../lib/index.ts';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import { type Configuration, formatProblem, type Resource, templateId } from '../../confdir/index.ts';
+import { type Journals, type RenderFiles, readDestination } from '../../disk/index.ts';
+import type { RenderEvent } from '../../model/index.ts';
+import type { KeysChanged, Range } from '../keys/changes.ts';
+import { type ConfigError, errorsOf } from './config-errors.ts';
+import type { Definitions, DefinitionUpdate } from './definitions.ts';
+import type { Expanded, Expansion } from './expansion.ts';
+import type { ConfigurationCopy, SavedConfiguration } from './saved-configuration.ts';
+import type { Templates } from './templates.ts';
 
 /** In a longer burst, the oldest new items are shown without their cause. */
 const MAX_CHANGES = 256;

@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
 import { join, relative } from 'node:path';
 import * as v from 'valibot';
-import { messageOf, type StateFileName } from '../../../lib/index.js';
-import type { Log } from '../../../lib/io/index.js';
-import { isRecord } from '../../../lib/text/index.js';
-import type { ConfdFile } from '../../confdir/index.js';
-import type { StateDirectory } from '../../disk/index.js';
-import type { TemplateTexts } from './saved-templates.js';
+import { messageOf, type StateFileName } from '../../../lib/index.ts';
+import type { Log } from '../../../lib/io/index.ts';
+import { isRecord } from '../../../lib/text/index.ts';
+import type { ConfdFile } from '../../confdir/index.ts';
+import type { StateDirectory } from '../../disk/index.ts';
+import type { TemplateTexts } from './saved-templates.ts';
 
 /** A saved file of conf.d. */
 type ConfdCopy = Pick<ConfdFile, 'name' | 'text' | 'env'>;

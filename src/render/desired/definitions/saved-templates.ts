@@ -1,7 +1,7 @@
-import { systemError } from '../../../lib/index.js';
-import { bytesOf, byteText } from '../../../lib/text/index.js';
-import type { TemplateDisk } from '../../../templates/index.js';
-import type { RenderFiles } from '../../disk/index.js';
+import { systemError } from '../../../lib/index.ts';
+import { bytesOf, byteText } from '../../../lib/text/index.ts';
+import type { TemplateDisk } from '../../../templates/index.ts';
+import type { RenderFiles } from '../../disk/index.ts';
 
 /** The files that a template was compiled from, by absolute path: the template, its partials and includes. */
 export type TemplateTexts = ReadonlyMap<string, string>;

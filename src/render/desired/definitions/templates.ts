@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
 import { dirname, extname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type { CompileOptions, Helpers, Template, TemplateEngine } from '../../../templates/index.js';
-import { BUILT_IN_DEFAULTS, QUIET_PERIOD_MS, type TemplateSpec, templateId } from '../../confdir/index.js';
-import type { DesiredDeps } from '../deps.js';
-import { type HelperDeps, HelperDirectory } from './helper-directory.js';
-import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
+import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { CompileOptions, Helpers, Template, TemplateEngine } from '../../../templates/index.ts';
+import { BUILT_IN_DEFAULTS, QUIET_PERIOD_MS, type TemplateSpec, templateId } from '../../confdir/index.ts';
+import type { DesiredDeps } from '../deps.ts';
+import { type HelperDeps, HelperDirectory } from './helper-directory.ts';
+import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.ts';
 
 /** The template to render, and the error in its newest version, if there is one. */
 export interface Usable {

@@ -1,4 +1,4 @@
-import { commonEnds } from './common-ends.js';
+import { commonEnds } from './common-ends.ts';
 
 /** Larger files would take too long. */
 const MAX_BYTES = 1024 * 1024;

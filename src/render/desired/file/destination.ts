@@ -1,7 +1,7 @@
-import { type Clock, withTimeout } from '../../../lib/io/index.js';
-import type { Resource } from '../../confdir/index.js';
-import { differences, type ObserveDeps, type Observed, observe, sha256 } from '../../disk/index.js';
-import { type DiskState, type Reason, reasonOf } from '../../model/index.js';
+import { type Clock, withTimeout } from '../../../lib/io/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import { differences, type ObserveDeps, type Observed, observe, sha256 } from '../../disk/index.ts';
+import { type DiskState, type Reason, reasonOf } from '../../model/index.ts';
 
 /** Number of destinations that are looked at in one turn of the event loop. */
 const SLICE = 128;

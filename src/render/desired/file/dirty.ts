@@ -1,7 +1,7 @@
-import type { ChangedKey, RenderCause } from '../../../proto/generated/render.js';
-import type { ChangeFacts, Undo } from '../../model/index.js';
-import type { KeysChanged, Range } from '../keys/changes.js';
-import { coveringPaths } from './key-paths.js';
+import type { ChangedKey, RenderCause } from '../../../proto/generated/render.ts';
+import type { ChangeFacts, Undo } from '../../model/index.ts';
+import type { KeysChanged, Range } from '../keys/changes.ts';
+import { coveringPaths } from './key-paths.ts';
 
 /** What has started a reconcile. `keys`: all keys were loaded again; `group`: another file of the group was dirty. */
 export type Trigger =

@@ -1,8 +1,8 @@
 // Tells confetd's own content at a destination from what others have written there.
 
-import { isEdited, isLeftover, type ReadSet } from '../../model/index.js';
-import { scopeOf } from '../definitions/definition.js';
-import type { ManagedFile } from './managed-file.js';
+import { isEdited, isLeftover, type ReadSet } from '../../model/index.ts';
+import { scopeOf } from '../definitions/definition.ts';
+import type { ManagedFile } from './managed-file.ts';
 
 /** What a daemon knows about the file at a destination, and a preview can't find out by itself. */
 export interface Provenance {

@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto';
-import { inSubtrees, type Mirror } from '../../../backends/index.js';
-import type { RootFileSystem } from '../../../lib/fs/index.js';
-import { bytesOf } from '../../../lib/text/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { ReadonlyRecord } from '../../disk/index.js';
-import { hasHistory } from '../../guards/index.js';
-import { isEdited, type KeyBaseline } from '../../model/index.js';
-import { scopeOf } from '../definitions/definition.js';
-import type { DriftTracker } from '../drift.js';
-import type { EditWindow } from '../edit-window.js';
-import { isInReadSet } from '../keys/read-set.js';
-import type { Destination } from './destination.js';
+import { inSubtrees, type Mirror } from '../../../backends/index.ts';
+import type { RootFileSystem } from '../../../lib/fs/index.ts';
+import { bytesOf } from '../../../lib/text/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import type { ReadonlyRecord } from '../../disk/index.ts';
+import { hasHistory } from '../../guards/index.ts';
+import { isEdited, type KeyBaseline } from '../../model/index.ts';
+import { scopeOf } from '../definitions/definition.ts';
+import type { DriftTracker } from '../drift.ts';
+import type { EditWindow } from '../edit-window.ts';
+import { isInReadSet } from '../keys/read-set.ts';
+import type { Destination } from './destination.ts';
 
 interface EditedFile {
   readonly resource: Resource;

@@ -1,5 +1,5 @@
-import { ownedBytes } from '../../../lib/index.js';
-import { commonEnds } from './common-ends.js';
+import { ownedBytes } from '../../../lib/index.ts';
+import { commonEnds } from './common-ends.ts';
 
 /** The lines of a file that a change concerns, with some around them. */
 export interface Excerpt {

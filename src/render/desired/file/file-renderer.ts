@@ -1,7 +1,7 @@
-import type { Mirror } from '../../../backends/index.js';
-import type { ConfetdError } from '../../../lib/index.js';
-import type { Syntax } from '../../../lib/syntax/index.js';
-import { bytesOf } from '../../../lib/text/index.js';
+import type { Mirror } from '../../../backends/index.ts';
+import type { ConfetdError } from '../../../lib/index.ts';
+import type { Syntax } from '../../../lib/syntax/index.ts';
+import { bytesOf } from '../../../lib/text/index.ts';
 import {
   type Dependencies,
   type LastAnswers,
@@ -14,20 +14,20 @@ import {
   renderWithLookups,
   type Template,
   type Unanswered,
-} from '../../../templates/index.js';
-import { needsServiceForSyntax, type Resource, syntaxOf } from '../../confdir/index.js';
-import { sha256 } from '../../disk/index.js';
-import { hasHistory } from '../../guards/index.js';
-import type { FileVersion, Secrecy, Warning } from '../../model/index.js';
-import type { DesiredDeps } from '../deps.js';
-import { Inputs } from '../inputs.js';
-import { MirrorView } from '../keys/view.js';
-import { secrecyOfRender } from '../sensitive/secrecy.js';
-import type { Sensitivity } from '../sensitive/sensitivity.js';
-import type { RenderJob, RenderScheduler, Speed } from './render-scheduler.js';
-import type { SeenSyntax } from './seen-syntax.js';
-import { markOverwrites, type ValidatedKeys } from './skipped.js';
-import type { Trial } from './trial.js';
+} from '../../../templates/index.ts';
+import { needsServiceForSyntax, type Resource, syntaxOf } from '../../confdir/index.ts';
+import { sha256 } from '../../disk/index.ts';
+import { hasHistory } from '../../guards/index.ts';
+import type { FileVersion, Secrecy, Warning } from '../../model/index.ts';
+import type { DesiredDeps } from '../deps.ts';
+import { Inputs } from '../inputs.ts';
+import { MirrorView } from '../keys/view.ts';
+import { secrecyOfRender } from '../sensitive/secrecy.ts';
+import type { Sensitivity } from '../sensitive/sensitivity.ts';
+import type { RenderJob, RenderScheduler, Speed } from './render-scheduler.ts';
+import type { SeenSyntax } from './seen-syntax.ts';
+import { markOverwrites, type ValidatedKeys } from './skipped.ts';
+import type { Trial } from './trial.ts';
 
 export const LOOKUP_TIMEOUT_MS = 5_000;
 /** The longest pause before a lookup that DNS hasn't answered is repeated. */

@@ -1,13 +1,13 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
-import { inSubtree } from '../../../backends/index.js';
-import { ConfetdError } from '../../../lib/index.js';
-import { filesNamed, truncatedList } from '../../../lib/text/index.js';
-import type { ResourceCounters } from '../../../proto/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { Warning } from '../../model/index.js';
-import type { KeysChanged } from '../keys/changes.js';
-import { KeyIndex } from '../keys/key-index.js';
-import type { ManagedFile } from './managed-file.js';
+import { inSubtree } from '../../../backends/index.ts';
+import { ConfetdError } from '../../../lib/index.ts';
+import { filesNamed, truncatedList } from '../../../lib/text/index.ts';
+import type { ResourceCounters } from '../../../proto/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import type { Warning } from '../../model/index.ts';
+import type { KeysChanged } from '../keys/changes.ts';
+import { KeyIndex } from '../keys/key-index.ts';
+import type { ManagedFile } from './managed-file.ts';
 
 /** Maximum number of files listed in an error. */
 const MAX_NAMED = 20;

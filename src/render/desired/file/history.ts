@@ -1,11 +1,11 @@
-import { authorText, TRIGGER_TEXT, withoutVolatile } from '../../../lib/text/index.js';
-import type { ChangedKey, LineCounts, RenderCause } from '../../../proto/generated/render.js';
-import { sha256 } from '../../disk/index.js';
-import { type Reason, stateOf } from '../../model/index.js';
-import { countLines } from './count-lines.js';
-import type { Dirty, Trigger } from './dirty.js';
-import { type Excerpt, excerptOf } from './excerpt.js';
-import { UndoTracker } from './undo.js';
+import { authorText, TRIGGER_TEXT, withoutVolatile } from '../../../lib/text/index.ts';
+import type { ChangedKey, LineCounts, RenderCause } from '../../../proto/generated/render.ts';
+import { sha256 } from '../../disk/index.ts';
+import { type Reason, stateOf } from '../../model/index.ts';
+import { countLines } from './count-lines.ts';
+import type { Dirty, Trigger } from './dirty.ts';
+import { type Excerpt, excerptOf } from './excerpt.ts';
+import { UndoTracker } from './undo.ts';
 
 /** How one reconcile has ended for a file. */
 export interface HistoryEntry {

@@ -1,7 +1,7 @@
-import type { Subtree } from '../../../backends/index.js';
-import type { Resource } from '../../confdir/index.js';
-import { type Sensitivity, sharingGroups } from '../sensitive/sensitivity.js';
-import type { ManagedFile } from './managed-file.js';
+import type { Subtree } from '../../../backends/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import { type Sensitivity, sharingGroups } from '../sensitive/sensitivity.ts';
+import type { ManagedFile } from './managed-file.ts';
 
 /** What files are rendered from, and which of them one program reads together. See `FileOrigins` in server/methods/. */
 export function originsOf(

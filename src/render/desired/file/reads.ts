@@ -1,13 +1,13 @@
-import { inSubtrees, isWithin } from '../../../backends/index.js';
-import type { Dependencies } from '../../../templates/index.js';
-import type { Resource } from '../../confdir/index.js';
-import { type FileRecord, isLeftover, type ReadSet, type Reason } from '../../model/index.js';
-import { decidingSubtrees, itemKeyOf } from '../definitions/definition.js';
-import { mayContain } from '../definitions/items.js';
-import type { Selector } from '../keys/key-index.js';
-import { isInReadSet, readSetOf, selectorOfReadSet } from '../keys/read-set.js';
-import { selectorOf, selectorOfSubtrees } from '../keys/selector.js';
-import { formerSubtrees } from '../lists.js';
+import { inSubtrees, isWithin } from '../../../backends/index.ts';
+import type { Dependencies } from '../../../templates/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import { type FileRecord, isLeftover, type ReadSet, type Reason } from '../../model/index.ts';
+import { decidingSubtrees, itemKeyOf } from '../definitions/definition.ts';
+import { mayContain } from '../definitions/items.ts';
+import type { Selector } from '../keys/key-index.ts';
+import { isInReadSet, readSetOf, selectorOfReadSet } from '../keys/read-set.ts';
+import { selectorOf, selectorOfSubtrees } from '../keys/selector.ts';
+import { formerSubtrees } from '../lists.ts';
 
 /** What {@link FileReads} needs to know of its `ManagedFile`. */
 export interface ReadingFile {

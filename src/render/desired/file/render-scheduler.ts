@@ -1,6 +1,6 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
-import type { Template } from '../../../templates/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { type Clock, sleep } from '../../../lib/io/index.ts';
+import type { Template } from '../../../templates/index.ts';
 
 /** How long templates run before the event loop gets a turn. */
 const SLICE_MS = 10;

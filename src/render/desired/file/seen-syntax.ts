@@ -1,7 +1,7 @@
-import type { Mirror } from '../../../backends/index.js';
-import type { Syntax } from '../../../lib/syntax/index.js';
-import type { Services } from '../../../services/index.js';
-import type { Resource } from '../../confdir/index.js';
+import type { Mirror } from '../../../backends/index.ts';
+import type { Syntax } from '../../../lib/syntax/index.ts';
+import type { Services } from '../../../services/index.ts';
+import type { Resource } from '../../confdir/index.ts';
 
 /** Returns the syntax in which the configuration of a file's service reads it; undefined if it isn't seen to. */
 export type SeenSyntax = (resource: Resource, keys: Mirror) => Promise<Syntax | undefined>;

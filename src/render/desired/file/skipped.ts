@@ -1,7 +1,7 @@
-import type { Mirror } from '../../../backends/index.js';
-import { describeSkipped, type SkippedKey } from '../../../templates/index.js';
-import type { Undo, Warning } from '../../model/index.js';
-import { combineUndos, undoOf } from './undo.js';
+import type { Mirror } from '../../../backends/index.ts';
+import { describeSkipped, type SkippedKey } from '../../../templates/index.ts';
+import type { Undo, Warning } from '../../model/index.ts';
+import { combineUndos, undoOf } from './undo.ts';
 
 interface SkippedEntry extends SkippedKey {
   /** Set if the key had a valid value before. `undo` restores that value, if a rollback can. */

@@ -1,6 +1,6 @@
 // Decides whether a change is the cause of a value that would be read as syntax. Somebody else's bad value must refuse
 // no change, or a file with two of them could never be repaired.
-import type { Dependencies, RefusedValue } from '../../../templates/index.js';
+import type { Dependencies, RefusedValue } from '../../../templates/index.ts';
 
 /** The result of running a file's template with keys that may not be stored. */
 export interface Trial {

@@ -1,11 +1,11 @@
 // Which keys an operator has to roll back, so that a file recovers from a bad change.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Mirror } from '../../../backends/index.js';
-import { hasHistory } from '../../guards/index.js';
-import { type Reason, stateOf, type Undo } from '../../model/index.js';
-import { type Dirty, isClientWrite } from './dirty.js';
-import { coveringPaths, covers, MAX_PATHS } from './key-paths.js';
+import type { Mirror } from '../../../backends/index.ts';
+import { hasHistory } from '../../guards/index.ts';
+import { type Reason, stateOf, type Undo } from '../../model/index.ts';
+import { type Dirty, isClientWrite } from './dirty.ts';
+import { coveringPaths, covers, MAX_PATHS } from './key-paths.ts';
 
 /**
  * The rollback of some changes. Undefined if `confetctl rollback` couldn't undo any of them, because the keys belong to

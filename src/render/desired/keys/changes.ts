@@ -5,8 +5,8 @@ import {
   keyOfChange,
   type Mirror,
   revisionOfChange,
-} from '../../../backends/index.js';
-import type { ChangedKey } from '../../../proto/generated/render.js';
+} from '../../../backends/index.ts';
+import type { ChangedKey } from '../../../proto/generated/render.ts';
 
 /** A range of revisions, both ends inclusive. */
 export interface Range {

@@ -8,12 +8,12 @@ import {
   type Subtree,
   SubtreeSet,
   subtreesToRequest,
-} from '../../../backends/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type { ChangedKey } from '../../../proto/generated/render.js';
-import { unexplainedDeletions } from '../../guards/index.js';
-import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.js';
-import { SourceState } from './source-state.js';
+} from '../../../backends/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { ChangedKey } from '../../../proto/generated/render.ts';
+import { unexplainedDeletions } from '../../guards/index.ts';
+import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.ts';
+import { SourceState } from './source-state.ts';
 
 /** A notification of the feed: the keys, or the state of the source, have changed. */
 export type KeyEvent =

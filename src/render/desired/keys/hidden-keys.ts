@@ -1,6 +1,6 @@
-import { denialOf, Mirror, type Source, type Subtree } from '../../../backends/index.js';
-import { type Clock, withDeadline } from '../../../lib/io/index.js';
-import { hasHistory } from '../../guards/index.js';
+import { denialOf, Mirror, type Source, type Subtree } from '../../../backends/index.ts';
+import { type Clock, withDeadline } from '../../../lib/io/index.ts';
+import { hasHistory } from '../../guards/index.ts';
 
 /** The file's reload group waits for the read. */
 const READ_TIMEOUT_MS = 5_000;

@@ -1,9 +1,9 @@
 // A render depends on every key below a directory that it lists or copies, but it uses only some of them. The others may
 // be misspelled.
 
-import type { Mirror } from '../../../backends/index.js';
-import type { Dependencies, Listings } from '../../../templates/index.js';
-import type { Resource } from '../../confdir/index.js';
+import type { Mirror } from '../../../backends/index.ts';
+import type { Dependencies, Listings } from '../../../templates/index.ts';
+import type { Resource } from '../../confdir/index.ts';
 
 /** Tells which keys a finished render counts as reading. `keys` are those of the render, or newer ones. */
 export class KeyUses {

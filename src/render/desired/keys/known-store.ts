@@ -1,7 +1,7 @@
-import { isRestoredSince, type Snapshot, type SourcePosition } from '../../../backends/index.js';
-import { clusterOf } from '../../../lib/index.js';
-import { hasHistory } from '../../guards/index.js';
-import type { GuardReason } from '../../model/index.js';
+import { isRestoredSince, type Snapshot, type SourcePosition } from '../../../backends/index.ts';
+import { clusterOf } from '../../../lib/index.ts';
+import { hasHistory } from '../../guards/index.ts';
+import type { GuardReason } from '../../model/index.ts';
 
 export type SourceChange = Extract<GuardReason, { code: 'SourceChanged' }>;
 

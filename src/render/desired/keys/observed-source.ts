@@ -1,6 +1,6 @@
-import { isRestoredSince, type Source, type SourceListener } from '../../../backends/index.js';
-import { hasHistory } from '../../guards/index.js';
-import type { SourceGuard } from './source-guard.js';
+import { isRestoredSince, type Source, type SourceListener } from '../../../backends/index.ts';
+import { hasHistory } from '../../guards/index.ts';
+import type { SourceGuard } from './source-guard.ts';
 
 /**
  * Returns a source that shows the guard each event before the subscriber gets it. A subscription of the guard's own

@@ -1,9 +1,9 @@
 // Summarizes the lookups of a render, so that a file's record can say which keys the version on disk has read.
 
-import { compileGlob } from '../../../lib/index.js';
-import type { Dependencies } from '../../../templates/index.js';
-import type { ReadSet } from '../../model/index.js';
-import type { Selector } from './key-index.js';
+import { compileGlob } from '../../../lib/index.ts';
+import type { Dependencies } from '../../../templates/index.ts';
+import type { ReadSet } from '../../model/index.ts';
+import type { Selector } from './key-index.ts';
 
 /** More lookups are replaced by the directories that contain them, with at most `MAX_DEPTH` levels. */
 const MAX_LOOKUPS = 256;

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { type ChangeBatch, inSubtrees, type Snapshot } from '../../../backends/index.js';
-import { Mutex, messageOf, type StateFileName } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { StateDirectory } from '../../disk/index.js';
-import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.js';
+import { type ChangeBatch, inSubtrees, type Snapshot } from '../../../backends/index.ts';
+import { Mutex, messageOf, type StateFileName } from '../../../lib/index.ts';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import type { StateDirectory } from '../../disk/index.ts';
+import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.ts';
 
 /** Name of the file in the state directory. */
 const STATE_FILE: StateFileName = 'retained-keys';

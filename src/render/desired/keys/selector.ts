@@ -1,8 +1,8 @@
-import { type Subtree, textPrefix } from '../../../backends/index.js';
-import { compileGlob } from '../../../lib/index.js';
-import type { Dependencies } from '../../../templates/index.js';
-import type { Selector } from './key-index.js';
-import type { Visible } from './view.js';
+import { type Subtree, textPrefix } from '../../../backends/index.ts';
+import { compileGlob } from '../../../lib/index.ts';
+import type { Dependencies } from '../../../templates/index.ts';
+import type { Selector } from './key-index.ts';
+import type { Visible } from './view.ts';
 
 /** A render with more lookups is indexed by its subtrees. Indexing each lookup would cost more than it saves. */
 const MAX_LOOKUPS = 256;

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { Mutex, messageOf, SOURCE_FILE } from '../../../lib/index.js';
-import type { Clock, Log, Timer } from '../../../lib/io/index.js';
-import { parseJson } from '../../../lib/text/index.js';
-import type { StateDirectory } from '../../disk/index.js';
-import { NO_STORE } from './known-store.js';
+import { Mutex, messageOf, SOURCE_FILE } from '../../../lib/index.ts';
+import type { Clock, Log, Timer } from '../../../lib/io/index.ts';
+import { parseJson } from '../../../lib/text/index.ts';
+import type { StateDirectory } from '../../disk/index.ts';
+import { NO_STORE } from './known-store.ts';
 
 /** An empty file that exists while the host is blocked, so that damage to the record doesn't end the block. */
 const BLOCK_FILE = 'source.blocked';

@@ -1,5 +1,5 @@
-import type { Snapshot, SourcePosition } from '../../../backends/index.js';
-import { hasHistory } from '../../guards/index.js';
+import type { Snapshot, SourcePosition } from '../../../backends/index.ts';
+import { hasHistory } from '../../guards/index.ts';
 import {
   changeBetween,
   type KnownStore,
@@ -8,8 +8,8 @@ import {
   NO_STORE,
   type SourceChange,
   storeOf,
-} from './known-store.js';
-import { SourceFile, type SourceFileDeps, type SourceRecord } from './source-file.js';
+} from './known-store.ts';
+import { SourceFile, type SourceFileDeps, type SourceRecord } from './source-file.ts';
 
 export interface SourceGuardDeps extends SourceFileDeps {
   /** `--accept-source` */

@@ -1,6 +1,6 @@
-import { maskCredentials } from '../../../lib/credentials/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type { RenderStatusResponse } from '../../../proto/generated/render.js';
+import { maskCredentials } from '../../../lib/credentials/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { RenderStatusResponse } from '../../../proto/generated/render.ts';
 
 type SourceFields = Pick<RenderStatusResponse, keyof RenderStatusResponse & `source${string}`>;
 

@@ -14,9 +14,9 @@ import {
   textPrefix,
   variableFor,
   variableOfKey,
-} from '../../../backends/index.js';
-import { compileGlob, type Glob } from '../../../lib/index.js';
-import { isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.js';
+} from '../../../backends/index.ts';
+import { compileGlob, type Glob } from '../../../lib/index.ts';
+import { isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.ts';
 import {
   canMatch,
   type Dependencies,
@@ -31,8 +31,8 @@ import {
   pathBase,
   type TagNames,
   type Validation,
-} from '../../../templates/index.js';
-import { isVault } from '../../guards/index.js';
+} from '../../../templates/index.ts';
+import { isVault } from '../../guards/index.ts';
 
 /** The part of the mirror that a resource's template may see. */
 export interface Visible {

@@ -1,5 +1,5 @@
-import type { Random } from '../../../lib/io/index.js';
-import { DISCARDED_TEXT, REDACTION_REFERENCE, shellQuote, withoutVolatile } from '../../../lib/text/index.js';
+import type { Random } from '../../../lib/io/index.ts';
+import { DISCARDED_TEXT, REDACTION_REFERENCE, shellQuote, withoutVolatile } from '../../../lib/text/index.ts';
 
 /**
  * Takes a text that may quote a sensitive file or its values, and returns what may be logged, stored and sent in its

@@ -1,10 +1,10 @@
 // Finds out which secrets a render has read, and which a file on disk has.
 
-import { inSubtrees, type Mirror, type Pair } from '../../../backends/index.js';
-import { bytesOf, hasPrivateKey, isSecretName, isSecretPair } from '../../../lib/text/index.js';
-import type { Dependencies, RenderContext } from '../../../templates/index.js';
-import type { Secrecy } from '../../model/index.js';
-import type { Inputs } from '../inputs.js';
+import { inSubtrees, type Mirror, type Pair } from '../../../backends/index.ts';
+import { bytesOf, hasPrivateKey, isSecretName, isSecretPair } from '../../../lib/text/index.ts';
+import type { Dependencies, RenderContext } from '../../../templates/index.ts';
+import type { Secrecy } from '../../model/index.ts';
+import type { Inputs } from '../inputs.ts';
 
 type Environment = RenderContext['env'];
 

@@ -1,13 +1,13 @@
-import type { Mirror } from '../../../backends/index.js';
-import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
-import { substituteDest } from '../../../lib/subprocess/index.js';
-import { hasPrivateKey } from '../../../lib/text/index.js';
-import { type Configuration, isPrinted, type Resource } from '../../confdir/index.js';
-import { OTHERS_READ, sha256 } from '../../disk/index.js';
-import type { Secrecy } from '../../model/index.js';
-import type { DesiredDeps } from '../deps.js';
-import { discard, type Redact, type Redactions } from './redactions.js';
-import { type SecretSearch, strictest } from './secrecy.js';
+import type { Mirror } from '../../../backends/index.ts';
+import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.ts';
+import { substituteDest } from '../../../lib/subprocess/index.ts';
+import { hasPrivateKey } from '../../../lib/text/index.ts';
+import { type Configuration, isPrinted, type Resource } from '../../confdir/index.ts';
+import { OTHERS_READ, sha256 } from '../../disk/index.ts';
+import type { Secrecy } from '../../model/index.ts';
+import type { DesiredDeps } from '../deps.ts';
+import { discard, type Redact, type Redactions } from './redactions.ts';
+import { type SecretSearch, strictest } from './secrecy.ts';
 
 const unchanged: Redact = (text) => text;
 

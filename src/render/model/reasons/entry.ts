@@ -1,8 +1,8 @@
 // What an entry in the table of reasons consists of, and the phrases and steps that several entries share.
 
-import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
-import { printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { Step, StepCommand } from '../../../proto/index.js';
+import { describeExit, type Exit } from '../../../lib/subprocess/index.ts';
+import { printableLine, truncatedList } from '../../../lib/text/index.ts';
+import type { Step, StepCommand } from '../../../proto/index.ts';
 
 export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
 

@@ -1,9 +1,9 @@
-import type { ErrorPosition } from '../../../lib/index.js';
-import type { Exit } from '../../../lib/subprocess/index.js';
-import { goQuote } from '../../../lib/text/index.js';
-import type { Step } from '../../../proto/index.js';
-import type { TimeoutSetting } from '../../../services/index.js';
-import { type PairProblem, pairText } from './certificates.js';
+import type { ErrorPosition } from '../../../lib/index.ts';
+import type { Exit } from '../../../lib/subprocess/index.ts';
+import { goQuote } from '../../../lib/text/index.ts';
+import type { Step } from '../../../proto/index.ts';
+import type { TimeoutSetting } from '../../../services/index.ts';
+import { type PairProblem, pairText } from './certificates.ts';
 import {
   always,
   commandText,
@@ -16,8 +16,8 @@ import {
   undoSteps,
   type Variants,
   withOutput,
-} from './entry.js';
-import { type HookChanges, skipSteps, stuckText } from './hooks.js';
+} from './entry.ts';
+import { type HookChanges, skipSteps, stuckText } from './hooks.ts';
 
 interface CommandResult {
   readonly exit: Exit;

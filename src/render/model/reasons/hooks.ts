@@ -1,8 +1,8 @@
 // What the reasons of a failed and a refused hook share.
 
-import { plural } from '../../../lib/text/index.js';
-import type { Step } from '../../../proto/index.js';
-import { run, type Situation } from './entry.js';
+import { plural } from '../../../lib/text/index.ts';
+import type { Step } from '../../../proto/index.ts';
+import { run, type Situation } from './entry.ts';
 
 /** The changes that a hook has to get past before any other: one, or those of a batch. */
 export interface HookChanges {

@@ -1,5 +1,5 @@
-import { truncatedList } from '../../../lib/text/index.js';
-import { detailOf, entry, run, type Variants } from './entry.js';
+import { truncatedList } from '../../../lib/text/index.ts';
+import { detailOf, entry, run, type Variants } from './entry.ts';
 
 const OLD_WORKERS = {
   memory: "reloads are delayed, because old workers use over a quarter of the service's memory",

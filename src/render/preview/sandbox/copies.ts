@@ -1,19 +1,19 @@
 import { normalize, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { makeTemporaryDirectory } from '../../../lib/fs/index.js';
+import { makeTemporaryDirectory } from '../../../lib/fs/index.ts';
 import {
   type CommandContext,
   commandText,
   namesSrc,
   type RunCommand,
-} from '../../../lib/subprocess/index.js';
-import { type CheckContext, runForFiles } from '../../../services/index.js';
-import { missingProgram } from '../../reconcile/index.js';
-import type { RenderDeps } from '../../wiring.js';
-import { CopyTree, pathsIn } from './copy-tree.js';
-import { wasDenied, wasNotExecutable } from './privileges.js';
-import { ReadWatch } from './reads.js';
-import { OUT_OF_TIME, type SandboxCommand, type SandboxFile, type SandboxResult } from './types.js';
+} from '../../../lib/subprocess/index.ts';
+import { type CheckContext, runForFiles } from '../../../services/index.ts';
+import { missingProgram } from '../../reconcile/index.ts';
+import type { RenderDeps } from '../../wiring.ts';
+import { CopyTree, pathsIn } from './copy-tree.ts';
+import { wasDenied, wasNotExecutable } from './privileges.ts';
+import { ReadWatch } from './reads.ts';
+import { OUT_OF_TIME, type SandboxCommand, type SandboxFile, type SandboxResult } from './types.ts';
 
 /** The account and group `nobody`, which root becomes. */
 const NOBODY = { uid: 65_534, gid: 65_534 };

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { chmod, chown, mkdir, readdir, rmdir, symlink, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { realPaths } from '../../../lib/fs/index.js';
-import { isWithin } from '../../../lib/index.js';
-import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { PID_OR_LOG } from './types.js';
+import { realPaths } from '../../../lib/fs/index.ts';
+import { isWithin } from '../../../lib/index.ts';
+import type { CommandSpec } from '../../../lib/subprocess/index.ts';
+import { PID_OR_LOG } from './types.ts';
 
 /** Maximum number of entries of a directory that are linked next to the copies. */
 const MAX_NEIGHBORS = 4_096;

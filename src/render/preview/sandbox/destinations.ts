@@ -1,12 +1,12 @@
 import { dirname } from 'node:path';
-import { messageOf } from '../../../lib/index.js';
-import { hasPrivateKey } from '../../../lib/text/index.js';
-import { runForFiles } from '../../../services/index.js';
-import type { RenderFiles } from '../../disk/index.js';
-import type { RenderDeps } from '../../wiring.js';
-import { lacksCapability, wasDenied } from './privileges.js';
-import { ReadWatch, showsReads } from './reads.js';
-import { OUT_OF_TIME, type SandboxCommand, type SandboxFile, type SandboxResult } from './types.js';
+import { messageOf } from '../../../lib/index.ts';
+import { hasPrivateKey } from '../../../lib/text/index.ts';
+import { runForFiles } from '../../../services/index.ts';
+import type { RenderFiles } from '../../disk/index.ts';
+import type { RenderDeps } from '../../wiring.ts';
+import { lacksCapability, wasDenied } from './privileges.ts';
+import { ReadWatch, showsReads } from './reads.ts';
+import { OUT_OF_TIME, type SandboxCommand, type SandboxFile, type SandboxResult } from './types.ts';
 
 type Deps = Pick<RenderDeps, 'run' | 'files'>;
 

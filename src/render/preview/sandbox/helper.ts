@@ -1,17 +1,17 @@
 import { text } from 'node:stream/consumers';
-import type { RunCommand } from '../../../lib/subprocess/index.js';
-import { runForFiles } from '../../../services/index.js';
-import { limitCapabilities, setAmbientCapabilities } from './linux.js';
-import { lacksCapability, wasDenied } from './privileges.js';
-import { ReadWatch } from './reads.js';
-import { ThrowawayRoot } from './root.js';
+import type { RunCommand } from '../../../lib/subprocess/index.ts';
+import { runForFiles } from '../../../services/index.ts';
+import { limitCapabilities, setAmbientCapabilities } from './linux.ts';
+import { lacksCapability, wasDenied } from './privileges.ts';
+import { ReadWatch } from './reads.ts';
+import { ThrowawayRoot } from './root.ts';
 import {
   type HelperJob,
   READY,
   type SandboxCommand,
   type SandboxOptions,
   type SandboxResult,
-} from './types.js';
+} from './types.ts';
 
 /**
  * What commands keep: enough to use files, switch accounts and bind ports, but not to mount, load modules, create devices,

@@ -1,5 +1,5 @@
 // The system calls for a sandbox that Node.js lacks. They throw system errors.
-import { checked, libc, prctl } from '../../../lib/linux/index.js';
+import { checked, libc, prctl } from '../../../lib/linux/index.ts';
 
 // mount(2)
 export const MS_RDONLY = 1;

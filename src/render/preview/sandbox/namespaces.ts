@@ -1,9 +1,9 @@
 import { basename, dirname, join } from 'node:path';
-import { maskCredentials } from '../../../lib/credentials/index.js';
-import { helperCommand, helperVariables, systemCode } from '../../../lib/index.js';
-import { describeExit } from '../../../lib/subprocess/index.js';
-import type { RenderFiles } from '../../disk/index.js';
-import type { RenderDeps } from '../../wiring.js';
+import { maskCredentials } from '../../../lib/credentials/index.ts';
+import { helperCommand, helperVariables, systemCode } from '../../../lib/index.ts';
+import { describeExit } from '../../../lib/subprocess/index.ts';
+import type { RenderFiles } from '../../disk/index.ts';
+import type { RenderDeps } from '../../wiring.ts';
 import {
   type HelperFile,
   type HelperJob,
@@ -13,7 +13,7 @@ import {
   type SandboxFile,
   type SandboxOptions,
   type SandboxResult,
-} from './types.js';
+} from './types.ts';
 
 const NAMESPACES = ['--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child'];
 /** Not `--map-root-user`: a service that takes itself for root would switch to an account that isn't mapped. */

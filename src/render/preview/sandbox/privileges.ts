@@ -1,4 +1,4 @@
-import type { CommandResult } from '../../../lib/subprocess/index.js';
+import type { CommandResult } from '../../../lib/subprocess/index.ts';
 
 /** The exit code of a shell for a program that it may not execute. */
 const NOT_EXECUTABLE = 126;

@@ -16,8 +16,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseMountInfo } from '../../../lib/fs/index.js';
-import { isWithin, systemCode } from '../../../lib/index.js';
+import { parseMountInfo } from '../../../lib/fs/index.ts';
+import { isWithin, systemCode } from '../../../lib/index.ts';
 import {
   MS_BIND,
   MS_NODEV,
@@ -28,8 +28,8 @@ import {
   MS_REMOUNT,
   mount,
   switchRoot,
-} from './linux.js';
-import { type HelperFile, PID_OR_LOG } from './types.js';
+} from './linux.ts';
+import { type HelperFile, PID_OR_LOG } from './types.ts';
 
 /** Where the tmpfs is mounted while the new root is built. It hides nothing that the sandbox needs. */
 const STAGE = '/dev/pts';

@@ -1,9 +1,9 @@
 // Runs the services' checks on files that are only proposed: see docs/decisions/0018-checks-of-proposed-files.md.
-import { messageOf } from '../../../lib/index.js';
-import { type CopiesDeps, runOnCopies } from './copies.js';
-import { runAtDestinations } from './destinations.js';
-import { runInNamespaces } from './namespaces.js';
-import type { Sandbox, SandboxOptions } from './types.js';
+import { messageOf } from '../../../lib/index.ts';
+import { type CopiesDeps, runOnCopies } from './copies.ts';
+import { runAtDestinations } from './destinations.ts';
+import { runInNamespaces } from './namespaces.ts';
+import type { Sandbox, SandboxOptions } from './types.ts';
 
 /**
  * The best sandbox that this host allows. Unless the host is disposable, no destination is written, and no command runs as

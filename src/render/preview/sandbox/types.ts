@@ -1,5 +1,5 @@
-import type { CommandResult, CommandSpec } from '../../../lib/subprocess/index.js';
-import type { CheckContext } from '../../../services/index.js';
+import type { CommandResult, CommandSpec } from '../../../lib/subprocess/index.ts';
+import type { CheckContext } from '../../../services/index.ts';
 
 /** A file as the checks see it. */
 export interface SandboxFile {

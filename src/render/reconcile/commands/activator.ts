@@ -1,6 +1,6 @@
-import { maskCredentials } from '../../../lib/credentials/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
-import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
+import { maskCredentials } from '../../../lib/credentials/index.ts';
+import { type Clock, sleep } from '../../../lib/io/index.ts';
+import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.ts';
 import {
   type ActivationContext,
   commandService,
@@ -13,14 +13,14 @@ import {
   type ServiceResult,
   type ServiceSpec,
   type Services,
-} from '../../../services/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { ManagedFile, Sensitivity } from '../../desired/index.js';
-import type { RecordUpdate, Reload } from '../../model/index.js';
-import { type ReconcileListener, whileRunning } from '../listener.js';
-import { redactOutput } from './output.js';
-import { lastLinesWithError } from './reload-output.js';
-import { findWarnings } from './warnings.js';
+} from '../../../services/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import type { ManagedFile, Sensitivity } from '../../desired/index.ts';
+import type { RecordUpdate, Reload } from '../../model/index.ts';
+import { type ReconcileListener, whileRunning } from '../listener.ts';
+import { redactOutput } from './output.ts';
+import { lastLinesWithError } from './reload-output.ts';
+import { findWarnings } from './warnings.ts';
 
 /**
  * Time to wait after a reload command was killed: whatever killed it may be about to stop confetd too, as systemd does

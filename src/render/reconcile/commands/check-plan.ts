@@ -4,10 +4,10 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { groupsOf } from '../../../lib/index.js';
-import { type CommandSpec, commandText, substituteDest } from '../../../lib/subprocess/index.js';
-import { checkUserOf, type Resource } from '../../confdir/index.js';
-import type { ManagedFile } from '../../desired/index.js';
+import { groupsOf } from '../../../lib/index.ts';
+import { type CommandSpec, commandText, substituteDest } from '../../../lib/subprocess/index.ts';
+import { checkUserOf, type Resource } from '../../confdir/index.ts';
+import type { ManagedFile } from '../../desired/index.ts';
 
 /** Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file. */
 export const PER_FILE = /CONFETD_(SRC|DEST)/;

@@ -1,5 +1,5 @@
-import type { Resource } from '../../confdir/index.js';
-import type { Reason } from '../../model/index.js';
+import type { Resource } from '../../confdir/index.ts';
+import type { Reason } from '../../model/index.ts';
 
 /** What a check says about a file, whether it has run before a swap or in the sandbox of a preview. */
 export type CheckResult =

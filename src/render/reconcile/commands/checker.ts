@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import { assert, ConfetdError, messageOf } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
+import { assert, ConfetdError, messageOf } from '../../../lib/index.ts';
+import type { Clock, Log } from '../../../lib/io/index.ts';
 import {
   type CommandResult,
   type CommandSpec,
@@ -11,36 +11,36 @@ import {
   hasSrcPlaceholder,
   type RunCommand,
   substituteDest,
-} from '../../../lib/subprocess/index.js';
-import { goQuote } from '../../../lib/text/index.js';
+} from '../../../lib/subprocess/index.ts';
+import { goQuote } from '../../../lib/text/index.ts';
 import {
   type CheckContext,
   type CommandFiles,
   reportsHostError,
   runForFiles,
   type Services,
-} from '../../../services/index.js';
-import { checkUserOf, type Resource } from '../../confdir/index.js';
-import type { ManagedFile, Redact, Sensitivity } from '../../desired/index.js';
+} from '../../../services/index.ts';
+import { checkUserOf, type Resource } from '../../confdir/index.ts';
+import type { ManagedFile, Redact, Sensitivity } from '../../desired/index.ts';
 import {
   type CommandRecord,
   type FoundWarning,
   type Reason,
   type RecordUpdate,
   reasonOf,
-} from '../../model/index.js';
-import { type ReconcileListener, whileRunning } from '../listener.js';
-import { type FileInPlace, PER_FILE, type PlannedCheck, planCheck, planVerification } from './check-plan.js';
-import { type CheckResult, notInstalled } from './check-result.js';
+} from '../../model/index.ts';
+import { type ReconcileListener, whileRunning } from '../listener.ts';
+import { type FileInPlace, PER_FILE, type PlannedCheck, planCheck, planVerification } from './check-plan.ts';
+import { type CheckResult, notInstalled } from './check-result.ts';
 import {
   aboutDestination,
   diagnostics,
   type Examined,
   firstPosition,
   MAX_CHECK_LINES,
-} from './diagnostics.js';
-import { lastLines, redactOutput, skippedProgram } from './output.js';
-import { findWarnings, isParse } from './warnings.js';
+} from './diagnostics.ts';
+import { lastLines, redactOutput, skippedProgram } from './output.ts';
+import { findWarnings, isParse } from './warnings.ts';
 
 export interface CheckerDeps {
   readonly runCheck: RunCommand;

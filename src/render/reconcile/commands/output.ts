@@ -1,8 +1,8 @@
-import type { Exit, RunCommand } from '../../../lib/subprocess/index.js';
-import { lastLinesOf } from '../../../lib/text/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { Sensitivity } from '../../desired/index.js';
-import { firstPosition, MAX_CHECK_LINES } from './diagnostics.js';
+import type { Exit, RunCommand } from '../../../lib/subprocess/index.ts';
+import { lastLinesOf } from '../../../lib/text/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import type { Sensitivity } from '../../desired/index.ts';
+import { firstPosition, MAX_CHECK_LINES } from './diagnostics.ts';
 
 const MAX_LINES = 5;
 const MAX_CHARACTERS = 2_000;

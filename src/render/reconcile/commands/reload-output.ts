@@ -1,5 +1,5 @@
-import { errorLines } from '../../../services/index.js';
-import { lastLines } from './output.js';
+import { errorLines } from '../../../services/index.ts';
+import { lastLines } from './output.ts';
 
 const SEVERITY = /\b(?:error|crit|alert|emerg|fatal|panic)\b/i;
 const MAX_ERROR_CHARACTERS = 1_000;

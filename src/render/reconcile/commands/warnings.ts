@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
-import { type CommandSpec, commandText } from '../../../lib/subprocess/index.js';
+import { type CommandSpec, commandText } from '../../../lib/subprocess/index.ts';
 import {
   programNames,
   type Service,
   type ServiceSpec,
   type ServiceWarning,
   type WarningSource,
-} from '../../../services/index.js';
-import { EMPTY_BACKEND, type FoundWarning } from '../../model/index.js';
+} from '../../../services/index.ts';
+import { EMPTY_BACKEND, type FoundWarning } from '../../model/index.ts';
 
 /** Bounds on the distinct warnings of one output, and on the text of each. */
 const MAX_WARNINGS = 1_000;

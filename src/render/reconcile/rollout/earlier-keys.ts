@@ -1,10 +1,10 @@
 /** Loads the keys of a rollout's last good revision, which a new host renders while it may not have the current ones. */
 
-import { type History, Mirror } from '../../../backends/index.js';
-import { messageOf } from '../../../lib/index.js';
-import { type Clock, withDeadline } from '../../../lib/io/index.js';
-import { type Resource, watchedSubtrees } from '../../confdir/index.js';
-import { ItemSet, type KeySnapshot, type ManagedFile } from '../../desired/index.js';
+import { type History, Mirror } from '../../../backends/index.ts';
+import { messageOf } from '../../../lib/index.ts';
+import { type Clock, withDeadline } from '../../../lib/io/index.ts';
+import { type Resource, watchedSubtrees } from '../../confdir/index.ts';
+import { ItemSet, type KeySnapshot, type ManagedFile } from '../../desired/index.ts';
 
 export interface EarlierKeysDeps {
   readonly clock: Clock;

@@ -2,7 +2,7 @@
  * The interface between a host's renderer and the rollouts of the fleet. Hosts render different bytes, so content is
  * identified by what it is rendered from: a revision of the keys, and digests of templates and definitions.
  */
-import type { RolloutStop, Undo } from '../../model/index.js';
+import type { RolloutStop, Undo } from '../../model/index.ts';
 
 /** One service of this host that takes part in a rollout. */
 export interface RolloutMember {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Log, unlessAborted } from '../../../lib/io/index.js';
-import type { Rollout } from '../../confdir/index.js';
-import type { Expansion, ManagedFile } from '../../desired/index.js';
+import { type Log, unlessAborted } from '../../../lib/io/index.ts';
+import type { Rollout } from '../../confdir/index.ts';
+import type { Expansion, ManagedFile } from '../../desired/index.ts';
 import {
   describeReason,
   destsOf,
@@ -12,11 +12,11 @@ import {
   type RenderOptions,
   type Result,
   stateOf,
-} from '../../model/index.js';
-import { type GroupFiles, groupKeyOf } from '../group-files.js';
-import type { FileReport } from '../reports.js';
-import { type EarlierKeys, type EarlierKeysDeps, loadEarlierKeys } from './earlier-keys.js';
-import type { Digests, RolloutSlots, SlotDecision, SlotOutcome, SlotRequest } from './rollout-slots.js';
+} from '../../model/index.ts';
+import { type GroupFiles, groupKeyOf } from '../group-files.ts';
+import type { FileReport } from '../reports.ts';
+import { type EarlierKeys, type EarlierKeysDeps, loadEarlierKeys } from './earlier-keys.ts';
+import type { Digests, RolloutSlots, SlotDecision, SlotOutcome, SlotRequest } from './rollout-slots.ts';
 import {
   digestsOf,
   isWaiting,
@@ -25,7 +25,7 @@ import {
   slotRequest,
   swapWithinMs,
   withUndos,
-} from './slot-request.js';
+} from './slot-request.ts';
 
 export interface GroupRolloutDeps extends EarlierKeysDeps {
   /** Undefined if other hosts can't be asked. */

@@ -1,22 +1,22 @@
 /** Describes the files of a reload group, and what has become of their change, in the terms of `rollout-slots.ts`. */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { Mirror } from '../../../backends/index.js';
+import type { Mirror } from '../../../backends/index.ts';
 import {
   type Health,
   type Probe,
   probesTimeoutMs,
   type ServiceSpec,
   slowProofTimeoutMs,
-} from '../../../services/index.js';
-import type { Resource, Rollout } from '../../confdir/index.js';
+} from '../../../services/index.ts';
+import type { Resource, Rollout } from '../../confdir/index.ts';
 import {
   attributesOf,
   combineUndos,
   type Expansion,
   type ManagedFile,
   scopeOf,
-} from '../../desired/index.js';
+} from '../../desired/index.ts';
 import {
   activationWarning,
   backendWarning,
@@ -30,10 +30,10 @@ import {
   type Result,
   stateOf,
   type Warning,
-} from '../../model/index.js';
-import type { Change } from '../change.js';
-import type { GroupFiles } from '../group-files.js';
-import type { Content, Digests, SlotOutcome, SlotRequest } from './rollout-slots.js';
+} from '../../model/index.ts';
+import type { Change } from '../change.ts';
+import type { GroupFiles } from '../group-files.ts';
+import type { Content, Digests, SlotOutcome, SlotRequest } from './rollout-slots.ts';
 
 /** Time until the files are replaced, apart from their checks. */
 const STAGING_MS = 30_000;

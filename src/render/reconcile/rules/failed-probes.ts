@@ -3,8 +3,8 @@
  * stays out until it changes, or until an operator retries it. The records keep this across restarts.
  */
 import { hash } from 'node:crypto';
-import { byChangeset, type Reason, type Result } from '../../model/index.js';
-import type { Change } from '../change.js';
+import { byChangeset, type Reason, type Result } from '../../model/index.ts';
+import type { Change } from '../change.ts';
 
 /** Sets `staysOut` if the changes are known to be the cause: they are one changeset, and the probe has passed without them. */
 export function judgeProbe(reason: Reason, changes: readonly Change[], hasPassedBefore: boolean): Reason {

@@ -1,5 +1,5 @@
 /** Guesses from an error message which files have made a batch fail. `retries.ts` tests the guess, so it may be wrong. */
-import { errorLines, pathsIn } from '../../../services/index.js';
+import { errorLines, pathsIn } from '../../../services/index.ts';
 
 const MAX_LINES = 5;
 /** Each search reads the contents of the whole batch. */

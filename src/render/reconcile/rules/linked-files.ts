@@ -1,6 +1,6 @@
 /** Which files of a reload group have to be applied together, even if only some of them are slow to render. */
 
-import type { Range } from '../../desired/index.js';
+import type { Range } from '../../desired/index.ts';
 
 export interface LinkedFile {
   /** Files that have one of these names in common are linked, as by their `[[group]]`. */

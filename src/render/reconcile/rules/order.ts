@@ -1,4 +1,4 @@
-import { groupBy } from '../../../lib/index.js';
+import { groupBy } from '../../../lib/index.ts';
 
 /** The order in which a one-shot run handles its files. Like confd, it follows conf.d, which setups rely on. */
 

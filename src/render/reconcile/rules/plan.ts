@@ -1,6 +1,6 @@
 /** The planner: decides which of the files that differ are applied together now, and what becomes of the others. */
 
-import type { ChangeFacts, EvaluatedFile, Moment, Reason, Result, Unchecked } from '../../model/index.js';
+import type { ChangeFacts, EvaluatedFile, Moment, Reason, Result, Unchecked } from '../../model/index.ts';
 import {
   changesetsOf,
   type FailedChangeset,
@@ -8,7 +8,7 @@ import {
   type Retries,
   type RetryBatch,
   reconsider,
-} from './retries.js';
+} from './retries.ts';
 
 /**
  * The kinds of batches, in the order of their priority. `correction`: new content for a changeset that has failed alone. It is

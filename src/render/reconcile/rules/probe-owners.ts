@@ -7,9 +7,9 @@
  * counts only if it has passed before the change, because otherwise its result says nothing about the borrower.
  */
 
-import { type Probe, type ProbeBaseline, probeKey } from '../../../services/index.js';
-import type { Resource } from '../../confdir/index.js';
-import type { ProbeDoubt } from '../../model/index.js';
+import { type Probe, type ProbeBaseline, probeKey } from '../../../services/index.ts';
+import type { Resource } from '../../confdir/index.ts';
+import type { ProbeDoubt } from '../../model/index.ts';
 
 export interface ProbedFile {
   readonly resource: Resource;

@@ -12,8 +12,8 @@
  *
  * A changeset leaves these rules once it has failed its probe alone (`failed-probes.ts`).
  */
-import { type Backoff, backoffMs } from '../../../lib/index.js';
-import type { ChangeFacts, Failure, Moment, Reason } from '../../model/index.js';
+import { type Backoff, backoffMs } from '../../../lib/index.ts';
+import type { ChangeFacts, Failure, Moment, Reason } from '../../model/index.ts';
 
 export const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** Some services exit or drop their connections each time that they reject a configuration. */

@@ -2,11 +2,11 @@
  * Finds out whether a change is at fault for a failed check, by checking the previous files. If those fail too, the
  * reason says so and advises no rollback, and the service has a warning until the files in place pass.
  */
-import type { Reason } from '../../model/index.js';
-import { type Batch, type BatchFailure, STOPPING } from '../batch.js';
-import type { Change } from '../change.js';
-import type { GroupParts } from '../group-parts.js';
-import { asInPlace, checkInPlace, type InPlaceParts } from './verify.js';
+import type { Reason } from '../../model/index.ts';
+import { type Batch, type BatchFailure, STOPPING } from '../batch.ts';
+import type { Change } from '../change.ts';
+import type { GroupParts } from '../group-parts.ts';
+import { asInPlace, checkInPlace, type InPlaceParts } from './verify.ts';
 
 /**
  * Returns the failure as it is after the rollback. A verify command that has failed with a new error runs again. Unless

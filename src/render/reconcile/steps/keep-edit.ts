@@ -1,13 +1,13 @@
 /** Keeps an emergency edit from being overwritten, and records its beginning and its end. See `EmergencyEdit`. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Mirror } from '../../../backends/index.js';
-import { ownedBytes } from '../../../lib/index.js';
-import { type Evaluation, type ManagedFile, scan } from '../../desired/index.js';
-import { isPem, sha256 } from '../../disk/index.js';
-import { hasJudged } from '../commands/output.js';
-import type { GroupParts } from '../group-parts.js';
-import { asInPlace, checkInPlace } from './verify.js';
+import type { Mirror } from '../../../backends/index.ts';
+import { ownedBytes } from '../../../lib/index.ts';
+import { type Evaluation, type ManagedFile, scan } from '../../desired/index.ts';
+import { isPem, sha256 } from '../../disk/index.ts';
+import { hasJudged } from '../commands/output.ts';
+import type { GroupParts } from '../group-parts.ts';
+import { asInPlace, checkInPlace } from './verify.ts';
 
 /** Evaluates a file, and blocks it if it has an emergency edit. Any other reason of the evaluation comes first. */
 export async function keepEdit(

@@ -1,9 +1,9 @@
 /** Has the service load files, and records what it has loaded: the changes of a batch, or files that are already in place. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Preparation, probeKey, type ServiceSpec } from '../../../services/index.js';
-import { inRole } from '../../confdir/index.js';
-import { type ManagedFile, refreshAll } from '../../desired/index.js';
-import { readDestination } from '../../disk/index.js';
+import { type Preparation, probeKey, type ServiceSpec } from '../../../services/index.ts';
+import { inRole } from '../../confdir/index.ts';
+import { type ManagedFile, refreshAll } from '../../desired/index.ts';
+import { readDestination } from '../../disk/index.ts';
 import {
   type DiskState,
   destsOf,
@@ -13,24 +13,24 @@ import {
   type RecordUpdate,
   type Reload,
   reasonOf,
-} from '../../model/index.js';
-import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
+} from '../../model/index.ts';
+import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.ts';
 import {
   type Activated,
   type ActivationRequest,
   type LoadedFile,
   type Reloader,
   titleOf,
-} from '../commands/activator.js';
-import type { GroupFiles } from '../group-files.js';
-import type { GroupParts } from '../group-parts.js';
-import { judgeProbe } from '../rules/failed-probes.js';
-import { findLikelyCauses } from '../rules/likely-causes.js';
-import { doubtAbout, ownersOf } from '../rules/probe-owners.js';
-import { SLICE } from '../work-queue.js';
-import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
-import { keep } from './record.js';
-import { asInPlace, checkInPlace, findEditedFiles, runVerifyCommands } from './verify.js';
+} from '../commands/activator.ts';
+import type { GroupFiles } from '../group-files.ts';
+import type { GroupParts } from '../group-parts.ts';
+import { judgeProbe } from '../rules/failed-probes.ts';
+import { findLikelyCauses } from '../rules/likely-causes.ts';
+import { doubtAbout, ownersOf } from '../rules/probe-owners.ts';
+import { SLICE } from '../work-queue.ts';
+import { atomicSetsOf, describeChange, type Prepared } from './prepare.ts';
+import { keep } from './record.ts';
+import { asInPlace, checkInPlace, findEditedFiles, runVerifyCommands } from './verify.ts';
 
 type LoadParts = Pick<
   GroupParts,

@@ -1,9 +1,9 @@
 /** The end of a reconcile: records which files stay in place, saves the records, and deletes the journal. */
-import { type Reason, type RecordUpdate, type Result, reasonOf } from '../../model/index.js';
-import type { Batch } from '../batch.js';
-import type { Change } from '../change.js';
-import type { GroupParts } from '../group-parts.js';
-import { asInPlace, checkInPlace, type InPlaceParts } from './verify.js';
+import { type Reason, type RecordUpdate, type Result, reasonOf } from '../../model/index.ts';
+import type { Batch } from '../batch.ts';
+import type { Change } from '../change.ts';
+import type { GroupParts } from '../group-parts.ts';
+import { asInPlace, checkInPlace, type InPlaceParts } from './verify.ts';
 
 type RecordParts = Pick<GroupParts, 'managedFiles' | 'records' | 'disk' | 'stopping'> & InPlaceParts;
 

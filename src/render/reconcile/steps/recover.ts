@@ -1,11 +1,11 @@
 /** Takes over the change that an earlier process has left in a journal. */
 
-import type { ManagedFile } from '../../desired/index.js';
-import { type JournalEntry, readDestination } from '../../disk/index.js';
-import { destsOf, type RecordUpdate } from '../../model/index.js';
-import type { Batch } from '../batch.js';
-import { journaledChange } from '../change.js';
-import type { GroupParts } from '../group-parts.js';
+import type { ManagedFile } from '../../desired/index.ts';
+import { type JournalEntry, readDestination } from '../../disk/index.ts';
+import { destsOf, type RecordUpdate } from '../../model/index.ts';
+import type { Batch } from '../batch.ts';
+import { journaledChange } from '../change.ts';
+import type { GroupParts } from '../group-parts.ts';
 
 /**
  * How far the change in a journal has got.

@@ -1,11 +1,11 @@
 /** What follows the steps of a batch, however it has ended. */
-import type { ManagedFile } from '../../desired/index.js';
-import { APPLYING, destsOf, type Result } from '../../model/index.js';
-import type { Batch } from '../batch.js';
-import { changesetOf } from '../group-files.js';
-import type { GroupParts } from '../group-parts.js';
-import type { WorkQueue } from '../work-queue.js';
-import { findBrokenEdits } from './verify.js';
+import type { ManagedFile } from '../../desired/index.ts';
+import { APPLYING, destsOf, type Result } from '../../model/index.ts';
+import type { Batch } from '../batch.ts';
+import { changesetOf } from '../group-files.ts';
+import type { GroupParts } from '../group-parts.ts';
+import type { WorkQueue } from '../work-queue.ts';
+import { findBrokenEdits } from './verify.ts';
 
 /** Undoes what the checks of refused files have done to the service, and gives the rollout slot back. */
 export async function release(

@@ -1,12 +1,12 @@
 /** Restores the previous files after a failure, and finds out whether the new ones were its cause. */
 
-import { type ManagedFile, refreshAll } from '../../desired/index.js';
-import type { JournalEntry } from '../../disk/index.js';
-import { destsOf, type RecordUpdate } from '../../model/index.js';
-import type { Batch, BatchFailure } from '../batch.js';
-import { findUses, hasScriptRole } from '../file-uses.js';
-import type { GroupParts } from '../group-parts.js';
-import { probedDigest } from '../rules/failed-probes.js';
+import { type ManagedFile, refreshAll } from '../../desired/index.ts';
+import type { JournalEntry } from '../../disk/index.ts';
+import { destsOf, type RecordUpdate } from '../../model/index.ts';
+import type { Batch, BatchFailure } from '../batch.ts';
+import { findUses, hasScriptRole } from '../file-uses.ts';
+import type { GroupParts } from '../group-parts.ts';
+import { probedDigest } from '../rules/failed-probes.ts';
 
 /** The journal's entries that a failure rolls back. They include files that have left the batch since the journal was written. */
 export function entriesToRestore({ transaction }: Batch, { kept }: BatchFailure): readonly JournalEntry[] {

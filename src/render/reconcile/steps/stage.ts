@@ -1,6 +1,6 @@
 /** The steps that put new files on disk: stage and check them, write the journal, and swap them in. */
 
-import { redactQuotes } from '../../../services/index.js';
+import { redactQuotes } from '../../../services/index.ts';
 import {
   destsOf,
   type Reason,
@@ -9,16 +9,16 @@ import {
   type Result,
   rejectionWarning,
   stateOf,
-} from '../../model/index.js';
-import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
-import type { Change } from '../change.js';
-import { isDeferrable } from '../commands/check-plan.js';
-import { failuresOf } from '../file-transaction.js';
-import type { GroupParts } from '../group-parts.js';
-import { setWarning } from '../listener.js';
-import { withoutBlocked } from '../rules/plan.js';
-import { diagnoseStaged } from './diagnose.js';
-import type { Prepared } from './prepare.js';
+} from '../../model/index.ts';
+import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.ts';
+import type { Change } from '../change.ts';
+import { isDeferrable } from '../commands/check-plan.ts';
+import { failuresOf } from '../file-transaction.ts';
+import type { GroupParts } from '../group-parts.ts';
+import { setWarning } from '../listener.ts';
+import { withoutBlocked } from '../rules/plan.ts';
+import { diagnoseStaged } from './diagnose.ts';
+import type { Prepared } from './prepare.ts';
 
 /** The delay after a rollout slot has expired before the swap, because this host hung. */
 const EXPIRED_SLOT_DELAY_MS = 1_000;

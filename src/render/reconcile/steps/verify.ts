@@ -1,17 +1,17 @@
 /** Runs the commands that examine files where the service reads them: new files, and files that others have edited. */
 
-import { describeExit } from '../../../lib/subprocess/index.js';
-import { inRole, type Resource } from '../../confdir/index.js';
-import { type ManagedFile, refreshAll, scan } from '../../desired/index.js';
-import { tryReadDestination } from '../../disk/index.js';
-import { isEdited, type Reason } from '../../model/index.js';
-import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.js';
-import type { Change } from '../change.js';
-import { type FileInPlace, isDeferrable } from '../commands/check-plan.js';
-import type { Checker } from '../commands/checker.js';
-import type { GroupParts } from '../group-parts.js';
-import { findLikelyCauses } from '../rules/likely-causes.js';
-import type { Prepared } from './prepare.js';
+import { describeExit } from '../../../lib/subprocess/index.ts';
+import { inRole, type Resource } from '../../confdir/index.ts';
+import { type ManagedFile, refreshAll, scan } from '../../desired/index.ts';
+import { tryReadDestination } from '../../disk/index.ts';
+import { isEdited, type Reason } from '../../model/index.ts';
+import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.ts';
+import type { Change } from '../change.ts';
+import { type FileInPlace, isDeferrable } from '../commands/check-plan.ts';
+import type { Checker } from '../commands/checker.ts';
+import type { GroupParts } from '../group-parts.ts';
+import { findLikelyCauses } from '../rules/likely-causes.ts';
+import type { Prepared } from './prepare.ts';
 
 export type VerifyParts = Pick<GroupParts, 'checker' | 'records' | 'disk' | 'stopping'>;
 

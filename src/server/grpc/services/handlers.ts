@@ -1,6 +1,6 @@
-import { ClusterViewService } from '../../../proto/generated/cluster_view.js';
-import { ElectionService } from '../../../proto/generated/etcd_election.js';
-import { LockService } from '../../../proto/generated/etcd_lock.js';
+import { ClusterViewService } from '../../../proto/generated/cluster_view.ts';
+import { ElectionService } from '../../../proto/generated/etcd_election.ts';
+import { LockService } from '../../../proto/generated/etcd_lock.ts';
 import {
   AuthService,
   ClusterService,
@@ -8,16 +8,16 @@ import {
   LeaseService,
   MaintenanceService,
   type RangeResponse,
-} from '../../../proto/generated/etcd_rpc.js';
-import { HealthService } from '../../../proto/generated/grpc_health.js';
-import { HistoryService } from '../../../proto/generated/history.js';
-import { RenderService } from '../../../proto/generated/render.js';
-import type { MethodTable } from '../../methods/table.js';
-import type { GrpcService, StreamContext } from '../call.js';
-import { serverStream } from '../server-stream.js';
-import { keepAliveHandler } from './lease-keep-alive.js';
-import { encodeLongRange } from './range-encoding.js';
-import { WATCH_DEFINITION, type WatchStreamOptions, watchHandler } from './watch/stream.js';
+} from '../../../proto/generated/etcd_rpc.ts';
+import { HealthService } from '../../../proto/generated/grpc_health.ts';
+import { HistoryService } from '../../../proto/generated/history.ts';
+import { RenderService } from '../../../proto/generated/render.ts';
+import type { MethodTable } from '../../methods/table.ts';
+import type { GrpcService, StreamContext } from '../call.ts';
+import { serverStream } from '../server-stream.ts';
+import { keepAliveHandler } from './lease-keep-alive.ts';
+import { encodeLongRange } from './range-encoding.ts';
+import { WATCH_DEFINITION, type WatchStreamOptions, watchHandler } from './watch/stream.ts';
 
 /**
  * A client that receives nothing of a snapshot for this long is disconnected, because only a few snapshots may be open

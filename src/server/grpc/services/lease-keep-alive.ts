@@ -1,7 +1,7 @@
-import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../proto/generated/etcd_rpc.js';
-import type { StreamMethods } from '../../methods/method.js';
-import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../call.js';
-import { toGrpcStatus } from '../status.js';
+import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../proto/generated/etcd_rpc.ts';
+import type { StreamMethods } from '../../methods/method.ts';
+import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../call.ts';
+import { toGrpcStatus } from '../status.ts';
 
 /** Checks the caller's permission for each request of one stream. */
 type Authorization = ReturnType<StreamMethods['leaseKeepAlive']>;

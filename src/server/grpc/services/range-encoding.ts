@@ -1,9 +1,9 @@
-import { runInSlices, type Sliced } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { RangeResponse } from '../../../proto/generated/etcd_rpc.js';
-import { EMPTY, takeWriter, WireType } from '../../../proto/index.js';
-import { EncodedMessage } from '../call.js';
+import { runInSlices, type Sliced } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import { RangeResponse } from '../../../proto/generated/etcd_rpc.ts';
+import { EMPTY, takeWriter, WireType } from '../../../proto/index.ts';
+import { EncodedMessage } from '../call.ts';
 
 /** The field numbers of RangeResponse.kvs and KeyValue.value. */
 const KVS_FIELD = 2;

@@ -2,10 +2,10 @@ import {
   type ServerReflectionRequest,
   type ServerReflectionResponse,
   ServerReflectionService,
-} from '../../../proto/generated/grpc_reflection.js';
-import { REFLECTED_FILES } from '../../../proto/generated/reflected-files.js';
-import type { GrpcService, OpenStream } from '../call.js';
-import { Status } from '../status.js';
+} from '../../../proto/generated/grpc_reflection.ts';
+import { REFLECTED_FILES } from '../../../proto/generated/reflected-files.ts';
+import type { GrpcService, OpenStream } from '../call.ts';
+import { Status } from '../status.ts';
 
 type MessageResponse = NonNullable<ServerReflectionResponse['messageResponse']>;
 

@@ -1,10 +1,10 @@
-import { ConfetdError, toByteString } from '../../../lib/index.js';
-import type { ElectionService, LeaderKey, LeaderResponse } from '../../../proto/generated/etcd_election.js';
-import type { Caller } from '../../../store/auth/index.js';
-import { toRpcKeyValue } from '../../../store/mvcc/index.js';
-import type { MemberGate, ServiceMethods } from '../method.js';
-import type { ResponseHeaders } from '../response-headers.js';
-import { WaitQueue, type WaitQueueDeps, waiterRange, watchBatches } from './wait-queue.js';
+import { ConfetdError, toByteString } from '../../../lib/index.ts';
+import type { ElectionService, LeaderKey, LeaderResponse } from '../../../proto/generated/etcd_election.ts';
+import type { Caller } from '../../../store/auth/index.ts';
+import { toRpcKeyValue } from '../../../store/mvcc/index.ts';
+import type { MemberGate, ServiceMethods } from '../method.ts';
+import type { ResponseHeaders } from '../response-headers.ts';
+import { WaitQueue, type WaitQueueDeps, waiterRange, watchBatches } from './wait-queue.ts';
 
 interface ElectionDeps extends WaitQueueDeps {
   readonly headers: ResponseHeaders;

@@ -1,8 +1,8 @@
-import { ConfetdError } from '../../../lib/index.js';
-import type { LockService } from '../../../proto/generated/etcd_lock.js';
-import { DeleteRangeRequest } from '../../../proto/generated/etcd_rpc.js';
-import type { MemberGate, ServiceMethods } from '../method.js';
-import { WaitQueue, type WaitQueueDeps, withUnknownCode } from './wait-queue.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import type { LockService } from '../../../proto/generated/etcd_lock.ts';
+import { DeleteRangeRequest } from '../../../proto/generated/etcd_rpc.ts';
+import type { MemberGate, ServiceMethods } from '../method.ts';
+import { WaitQueue, type WaitQueueDeps, withUnknownCode } from './wait-queue.ts';
 
 const NO_VALUE = Buffer.alloc(0);
 

@@ -1,5 +1,5 @@
-import { type ByteString, ConfetdError, type Thenable, toByteString, toBytes } from '../../../lib/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import { type ByteString, ConfetdError, type Thenable, toByteString, toBytes } from '../../../lib/index.ts';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
 import {
   type KVService,
   LeaseGrantRequest,
@@ -11,12 +11,12 @@ import {
   type ResponseHeader,
   type TxnRequest,
   type TxnResponse,
-} from '../../../proto/generated/etcd_rpc.js';
-import { createdAt, deleteOp, putOp, rangeOp } from '../../../proto/index.js';
-import type { Caller } from '../../../store/auth/index.js';
-import type { MemberService } from '../../../store/index.js';
-import type { KeyRange, WatchBatch, WatchSpec } from '../../../store/mvcc/index.js';
-import type { ServiceMethods } from '../method.js';
+} from '../../../proto/generated/etcd_rpc.ts';
+import { createdAt, deleteOp, putOp, rangeOp } from '../../../proto/index.ts';
+import type { Caller } from '../../../store/auth/index.ts';
+import type { MemberService } from '../../../store/index.ts';
+import type { KeyRange, WatchBatch, WatchSpec } from '../../../store/mvcc/index.ts';
+import type { ServiceMethods } from '../method.ts';
 
 /** The TTL of the lease that is granted to a client without one. */
 const LEASE_TTL_S = 60;

@@ -1,19 +1,19 @@
 /** Finds the backends that a change may take down, and reads what their health checks have found since. */
-import { groupBy, runInSlices } from '../../../lib/index.js';
-import { withDeadline } from '../../../lib/io/index.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import type { BackendAtRisk, BackendQuery, BackendResults, DownBackend } from '../../readiness.js';
-import type { FileChange } from '../../types.js';
-import { analyzeBackends, withVersions } from './configuration/backends.js';
-import { findChangedBackends, hasChecks } from './configuration/changed-backends.js';
-import type { HaproxyConfiguration } from './configuration/configuration.js';
-import { declaredBackends } from './configuration/declared-servers.js';
-import { findDependencies } from './configuration/dependencies.js';
-import { firstCheckDelays } from './configuration/server-checks.js';
-import { findSwitchTargets } from './configuration/switch-targets.js';
-import { CHECK_DELAY_MS, type CheckResult, CheckResults, readDownBackends } from './runtime/check-results.js';
-import { type Connector, lacksSocket } from './runtime/connection.js';
-import { loadsState } from './runtime/state-file.js';
+import { groupBy, runInSlices } from '../../../lib/index.ts';
+import { withDeadline } from '../../../lib/io/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import type { BackendAtRisk, BackendQuery, BackendResults, DownBackend } from '../../readiness.ts';
+import type { FileChange } from '../../types.ts';
+import { analyzeBackends, withVersions } from './configuration/backends.ts';
+import { findChangedBackends, hasChecks } from './configuration/changed-backends.ts';
+import type { HaproxyConfiguration } from './configuration/configuration.ts';
+import { declaredBackends } from './configuration/declared-servers.ts';
+import { findDependencies } from './configuration/dependencies.ts';
+import { firstCheckDelays } from './configuration/server-checks.ts';
+import { findSwitchTargets } from './configuration/switch-targets.ts';
+import { CHECK_DELAY_MS, type CheckResult, CheckResults, readDownBackends } from './runtime/check-results.ts';
+import { type Connector, lacksSocket } from './runtime/connection.ts';
+import { loadsState } from './runtime/state-file.ts';
 
 /** A worker that doesn't answer must not keep the reload from replacing it. */
 const LIST_TIMEOUT_MS = 1_000;

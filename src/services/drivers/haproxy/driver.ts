@@ -1,58 +1,58 @@
 import { hash } from 'node:crypto';
 import { normalize } from 'node:path';
-import { messageOf } from '../../../lib/index.js';
-import type { Variables } from '../../../lib/syntax/index.js';
-import { UNIT_USER } from '../../check/context.js';
-import type { StartInspector } from '../../check/inspector.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { withoutReplacedMounts } from '../../process/copies.js';
-import { processKey } from '../../process/tree.js';
-import { createProofStrategy } from '../../proof/select.js';
-import { addedAddresses, type FileAddress } from '../../recipe/addresses.js';
-import type { ServiceSpec } from '../../types.js';
-import type { Analysis, AnalyzedChange, Driver } from '../driver.js';
-import { findUnreferenced, needsReference, withUnreferenced } from '../references.js';
-import { ServedNames } from '../served-names.js';
-import { findBackendsAtRisk, findDownBackends, readBackendResults } from './backend-checks.js';
-import { findMapWarnings } from './configuration/backends.js';
-import { parseCommandLine, withoutTakeover } from './configuration/command-line.js';
+import { messageOf } from '../../../lib/index.ts';
+import type { Variables } from '../../../lib/syntax/index.ts';
+import { UNIT_USER } from '../../check/context.ts';
+import type { StartInspector } from '../../check/inspector.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import { withoutReplacedMounts } from '../../process/copies.ts';
+import { processKey } from '../../process/tree.ts';
+import { createProofStrategy } from '../../proof/select.ts';
+import { addedAddresses, type FileAddress } from '../../recipe/addresses.ts';
+import type { ServiceSpec } from '../../types.ts';
+import type { Analysis, AnalyzedChange, Driver } from '../driver.ts';
+import { findUnreferenced, needsReference, withUnreferenced } from '../references.ts';
+import { ServedNames } from '../served-names.ts';
+import { findBackendsAtRisk, findDownBackends, readBackendResults } from './backend-checks.ts';
+import { findMapWarnings } from './configuration/backends.ts';
+import { parseCommandLine, withoutTakeover } from './configuration/command-line.ts';
 import {
   ConfigurationReader,
   type HaproxyConfiguration,
   type HaproxyInvocation,
   joinPath,
-} from './configuration/configuration.js';
-import { findDirectives, type Source } from './configuration/document.js';
-import { findEmptyBackends } from './configuration/empty-backends.js';
-import { findKeyPairs, isHalf } from './configuration/key-pairs.js';
+} from './configuration/configuration.ts';
+import { findDirectives, type Source } from './configuration/document.ts';
+import { findEmptyBackends } from './configuration/empty-backends.ts';
+import { findKeyPairs, isHalf } from './configuration/key-pairs.ts';
 import {
   findListeners,
   findPidFile,
   listenersHaveVariables,
   type NetworkListener,
-} from './configuration/listeners.js';
-import { findReloadLosses } from './configuration/reload-losses.js';
-import { findSharedAddresses } from './configuration/shared-addresses.js';
-import { findSites, keepsSites } from './configuration/sites.js';
-import { parseTimeMs } from './configuration/time.js';
+} from './configuration/listeners.ts';
+import { findReloadLosses } from './configuration/reload-losses.ts';
+import { findSharedAddresses } from './configuration/shared-addresses.ts';
+import { findSites, keepsSites } from './configuration/sites.ts';
+import { parseTimeMs } from './configuration/time.ts';
 import {
   findDirectlyReadFiles,
   findPossiblyUnused,
   findReferences,
   findUnusedFiles,
-} from './configuration/unused.js';
-import { UpdatePlanner } from './planner.js';
-import { ServerReadiness } from './readiness.js';
-import { describeCertificates, HostNames } from './runtime/certificates.js';
-import { Connector } from './runtime/connection.js';
-import { DrainingServers } from './runtime/draining-servers.js';
-import { findResolvedServers, listServers } from './runtime/listed-servers.js';
-import { canQueue } from './runtime/queues.js';
-import { findReloadLimitWarnings } from './runtime/reload-limit.js';
-import { readRouting, routesWith } from './runtime/routing.js';
-import { findSocketConflicts } from './runtime/socket-conflict.js';
-import { type ReportSource, SocketReports } from './runtime/workers.js';
-import { findShadowed } from './shadowing.js';
+} from './configuration/unused.ts';
+import { UpdatePlanner } from './planner.ts';
+import { ServerReadiness } from './readiness.ts';
+import { describeCertificates, HostNames } from './runtime/certificates.ts';
+import { Connector } from './runtime/connection.ts';
+import { DrainingServers } from './runtime/draining-servers.ts';
+import { findResolvedServers, listServers } from './runtime/listed-servers.ts';
+import { canQueue } from './runtime/queues.ts';
+import { findReloadLimitWarnings } from './runtime/reload-limit.ts';
+import { readRouting, routesWith } from './runtime/routing.ts';
+import { findSocketConflicts } from './runtime/socket-conflict.ts';
+import { type ReportSource, SocketReports } from './runtime/workers.ts';
+import { findShadowed } from './shadowing.ts';
 import {
   compareWith,
   findAssigned,
@@ -60,10 +60,10 @@ import {
   inheritedVariables,
   keptPermissions,
   keptVariables,
-} from './startup-settings.js';
-import { type Declared, StopDetector } from './stopping.js';
-import { haproxyStrategy } from './strategy.js';
-import { readHaproxyWarnings } from './warnings.js';
+} from './startup-settings.ts';
+import { type Declared, StopDetector } from './stopping.ts';
+import { haproxyStrategy } from './strategy.ts';
+import { readHaproxyWarnings } from './warnings.ts';
 
 /** That of the recipe haproxy.toml. Any other one was set on purpose. */
 const DEFAULT_PID_FILE = '/run/haproxy.pid';

@@ -1,18 +1,18 @@
-import { messageOf, runInSlices } from '../../../lib/index.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import type { StepResult } from '../../report/steps.js';
-import type { FileChange } from '../../types.js';
-import type { RuntimeUpdate } from '../driver.js';
-import { allowlistOf } from './configuration/allowlist.js';
-import { type BackendChange, changedBackends, serverChanges } from './configuration/changes.js';
-import type { ConfigurationFile, HaproxyConfiguration } from './configuration/configuration.js';
-import { findDirectives } from './configuration/document.js';
-import { updatesPatterns } from './configuration/version.js';
-import { HostNames } from './runtime/certificates.js';
-import type { Connector, RuntimeConnection } from './runtime/connection.js';
-import { type DataPlan, planDataFiles, type ReplacedFile, updateDataFiles } from './runtime/data-files.js';
-import type { DrainingServers } from './runtime/draining-servers.js';
-import { ServerUpdate } from './runtime/update.js';
+import { messageOf, runInSlices } from '../../../lib/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import type { StepResult } from '../../report/steps.ts';
+import type { FileChange } from '../../types.ts';
+import type { RuntimeUpdate } from '../driver.ts';
+import { allowlistOf } from './configuration/allowlist.ts';
+import { type BackendChange, changedBackends, serverChanges } from './configuration/changes.ts';
+import type { ConfigurationFile, HaproxyConfiguration } from './configuration/configuration.ts';
+import { findDirectives } from './configuration/document.ts';
+import { updatesPatterns } from './configuration/version.ts';
+import { HostNames } from './runtime/certificates.ts';
+import type { Connector, RuntimeConnection } from './runtime/connection.ts';
+import { type DataPlan, planDataFiles, type ReplacedFile, updateDataFiles } from './runtime/data-files.ts';
+import type { DrainingServers } from './runtime/draining-servers.ts';
+import { ServerUpdate } from './runtime/update.ts';
 
 interface UpdatePlan {
   readonly connection: RuntimeConnection;

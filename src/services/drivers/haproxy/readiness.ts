@@ -1,21 +1,21 @@
 import { createHash } from 'node:crypto';
-import { formatServerAddress, runInSlices } from '../../../lib/index.js';
-import { truncatedList } from '../../../lib/text/index.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import type { FileVersions, Readiness, ReadinessQuery } from '../../readiness.js';
-import type { FileChange } from '../../types.js';
-import { analyzeBackends, withVersions } from './configuration/backends.js';
+import { formatServerAddress, runInSlices } from '../../../lib/index.ts';
+import { truncatedList } from '../../../lib/text/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import type { FileVersions, Readiness, ReadinessQuery } from '../../readiness.ts';
+import type { FileChange } from '../../types.ts';
+import { analyzeBackends, withVersions } from './configuration/backends.ts';
 import {
   ConfigurationReader,
   findUnreadFile,
   type HaproxyConfiguration,
   type HaproxyInvocation,
-} from './configuration/configuration.js';
-import { findDirectives } from './configuration/document.js';
-import { type ConfiguredServer, configuredServers } from './configuration/server-checks.js';
-import { CHECK_DELAY_MS, type CheckResult, CheckResults } from './runtime/check-results.js';
-import { type Connector, lacksSocket } from './runtime/connection.js';
-import { addressOf } from './runtime/listed-servers.js';
+} from './configuration/configuration.ts';
+import { findDirectives } from './configuration/document.ts';
+import { type ConfiguredServer, configuredServers } from './configuration/server-checks.ts';
+import { CHECK_DELAY_MS, type CheckResult, CheckResults } from './runtime/check-results.ts';
+import { type Connector, lacksSocket } from './runtime/connection.ts';
+import { addressOf } from './runtime/listed-servers.ts';
 
 const MAX_WAITS = 256;
 const MAX_KEYS = 4_096;

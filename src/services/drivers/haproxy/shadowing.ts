@@ -1,15 +1,15 @@
 // Of the certificates of a listener that share a host name and a kind of key, HAProxy presents the first, without a warning.
-import { mapConcurrently, messageOf, systemCode } from '../../../lib/index.js';
-import type { OsFiles } from '../../os/operating-system.js';
-import type { ShadowedFiles, Shadowing } from '../../types.js';
+import { mapConcurrently, messageOf, systemCode } from '../../../lib/index.ts';
+import type { OsFiles } from '../../os/operating-system.ts';
+import type { ShadowedFiles, Shadowing } from '../../types.ts';
 import {
   findUnreadFile,
   type HaproxyConfiguration,
   joinPath,
   STAT_CONCURRENCY,
-} from './configuration/configuration.js';
-import { findOffers, findUncertainPath, type Offer } from './configuration/paths.js';
-import type { CertificateSelector, HostNames, LoadedCertificate } from './runtime/certificates.js';
+} from './configuration/configuration.ts';
+import { findOffers, findUncertainPath, type Offer } from './configuration/paths.ts';
+import type { CertificateSelector, HostNames, LoadedCertificate } from './runtime/certificates.ts';
 
 /** The files of a directory that HAProxy doesn't load as certificates. */
 const SKIPPED = /^\.|\.(?:key|issuer|ocsp|sctl)$/;

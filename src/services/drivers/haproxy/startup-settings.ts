@@ -1,15 +1,15 @@
 // What a reload of HAProxy doesn't change: it keeps the sockets that are open, and up to 3.0 the variables that are set.
 import { hash } from 'node:crypto';
 import { dirname } from 'node:path';
-import { tokenize, type Variables } from '../../../lib/syntax/index.js';
-import { parseAssignments } from '../../check/environment-file.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { readProcFile } from '../../process/proc-file.js';
-import type { FileChange } from '../../types.js';
-import type { Analysis, StartupSettings } from '../driver.js';
-import { type HaproxyConfiguration, joinPath } from './configuration/configuration.js';
-import { findDirectives, type Source } from './configuration/document.js';
-import { expand, findListeners, type UnixListener, variablesOf } from './configuration/listeners.js';
+import { tokenize, type Variables } from '../../../lib/syntax/index.ts';
+import { parseAssignments } from '../../check/environment-file.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import { readProcFile } from '../../process/proc-file.ts';
+import type { FileChange } from '../../types.ts';
+import type { Analysis, StartupSettings } from '../driver.ts';
+import { type HaproxyConfiguration, joinPath } from './configuration/configuration.ts';
+import { findDirectives, type Source } from './configuration/document.ts';
+import { expand, findListeners, type UnixListener, variablesOf } from './configuration/listeners.ts';
 
 /** The bit of a directory's mode that gives its group to new files. */
 const SET_GROUP_ID = 0o2000;

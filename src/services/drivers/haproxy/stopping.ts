@@ -1,12 +1,12 @@
 // Recognizes a soft stop (SIGUSR1), which a reload would undo. Neither the master nor a process title shows one. The worker
 // closes its listeners, including a `stats socket`, and can then be asked only through the master socket.
-import { unlessAborted, withDeadline } from '../../../lib/io/index.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { processKey, workersOf } from '../../process/tree.js';
-import { type Address, conflicts } from '../../recipe/addresses.js';
-import type { HaproxyConfiguration } from './configuration/configuration.js';
-import type { Connector } from './runtime/connection.js';
-import { isReloading } from './runtime/reload.js';
+import { unlessAborted, withDeadline } from '../../../lib/io/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import { processKey, workersOf } from '../../process/tree.ts';
+import { type Address, conflicts } from '../../recipe/addresses.ts';
+import type { HaproxyConfiguration } from './configuration/configuration.ts';
+import type { Connector } from './runtime/connection.ts';
+import { isReloading } from './runtime/reload.ts';
 
 /** A worker that exits may never answer. */
 const ANSWER_TIMEOUT_MS = 500;

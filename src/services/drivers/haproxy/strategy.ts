@@ -1,14 +1,14 @@
-import { messageOf } from '../../../lib/index.js';
-import type { Variables } from '../../../lib/syntax/index.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { workersOf } from '../../process/tree.js';
-import type { ProofStrategy } from '../../proof/strategy.js';
-import type { ServiceChange } from '../../types.js';
-import type { HaproxyConfiguration } from './configuration/configuration.js';
-import { answersReload } from './configuration/version.js';
-import type { Connector } from './runtime/connection.js';
-import type { DrainingServers } from './runtime/draining-servers.js';
-import { isReloading, pollMaster, pollStart, pollWorkers, reloadBySocket } from './runtime/reload.js';
+import { messageOf } from '../../../lib/index.ts';
+import type { Variables } from '../../../lib/syntax/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import { workersOf } from '../../process/tree.ts';
+import type { ProofStrategy } from '../../proof/strategy.ts';
+import type { ServiceChange } from '../../types.ts';
+import type { HaproxyConfiguration } from './configuration/configuration.ts';
+import { answersReload } from './configuration/version.ts';
+import type { Connector } from './runtime/connection.ts';
+import type { DrainingServers } from './runtime/draining-servers.ts';
+import { isReloading, pollMaster, pollStart, pollWorkers, reloadBySocket } from './runtime/reload.ts';
 import {
   correctLoadedState,
   type LoadedFiles,
@@ -16,7 +16,7 @@ import {
   type StateDeps,
   saveState,
   stateVersion,
-} from './runtime/state-file.js';
+} from './runtime/state-file.ts';
 
 interface StrategyDeps {
   readonly os: OperatingSystem;

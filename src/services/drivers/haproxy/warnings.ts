@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import type { ServiceWarning } from '../../types.js';
+import type { ServiceWarning } from '../../types.ts';
 
 /** `[WARNING]  (71) : config : `. Lines that continue a warning only give general advice. */
 const WARNING = /^\[WARNING\][ \d/]*\(\d+\) : (config : )?(.*)$/gm;

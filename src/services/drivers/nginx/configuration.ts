@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
-import { messageOf } from '../../../lib/index.js';
-import { hasWildcard, resolveFrom, type Snapshot } from './files.js';
-import { type Directive, type ParsedFile, REFERENCE } from './syntax.js';
+import { messageOf } from '../../../lib/index.ts';
+import { hasWildcard, resolveFrom, type Snapshot } from './files.ts';
+import { type Directive, type ParsedFile, REFERENCE } from './syntax.ts';
 
 /** Maximum nesting of blocks and included files together. */
 const MAX_DEPTH = 200;

@@ -1,8 +1,8 @@
 // Which server gets the requests whose host matches no `server_name`: the first of an address, unless one has `default_server`.
 import { isIPv6 } from 'node:net';
-import type { ServiceWarning } from '../../types.js';
-import { childrenOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
-import { listensOf, parseListen, socketKey } from './listeners.js';
+import type { ServiceWarning } from '../../types.ts';
+import { childrenOf, type NginxConfiguration, type NginxStatement } from './configuration.ts';
+import { listensOf, parseListen, socketKey } from './listeners.ts';
 
 const MAX_WARNINGS = 100;
 

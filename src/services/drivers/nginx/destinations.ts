@@ -1,7 +1,7 @@
 // The URLs to which `proxy_pass` and similar directives can send requests, with their variables replaced.
-import type { Sliced } from '../../../lib/index.js';
-import { Unobservable } from '../../drain/unobservable.js';
-import type { NginxConfiguration, NginxStatement } from './configuration.js';
+import type { Sliced } from '../../../lib/index.ts';
+import { Unobservable } from '../../drain/unobservable.ts';
+import type { NginxConfiguration, NginxStatement } from './configuration.ts';
 
 /** Stands for the rest of a URL from a variable whose value isn't in the files, as when the request chooses it. */
 export const ANY = '\0';

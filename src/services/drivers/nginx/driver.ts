@@ -1,35 +1,35 @@
 import { basename } from 'node:path';
-import { namedAccount } from '../../check/context.js';
-import type { StartInspector } from '../../check/inspector.js';
-import type { Routing, RoutingQuery, ServerList, ServersQuery, Workers } from '../../drain/types.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { createProofStrategy } from '../../proof/select.js';
-import type { Address, FileAddress } from '../../recipe/addresses.js';
-import type { FileChange, KeyPair, ServiceSpec, ServiceWarning } from '../../types.js';
-import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.js';
-import { findUnreferenced, needsReference, withUnreferenced } from '../references.js';
-import { ServedNames } from '../served-names.js';
-import { type NginxConfiguration, readConfiguration } from './configuration.js';
-import { findDisplacedCatchAlls } from './default-servers.js';
-import { findEmptyUpstreams } from './empty-upstreams.js';
-import { FileCache, Snapshot } from './files.js';
-import { Instance, type NginxInvocation, pidFileOf } from './instance.js';
-import { findKeyPairs } from './key-pairs.js';
-import { findListens, socketKey, socketsOf } from './listeners.js';
-import { findMismatchedPairs } from './mismatched-pairs.js';
-import { findTransition, isRetiredTitle, isStopping } from './processes.js';
-import { nginxStrategy } from './proof.js';
-import { findRoutes, findSelected, listServers, ROUTING } from './routing.js';
-import { findSites } from './sites.js';
+import { namedAccount } from '../../check/context.ts';
+import type { StartInspector } from '../../check/inspector.ts';
+import type { Routing, RoutingQuery, ServerList, ServersQuery, Workers } from '../../drain/types.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import { createProofStrategy } from '../../proof/select.ts';
+import type { Address, FileAddress } from '../../recipe/addresses.ts';
+import type { FileChange, KeyPair, ServiceSpec, ServiceWarning } from '../../types.ts';
+import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.ts';
+import { findUnreferenced, needsReference, withUnreferenced } from '../references.ts';
+import { ServedNames } from '../served-names.ts';
+import { type NginxConfiguration, readConfiguration } from './configuration.ts';
+import { findDisplacedCatchAlls } from './default-servers.ts';
+import { findEmptyUpstreams } from './empty-upstreams.ts';
+import { FileCache, Snapshot } from './files.ts';
+import { Instance, type NginxInvocation, pidFileOf } from './instance.ts';
+import { findKeyPairs } from './key-pairs.ts';
+import { findListens, socketKey, socketsOf } from './listeners.ts';
+import { findMismatchedPairs } from './mismatched-pairs.ts';
+import { findTransition, isRetiredTitle, isStopping } from './processes.ts';
+import { nginxStrategy } from './proof.ts';
+import { findRoutes, findSelected, listServers, ROUTING } from './routing.ts';
+import { findSites } from './sites.ts';
 import {
   compareSocketOptions,
   compareUnparsed,
   findChangedZones,
   findOverlappingSockets,
   quote,
-} from './startup-settings.js';
-import { findPossiblyUnused, findReferences, findSyntaxes, findUses, NAMING_FILES } from './uses.js';
-import { configuredWorkers, demandedWorkers, demandOf, workerSlotCounter } from './worker-slots.js';
+} from './startup-settings.ts';
+import { findPossiblyUnused, findReferences, findSyntaxes, findUses, NAMING_FILES } from './uses.ts';
+import { configuredWorkers, demandedWorkers, demandOf, workerSlotCounter } from './worker-slots.ts';
 
 const SAME: StartupSettings = { state: 'same', loaded: '', example: '' };
 const NO_ANALYSIS: Analysis = {

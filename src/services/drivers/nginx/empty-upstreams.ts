@@ -1,6 +1,6 @@
-import type { ServiceWarning } from '../../types.js';
-import { emptyBackendWarning } from '../empty-backend.js';
-import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
+import type { ServiceWarning } from '../../types.ts';
+import { emptyBackendWarning } from '../empty-backend.ts';
+import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.ts';
 
 /** What is read only if an upstream has no server, which is rare. */
 interface Details {

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { compileGlob, runInSlices, SliceBudget } from '../../../lib/index.js';
-import type { FileStatus, OperatingSystem } from '../../os/operating-system.js';
-import { type ParsedFile, parseFile, type Selection } from './syntax.js';
+import { compileGlob, runInSlices, SliceBudget } from '../../../lib/index.ts';
+import type { FileStatus, OperatingSystem } from '../../os/operating-system.ts';
+import { type ParsedFile, parseFile, type Selection } from './syntax.ts';
 
 /** A `geo` block with the networks of all countries has about a million lines. */
 const MAX_FILE_BYTES = 32 << 20;

@@ -1,17 +1,17 @@
 import { basename, dirname, resolve } from 'node:path';
-import { isWithin, runToCompletion } from '../../../lib/index.js';
-import { type CommandSpec, commandText } from '../../../lib/subprocess/index.js';
-import { selectArguments } from '../../check/arguments.js';
-import { UNIT_USER } from '../../check/context.js';
-import type { StartInspector } from '../../check/inspector.js';
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { programNames, runsProgram } from '../../process/search.js';
-import { ifAlive } from '../../process/tree.js';
-import type { ServiceSpec } from '../../types.js';
-import { readTopLevel } from './configuration.js';
-import { type FileCache, Snapshot } from './files.js';
-import { isMasterTitle } from './processes.js';
-import { type Directive, parseFile } from './syntax.js';
+import { isWithin, runToCompletion } from '../../../lib/index.ts';
+import { type CommandSpec, commandText } from '../../../lib/subprocess/index.ts';
+import { selectArguments } from '../../check/arguments.ts';
+import { UNIT_USER } from '../../check/context.ts';
+import type { StartInspector } from '../../check/inspector.ts';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import { programNames, runsProgram } from '../../process/search.ts';
+import { ifAlive } from '../../process/tree.ts';
+import type { ServiceSpec } from '../../types.ts';
+import { readTopLevel } from './configuration.ts';
+import { type FileCache, Snapshot } from './files.ts';
+import { isMasterTitle } from './processes.ts';
+import { type Directive, parseFile } from './syntax.ts';
 
 /** The main file of the distributions' packages, for an nginx whose build isn't known. */
 const PACKAGED_CONFIG = '/etc/nginx/nginx.conf';

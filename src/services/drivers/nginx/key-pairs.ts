@@ -1,8 +1,8 @@
 // Which key nginx uses with which certificate.
 import { normalize } from 'node:path';
-import type { KeyPair } from '../../types.js';
-import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
-import { resolveFrom, type Snapshot } from './files.js';
+import type { KeyPair } from '../../types.ts';
+import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.ts';
+import { resolveFrom, type Snapshot } from './files.ts';
 
 const VARIABLE = /\$(?:\{(\w+)\}|(\w+))/;
 /** Values that name no file, or that leave the whole path to a variable. */

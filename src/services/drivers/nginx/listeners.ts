@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
-import { canonicalIpv6 } from '../../../lib/index.js';
-import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
+import { canonicalIpv6 } from '../../../lib/index.ts';
+import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.ts';
 
 const HTTP_PORT = 80;
 const MAX_PORT = 65_535;

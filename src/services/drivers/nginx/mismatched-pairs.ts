@@ -1,10 +1,10 @@
 // nginx accepts a certificate with a private key of another type, and then fails each handshake. The renderer compares the
 // two when one of them changes. This file does so when the configuration begins to use files that are already in place.
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { OperatingSystem } from '../../os/operating-system.js';
-import { quoted } from '../../report/quotes.js';
-import type { FileChange } from '../../types.js';
-import { MAX_PEM_BYTES, type Site } from '../served-names.js';
+import type { OperatingSystem } from '../../os/operating-system.ts';
+import { quoted } from '../../report/quotes.ts';
+import type { FileChange } from '../../types.ts';
+import { MAX_PEM_BYTES, type Site } from '../served-names.ts';
 
 /** Maximum number of pairs that are compared for one change. Each takes about a millisecond. */
 const MAX_PAIRS = 1_000;

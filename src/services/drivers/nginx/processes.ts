@@ -1,7 +1,7 @@
 /** What nginx's processes say about themselves in their titles. OpenResty has the same titles, and Angie similar ones. */
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import type { Running } from '../../process/find.js';
-import { workersOf } from '../../process/tree.js';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import type { Running } from '../../process/find.ts';
+import { workersOf } from '../../process/tree.ts';
 
 /** The title goes on with the command line. */
 export function isMasterTitle(title: string): boolean {

@@ -1,7 +1,7 @@
-import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.js';
-import { processKey } from '../../process/tree.js';
-import type { ProofStrategy } from '../../proof/strategy.js';
-import type { ServiceSpec } from '../../types.js';
+import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
+import { processKey } from '../../process/tree.ts';
+import type { ProofStrategy } from '../../proof/strategy.ts';
+import type { ServiceSpec } from '../../types.ts';
 
 /** After the master has loaded the files, the old workers need a moment to stop listening. */
 const HANDOVER_MS = 1_000;

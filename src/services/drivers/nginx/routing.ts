@@ -1,10 +1,10 @@
-import { parseServerAddress, runInSlices, type ServerAddress, SliceBudget } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type { Targets } from '../../drain/targets.js';
-import { Unobservable } from '../../drain/unobservable.js';
-import { childrenOf, modulesOf, type NginxConfiguration } from './configuration.js';
-import { ANY, findDestinations } from './destinations.js';
-import type { Selection } from './syntax.js';
+import { parseServerAddress, runInSlices, type ServerAddress, SliceBudget } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { Targets } from '../../drain/targets.ts';
+import { Unobservable } from '../../drain/unobservable.ts';
+import { childrenOf, modulesOf, type NginxConfiguration } from './configuration.ts';
+import { ANY, findDestinations } from './destinations.ts';
+import type { Selection } from './syntax.ts';
 
 /** What the functions of this file need of a configuration. */
 export const ROUTING: Selection = {

@@ -1,8 +1,8 @@
 // Which certificates nginx presents for which host names.
-import { HOST_NAME, type Site } from '../served-names.js';
-import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
-import { resolveFrom, type Snapshot } from './files.js';
-import { parseListen, socketKey } from './listeners.js';
+import { HOST_NAME, type Site } from '../served-names.ts';
+import { childrenOf, modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.ts';
+import { resolveFrom, type Snapshot } from './files.ts';
+import { parseListen, socketKey } from './listeners.ts';
 
 /** In the path of a certificate, these variables stand for the name that the client has asked for. */
 const REQUESTED_NAME = /\$(?:ssl_server_name\b|\{ssl_server_name\})/g;

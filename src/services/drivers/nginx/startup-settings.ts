@@ -1,11 +1,11 @@
 // What a reload of nginx doesn't change: it keeps the sockets and the shared memory zones that it already has.
 import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { ListeningSocket } from '../../os/operating-system.js';
-import type { FileChange } from '../../types.js';
-import type { StartupSettings } from '../driver.js';
-import { modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.js';
-import { isWildcard, type Listen, socketKey } from './listeners.js';
+import type { ListeningSocket } from '../../os/operating-system.ts';
+import type { FileChange } from '../../types.ts';
+import type { StartupSettings } from '../driver.ts';
+import { modulesOf, type NginxConfiguration, type NginxStatement } from './configuration.ts';
+import { isWildcard, type Listen, socketKey } from './listeners.ts';
 
 /** Maximum number of pairs of a new and an old socket that are compared. */
 const MAX_COMPARISONS = 10_000;

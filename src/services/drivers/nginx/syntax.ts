@@ -1,7 +1,7 @@
 // The syntax of one file of nginx: see docs/decisions/0031-reading-the-configuration-of-nginx.md.
 
-import type { Sliced } from '../../../lib/index.js';
-import { embeddedLanguage, luaTokens, nginxToken, nginxWord } from '../../../lib/syntax/index.js';
+import type { Sliced } from '../../../lib/index.ts';
+import { embeddedLanguage, luaTokens, nginxToken, nginxWord } from '../../../lib/syntax/index.ts';
 
 export interface Directive {
   readonly name: string;

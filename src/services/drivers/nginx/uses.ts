@@ -1,14 +1,14 @@
 // What nginx does with the changed files that it doesn't include: pages, scripts, data, or configuration that is left out.
 import { basename, normalize } from 'node:path';
-import { compileGlob } from '../../../lib/index.js';
-import type { FileChange } from '../../types.js';
-import type { FileRole, FileUses, SyntaxLookup } from '../driver.js';
-import { possiblePaths, type Reference, type References } from '../references.js';
-import type { NginxConfiguration, NginxStatement } from './configuration.js';
-import { hasWildcard, resolveFrom, type Snapshot } from './files.js';
-import type { NginxInvocation } from './instance.js';
-import { findKeyPairs, namedPaths } from './key-pairs.js';
-import type { Selection } from './syntax.js';
+import { compileGlob } from '../../../lib/index.ts';
+import type { FileChange } from '../../types.ts';
+import type { FileRole, FileUses, SyntaxLookup } from '../driver.ts';
+import { possiblePaths, type Reference, type References } from '../references.ts';
+import type { NginxConfiguration, NginxStatement } from './configuration.ts';
+import { hasWildcard, resolveFrom, type Snapshot } from './files.ts';
+import type { NginxInvocation } from './instance.ts';
+import { findKeyPairs, namedPaths } from './key-pairs.ts';
+import type { Selection } from './syntax.ts';
 
 /** Debian's directories for files that are meant to be included. */
 const SITE_OR_SNIPPET = /\/(?:sites-available|snippets)\/[^/]+$/;

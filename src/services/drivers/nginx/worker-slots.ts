@@ -3,12 +3,12 @@
  * old ones, and nothing then serves its clients (nginx 1.22.1). `worker_rlimit_nofile` doesn't raise the master's limit.
  */
 
-import type { Processes, ProcessInfo } from '../../os/operating-system.js';
-import { processKey } from '../../process/tree.js';
-import type { WorkerSlots } from '../driver.js';
-import type { NginxConfiguration } from './configuration.js';
-import type { NginxInvocation } from './instance.js';
-import { isRetiredTitle } from './processes.js';
+import type { Processes, ProcessInfo } from '../../os/operating-system.ts';
+import { processKey } from '../../process/tree.ts';
+import type { WorkerSlots } from '../driver.ts';
+import type { NginxConfiguration } from './configuration.ts';
+import type { NginxInvocation } from './instance.ts';
+import { isRetiredTitle } from './processes.ts';
 
 /** The size of the master's table of children, NGX_MAX_PROCESSES. */
 const MAX_PROCESSES = 1_024;

@@ -1,12 +1,12 @@
-import { UNIT_USER } from '../../check/context.js';
-import type { StartInspector } from '../../check/inspector.js';
-import type { OperatingSystem } from '../../os/operating-system.js';
-import { createProofStrategy } from '../../proof/select.js';
-import { addedAddresses, listenAddresses, usesVariables, type Variables } from '../../recipe/addresses.js';
-import { loadingOf } from '../../recipe/roles.js';
-import type { ServiceSpec } from '../../types.js';
-import type { Analysis, Driver } from '../driver.js';
-import { compareStartupSettings } from './startup-settings.js';
+import { UNIT_USER } from '../../check/context.ts';
+import type { StartInspector } from '../../check/inspector.ts';
+import type { OperatingSystem } from '../../os/operating-system.ts';
+import { createProofStrategy } from '../../proof/select.ts';
+import { addedAddresses, listenAddresses, usesVariables, type Variables } from '../../recipe/addresses.ts';
+import { loadingOf } from '../../recipe/roles.ts';
+import type { ServiceSpec } from '../../types.ts';
+import type { Analysis, Driver } from '../driver.ts';
+import { compareStartupSettings } from './startup-settings.ts';
 
 /** The driver for any service: it finds addresses and settings in the changed files by the patterns of the recipe. */
 export function recipeDriver(os: OperatingSystem, inspector: StartInspector): Driver {

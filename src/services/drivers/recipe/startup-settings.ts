@@ -1,9 +1,9 @@
 // The settings that a service reads only when it starts: what the patterns of `restart_for` find in a file.
 import { hash } from 'node:crypto';
-import { tryFindMatches } from '../../recipe/regex-search.js';
-import { loadingOf } from '../../recipe/roles.js';
-import type { FileChange, ServiceSpec } from '../../types.js';
-import type { StartupSettings } from '../driver.js';
+import { tryFindMatches } from '../../recipe/regex-search.ts';
+import { loadingOf } from '../../recipe/roles.ts';
+import type { FileChange, ServiceSpec } from '../../types.ts';
+import type { StartupSettings } from '../driver.ts';
 
 /** `loaded` is the digest from an earlier change that isn't in effect. Without one, the service runs with `before`. */
 export function compareStartupSettings(spec: ServiceSpec, file: FileChange, loaded = ''): StartupSettings {

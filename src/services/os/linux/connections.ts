@@ -1,10 +1,10 @@
 import { readlinkSync, statSync } from 'node:fs';
 import { open, opendir } from 'node:fs/promises';
-import { canonicalHost, formatServerAddress, type ServerAddress, systemCode } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import { importTcpSockets, type TcpSelection } from '../../../lib/linux/index.js';
-import type { ListeningSocket, TcpConnection, Traffic } from '../operating-system.js';
-import { formatAddress, parseAddress, readLines } from './socket-table.js';
+import { canonicalHost, formatServerAddress, type ServerAddress, systemCode } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import { importTcpSockets, type TcpSelection } from '../../../lib/linux/index.ts';
+import type { ListeningSocket, TcpConnection, Traffic } from '../operating-system.ts';
+import { formatAddress, parseAddress, readLines } from './socket-table.ts';
 
 /** Number of descriptors examined in one iteration of the event loop. */
 const BATCH_SIZE = 256;

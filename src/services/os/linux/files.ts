@@ -22,11 +22,11 @@ import {
   openFile,
   readToEnd,
   withEntry,
-} from '../../../lib/fs/index.js';
-import { compileGlob, messageOf, systemCode, systemError } from '../../../lib/index.js';
-import { searchPath } from '../../../lib/subprocess/index.js';
-import { isShortage } from '../errors.js';
-import type { OsFiles } from '../operating-system.js';
+} from '../../../lib/fs/index.ts';
+import { compileGlob, messageOf, systemCode, systemError } from '../../../lib/index.ts';
+import { searchPath } from '../../../lib/subprocess/index.ts';
+import { isShortage } from '../errors.ts';
+import type { OsFiles } from '../operating-system.ts';
 
 const MAX_SMALL_BYTES = 4 * 1024;
 const MAX_TAIL_BYTES = 16 * 1024;

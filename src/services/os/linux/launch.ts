@@ -1,9 +1,9 @@
 import type { FileHandle } from 'node:fs/promises';
-import { openMemoryFile } from '../../../lib/fs/index.js';
-import { messageOf } from '../../../lib/index.js';
-import { type Clock, withTimeout } from '../../../lib/io/index.js';
-import { killProcessGroup, loadSpawn, spawnSpecOf } from '../../../lib/subprocess/index.js';
-import type { Launch } from '../operating-system.js';
+import { openMemoryFile } from '../../../lib/fs/index.ts';
+import { messageOf } from '../../../lib/index.ts';
+import { type Clock, withTimeout } from '../../../lib/io/index.ts';
+import { killProcessGroup, loadSpawn, spawnSpecOf } from '../../../lib/subprocess/index.ts';
+import type { Launch } from '../operating-system.ts';
 
 const KILL_GRACE_MS = 1_000;
 /** Time for the last output of a command that has exited. A daemon in the background may keep the pipe open. */

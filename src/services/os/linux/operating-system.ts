@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
-import type { Clock, SendHttp } from '../../../lib/io/index.js';
-import { findAccount, findGroup, findUser } from '../../../lib/linux/index.js';
-import { importHttp } from '../../../lib/net/index.js';
-import { commandRunner } from '../../../lib/subprocess/index.js';
-import type { OperatingSystem, OsAccounts } from '../operating-system.js';
-import { linuxFiles } from './files.js';
-import { launcher } from './launch.js';
-import { linuxProcesses } from './processes.js';
-import { linuxSockets } from './sockets.js';
+import type { Clock, SendHttp } from '../../../lib/io/index.ts';
+import { findAccount, findGroup, findUser } from '../../../lib/linux/index.ts';
+import { importHttp } from '../../../lib/net/index.ts';
+import { commandRunner } from '../../../lib/subprocess/index.ts';
+import type { OperatingSystem, OsAccounts } from '../operating-system.ts';
+import { linuxFiles } from './files.ts';
+import { launcher } from './launch.ts';
+import { linuxProcesses } from './processes.ts';
+import { linuxSockets } from './sockets.ts';
 
 /** The real {@link OperatingSystem}, based on /proc. */
 export function linuxOs(clock: Clock): OperatingSystem {

@@ -1,6 +1,6 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { endianness } from 'node:os';
-import type { ProcessStart } from '../operating-system.js';
+import type { ProcessStart } from '../operating-system.ts';
 
 // getauxval(3)
 const AT_UID = 11;

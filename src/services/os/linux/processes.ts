@@ -2,11 +2,11 @@ import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statS
 import { availableParallelism, constants, totalmem, uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { isTrusted } from '../../../lib/fs/index.js';
-import { systemCode } from '../../../lib/index.js';
-import { isShortage } from '../errors.js';
-import type { Processes, ProcessInfo } from '../operating-system.js';
-import { parseCommandLine, readProcessStart } from './process-start.js';
+import { isTrusted } from '../../../lib/fs/index.ts';
+import { systemCode } from '../../../lib/index.ts';
+import { isShortage } from '../errors.ts';
+import type { Processes, ProcessInfo } from '../operating-system.ts';
+import { parseCommandLine, readProcessStart } from './process-start.ts';
 
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
 

@@ -3,7 +3,7 @@ import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { endianness } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
-import { canonicalIpv6 } from '../../../lib/index.js';
+import { canonicalIpv6 } from '../../../lib/index.ts';
 
 const CHUNK_BYTES = 4_096;
 /**

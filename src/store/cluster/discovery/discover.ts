@@ -1,6 +1,6 @@
-import { type Backoff, backoffMs, ConfetdError } from '../../../lib/index.js';
-import { type Clock, type Log, type SendHttp, sleep } from '../../../lib/io/index.js';
-import { formatId, memberId } from '../identity.js';
+import { type Backoff, backoffMs, ConfetdError } from '../../../lib/index.ts';
+import { type Clock, type Log, type SendHttp, sleep } from '../../../lib/io/index.ts';
+import { formatId, memberId } from '../identity.ts';
 import {
   DiscoveryToken,
   formatRegistration,
@@ -8,7 +8,7 @@ import {
   type Registrations,
   rejectConflicts,
   TransientError,
-} from './token.js';
+} from './token.ts';
 
 /** As in etcd, the first retry follows after 4 s, and the delay doubles. */
 const RETRY_BACKOFF: Backoff = { initialMs: 4_000, maxMs: 64_000 };

@@ -1,5 +1,5 @@
-import { ConfetdError, withoutBrackets } from '../../../lib/index.js';
-import { type Dns, etcdSrvRecords, etcdSrvUrls } from '../../../lib/io/index.js';
+import { ConfetdError, withoutBrackets } from '../../../lib/index.ts';
+import { type Dns, etcdSrvRecords, etcdSrvUrls } from '../../../lib/io/index.ts';
 
 export interface SrvDiscoveryOptions {
   readonly domain: string;

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { ConfetdError, messageOf } from '../../../lib/index.js';
-import type { HttpRequest, HttpResponse, SendHttp } from '../../../lib/io/index.js';
-import { isRecord, parseJson } from '../../../lib/text/index.js';
-import { isPeerUrl } from '../peer-urls.js';
+import { ConfetdError, messageOf } from '../../../lib/index.ts';
+import type { HttpRequest, HttpResponse, SendHttp } from '../../../lib/io/index.ts';
+import { isRecord, parseJson } from '../../../lib/text/index.ts';
+import { isPeerUrl } from '../peer-urls.ts';
 
 const REQUEST_TIMEOUT_MS = 5_000;
 /** Limits a long poll, so that a silently dropped connection is detected. */

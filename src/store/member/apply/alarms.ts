@@ -1,11 +1,11 @@
-import { type ByteString, ConfetdError, etcdError } from '../../../lib/index.js';
+import { type ByteString, ConfetdError, etcdError } from '../../../lib/index.ts';
 import {
   type AlarmMember,
   type AlarmRequest,
   AlarmRequest_AlarmAction,
   AlarmType,
-} from '../../../proto/generated/etcd_rpc.js';
-import type { RowAccess } from '../../mvcc/index.js';
+} from '../../../proto/generated/etcd_rpc.ts';
+import type { RowAccess } from '../../mvcc/index.ts';
 
 /** One row per raised alarm: the member ID as 8 bytes, then the type. The limit bounds what one listing reads. */
 const MAX_ALARMS = 2_000;

@@ -1,7 +1,7 @@
-import { messageOf } from '../../../lib/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
-import type { Entry } from '../../raft/index.js';
-import type { ApplyResult } from './entry-applier.js';
+import { messageOf } from '../../../lib/index.ts';
+import { type Clock, sleep } from '../../../lib/io/index.ts';
+import type { Entry } from '../../raft/index.ts';
+import type { ApplyResult } from './entry-applier.ts';
 
 /** How long applying may take in one iteration of the event loop, so that the loop is never blocked for long. */
 const BUDGET_MS = 4;

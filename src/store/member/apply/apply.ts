@@ -5,7 +5,7 @@ import {
   runToCompletion,
   type Sliced,
   unreachable,
-} from '../../../lib/index.js';
+} from '../../../lib/index.ts';
 import {
   AlarmType,
   type CompactionRequest,
@@ -17,18 +17,18 @@ import {
   type RequestOp,
   type ResponseHeader,
   type TxnRequest,
-} from '../../../proto/generated/etcd_rpc.js';
-import { V2Request_Kind } from '../../../proto/generated/member.js';
-import { FROZEN_ALARM } from '../../../proto/index.js';
-import { isV2TtlLease } from '../../mvcc/index.js';
-import { applyChange, expireNode } from '../../v2/index.js';
-import type { RequestKind } from '../log/entry-codec.js';
-import { applyClusterVersion } from './cluster-version.js';
-import type { ApplyContext } from './context.js';
-import { revisionHeader } from './convert.js';
-import { applyDeleteRange, applyPut, applyRange } from './kv.js';
-import { applyMemberAttributes } from './membership.js';
-import { applyTxn, countDeletions, hasRanges } from './txn.js';
+} from '../../../proto/generated/etcd_rpc.ts';
+import { V2Request_Kind } from '../../../proto/generated/member.ts';
+import { FROZEN_ALARM } from '../../../proto/index.ts';
+import { isV2TtlLease } from '../../mvcc/index.ts';
+import { applyChange, expireNode } from '../../v2/index.ts';
+import type { RequestKind } from '../log/entry-codec.ts';
+import { applyClusterVersion } from './cluster-version.ts';
+import type { ApplyContext } from './context.ts';
+import { revisionHeader } from './convert.ts';
+import { applyDeleteRange, applyPut, applyRange } from './kv.ts';
+import { applyMemberAttributes } from './membership.ts';
+import { applyTxn, countDeletions, hasRanges } from './txn.ts';
 
 /** The kinds of request that can be applied in time slices, between which the event loop runs. */
 export type SlicedKind = Extract<

@@ -1,5 +1,5 @@
-import type { ClusterVersion } from '../../../proto/generated/member.js';
-import type { ApplyContext } from './context.js';
+import type { ClusterVersion } from '../../../proto/generated/member.ts';
+import type { ApplyContext } from './context.ts';
 
 /**
  * The cluster version that is stored in the state and in snapshots. etcd doesn't start with the data of a cluster that

@@ -1,7 +1,7 @@
-import type { AuthState } from '../../auth/index.js';
-import type { Lessor } from '../../lease/index.js';
-import type { ReadView, Store, WriteTxn } from '../../mvcc/index.js';
-import type { Alarms } from './alarms.js';
+import type { AuthState } from '../../auth/index.ts';
+import type { Lessor } from '../../lease/index.ts';
+import type { ReadView, Store, WriteTxn } from '../../mvcc/index.ts';
+import type { Alarms } from './alarms.ts';
 
 /** The context of a read: an open transaction or, when nothing will be written, the store at one revision. */
 export interface ReadContext {

@@ -1,13 +1,13 @@
-import { type SliceBudget, type Sliced, toByteString } from '../../../lib/index.js';
-import type { KeyValue as RpcKeyValue } from '../../../proto/generated/etcd_kv.js';
-import * as rpc from '../../../proto/generated/etcd_rpc.js';
+import { type SliceBudget, type Sliced, toByteString } from '../../../lib/index.ts';
+import type { KeyValue as RpcKeyValue } from '../../../proto/generated/etcd_kv.ts';
+import * as rpc from '../../../proto/generated/etcd_rpc.ts';
 import {
   type KeyValue,
   type RangeQuery,
   type RangeResult,
   type SortTarget,
   toRpcKeyValue,
-} from '../../mvcc/index.js';
+} from '../../mvcc/index.ts';
 
 /** What converting one key-value pair takes from the budget of a time slice, whose unit is one row read. */
 const CONVERTED_ROWS = 0.25;

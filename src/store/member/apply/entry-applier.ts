@@ -1,15 +1,15 @@
-import { ConfetdError, type Sliced } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
+import { ConfetdError, type Sliced } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
 import {
   MemberChange,
   type Request,
   type Requester,
   type RequestId,
-} from '../../../proto/generated/member.js';
-import { ConfChange, ConfState, type Entry, EntryType } from '../../../proto/generated/raft.js';
-import type { AuthState } from '../../auth/index.js';
-import { listMembers } from '../../cluster/index.js';
-import type { Lessor } from '../../lease/index.js';
+} from '../../../proto/generated/member.ts';
+import { ConfChange, ConfState, type Entry, EntryType } from '../../../proto/generated/raft.ts';
+import type { AuthState } from '../../auth/index.ts';
+import { listMembers } from '../../cluster/index.ts';
+import type { Lessor } from '../../lease/index.ts';
 import {
   CONF_STATE_ROW,
   DamagedStateError,
@@ -17,16 +17,16 @@ import {
   type Origin,
   type Store,
   type WriteTxn,
-} from '../../mvcc/index.js';
-import type { RawNode } from '../../raft/index.js';
-import { requestedAction, type V2Stats } from '../../v2/index.js';
-import { decodeRequest, type RequestKind } from '../log/entry-codec.js';
-import type { Alarms } from './alarms.js';
-import { applyInSlices, applyRequest, mayBeLong, type SlicedKind } from './apply.js';
-import type { ApplyContext } from './context.js';
-import { applyMemberChange } from './membership.js';
-import type { OperationCounts } from './operation-counts.js';
-import type { ApplyAuthorizer } from './permissions.js';
+} from '../../mvcc/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import { requestedAction, type V2Stats } from '../../v2/index.ts';
+import { decodeRequest, type RequestKind } from '../log/entry-codec.ts';
+import type { Alarms } from './alarms.ts';
+import { applyInSlices, applyRequest, mayBeLong, type SlicedKind } from './apply.ts';
+import type { ApplyContext } from './context.ts';
+import { applyMemberChange } from './membership.ts';
+import type { OperationCounts } from './operation-counts.ts';
+import type { ApplyAuthorizer } from './permissions.ts';
 
 /** The result of an entry, for the member that proposed it. */
 export interface ApplyResult {

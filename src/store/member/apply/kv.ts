@@ -1,8 +1,8 @@
-import { etcdError, type Interval, type Sliced, toByteString } from '../../../lib/index.js';
-import type * as rpc from '../../../proto/generated/etcd_rpc.js';
-import { checkKey, toRpcKeyValue } from '../../mvcc/index.js';
-import type { ApplyContext, ReadContext } from './context.js';
-import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './convert.js';
+import { etcdError, type Interval, type Sliced, toByteString } from '../../../lib/index.ts';
+import type * as rpc from '../../../proto/generated/etcd_rpc.ts';
+import { checkKey, toRpcKeyValue } from '../../mvcc/index.ts';
+import type { ApplyContext, ReadContext } from './context.ts';
+import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './convert.ts';
 
 /**
  * Throws if the state doesn't allow a put in a transaction. All puts are checked before the first one takes effect. If

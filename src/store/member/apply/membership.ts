@@ -1,6 +1,6 @@
-import { assert, type ConfetdError } from '../../../lib/index.js';
-import { type MemberAttributes, MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
-import type { ConfChange } from '../../../proto/generated/raft.js';
+import { assert, type ConfetdError } from '../../../lib/index.ts';
+import { type MemberAttributes, MemberChange, MemberChange_Kind } from '../../../proto/generated/member.ts';
+import type { ConfChange } from '../../../proto/generated/raft.ts';
 import {
   getMember,
   isRemoved,
@@ -10,9 +10,9 @@ import {
   putMember,
   putRemovedMember,
   removeMember,
-} from '../../cluster/index.js';
-import type { AuxiliaryTable, RowAccess } from '../../mvcc/index.js';
-import type { ApplyContext } from './context.js';
+} from '../../cluster/index.ts';
+import type { AuxiliaryTable, RowAccess } from '../../mvcc/index.ts';
+import type { ApplyContext } from './context.ts';
 
 export interface AppliedMemberChange {
   /** The change that raft must apply: the requested one or, if that is rejected, a no-op (a change of member 0). */

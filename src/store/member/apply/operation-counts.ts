@@ -1,5 +1,5 @@
-import type { TxnResponse } from '../../../proto/generated/etcd_rpc.js';
-import type { RequestKind } from '../log/entry-codec.js';
+import type { TxnResponse } from '../../../proto/generated/etcd_rpc.ts';
+import type { RequestKind } from '../log/entry-codec.ts';
 
 /** The operations of the v3 API that a member has executed since its start, including those within transactions. */
 export class OperationCounts {

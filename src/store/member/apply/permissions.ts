@@ -1,4 +1,4 @@
-import type { Request } from '../../../proto/generated/member.js';
+import type { Request } from '../../../proto/generated/member.ts';
 import {
   Accesses,
   type AccessPolicy,
@@ -8,9 +8,9 @@ import {
   type Principal,
   recheckPermission,
   requirePermission,
-} from '../../auth/index.js';
-import { changeAccesses } from '../../v2/index.js';
-import type { RequestKind } from '../log/entry-codec.js';
+} from '../../auth/index.ts';
+import { changeAccesses } from '../../v2/index.ts';
+import type { RequestKind } from '../log/entry-codec.ts';
 
 type Permissions = {
   readonly [Kind in RequestKind as Kind['$case']]: AccessPolicy<Kind['value']>;

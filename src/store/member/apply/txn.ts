@@ -1,9 +1,9 @@
-import { type Interval, intervalOf, type Sliced, toByteString } from '../../../lib/index.js';
-import * as rpc from '../../../proto/generated/etcd_rpc.js';
-import { clientLease, type KeyValue, rangeQuery } from '../../mvcc/index.js';
-import type { ApplyContext, ReadContext } from './context.js';
-import { revisionHeader } from './convert.js';
-import { applyDelete, applyDeleteRange, applyGet, applyPut, applyRange, checkPut } from './kv.js';
+import { type Interval, intervalOf, type Sliced, toByteString } from '../../../lib/index.ts';
+import * as rpc from '../../../proto/generated/etcd_rpc.ts';
+import { clientLease, type KeyValue, rangeQuery } from '../../mvcc/index.ts';
+import type { ApplyContext, ReadContext } from './context.ts';
+import { revisionHeader } from './convert.ts';
+import { applyDelete, applyDeleteRange, applyGet, applyPut, applyRange, checkPut } from './kv.ts';
 
 /** The most pairs, and bytes, that a comparison over a range holds at once. */
 const COMPARED_PAGE = { limit: 1_000, maxBytes: 1024 * 1024 };

@@ -1,5 +1,5 @@
-import type { Requester } from '../../../proto/generated/member.js';
-import type { SoftState } from '../../raft/index.js';
+import type { Requester } from '../../../proto/generated/member.ts';
+import type { SoftState } from '../../raft/index.ts';
 
 /** An event that the raft loop emits to the member's background tasks. */
 export type MemberEvent =

@@ -1,8 +1,8 @@
-import { etcdError } from '../../../lib/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { Transport } from '../../transport/index.js';
-import type { RaftLoop } from './raft-loop.js';
+import { etcdError } from '../../../lib/index.ts';
+import { type Clock, sleep } from '../../../lib/io/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { Transport } from '../../transport/index.ts';
+import type { RaftLoop } from './raft-loop.ts';
 
 /** How often the state of a transfer is checked. */
 const POLL_INTERVAL_MS = 10;

@@ -1,7 +1,7 @@
-import { EntryType, type Message, MessageType } from '../../../proto/generated/raft.js';
-import { createMessage, NONE, type ProposalRejection, type RawNode } from '../../raft/index.js';
-import type { Transport } from '../../transport/index.js';
-import { type PendingProposals, type Proposal, proposalError } from './proposals.js';
+import { EntryType, type Message, MessageType } from '../../../proto/generated/raft.ts';
+import { createMessage, NONE, type ProposalRejection, type RawNode } from '../../raft/index.ts';
+import type { Transport } from '../../transport/index.ts';
+import { type PendingProposals, type Proposal, proposalError } from './proposals.ts';
 
 /** Approximate limit for the entry data in one message to the leader; a single larger proposal may exceed it. */
 const MAX_MESSAGE_BYTES = 1024 * 1024;

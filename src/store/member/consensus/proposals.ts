@@ -1,9 +1,9 @@
-import { assert, type ConfetdError, etcdError, type Thenable, unreachable } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type { RequestId } from '../../../proto/generated/member.js';
-import type { Principal } from '../../auth/index.js';
-import type { ProposalRejection } from '../../raft/index.js';
-import { encodeRequest, type RequestKind } from '../log/entry-codec.js';
+import { assert, type ConfetdError, etcdError, type Thenable, unreachable } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { RequestId } from '../../../proto/generated/member.ts';
+import type { Principal } from '../../auth/index.ts';
+import type { ProposalRejection } from '../../raft/index.ts';
+import { encodeRequest, type RequestKind } from '../log/entry-codec.ts';
 
 const NO_DATA = Buffer.alloc(0);
 const INITIAL_SLOTS = 256;

@@ -1,15 +1,15 @@
-import { ConfetdError, etcdError, messageOf, type Thenable } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
-import { AlarmRequest_AlarmAction, AlarmType } from '../../../proto/generated/etcd_rpc.js';
-import type { MemberChange } from '../../../proto/generated/member.js';
-import type { MembersChanged } from '../../../proto/generated/peer.js';
-import { INTERNAL_PRINCIPAL, type Principal } from '../../auth/index.js';
-import type { ConfChangeRejection, RawNode } from '../../raft/index.js';
-import type { Alarms } from '../apply/alarms.js';
-import { type RequestKind, requestBytes, toConfChange } from '../log/entry-codec.js';
-import { type PendingProposals, proposalError } from './proposals.js';
-import type { Quota } from './quota.js';
-import type { RaftLoop } from './raft-loop.js';
+import { ConfetdError, etcdError, messageOf, type Thenable } from '../../../lib/index.ts';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import { AlarmRequest_AlarmAction, AlarmType } from '../../../proto/generated/etcd_rpc.ts';
+import type { MemberChange } from '../../../proto/generated/member.ts';
+import type { MembersChanged } from '../../../proto/generated/peer.ts';
+import { INTERNAL_PRINCIPAL, type Principal } from '../../auth/index.ts';
+import type { ConfChangeRejection, RawNode } from '../../raft/index.ts';
+import type { Alarms } from '../apply/alarms.ts';
+import { type RequestKind, requestBytes, toConfChange } from '../log/entry-codec.ts';
+import { type PendingProposals, proposalError } from './proposals.ts';
+import type { Quota } from './quota.ts';
+import type { RaftLoop } from './raft-loop.ts';
 
 /** As in etcd, new requests are rejected while more entries than this are committed but not applied. */
 const MAX_APPLY_BACKLOG = 5_000;

@@ -1,8 +1,8 @@
-import type { Clock, Log } from '../../../lib/io/index.js';
-import { humanBytes } from '../../../lib/text/index.js';
-import type { Store } from '../../mvcc/index.js';
-import { mayGrow } from '../apply/apply.js';
-import type { RequestKind } from '../log/entry-codec.js';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import { humanBytes } from '../../../lib/text/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import { mayGrow } from '../apply/apply.ts';
+import type { RequestKind } from '../log/entry-codec.ts';
 
 /**
  * Estimated space that a request takes in addition to its bytes: records, events, free pages (etcd charges the same for

@@ -1,7 +1,7 @@
-import { assert, etcdError, messageOf } from '../../../lib/index.js';
-import type { Clock, Timer } from '../../../lib/io/index.js';
-import { MessageType, type SnapshotMetadata } from '../../../proto/generated/raft.js';
-import type { Store } from '../../mvcc/index.js';
+import { assert, etcdError, messageOf } from '../../../lib/index.ts';
+import type { Clock, Timer } from '../../../lib/io/index.ts';
+import { MessageType, type SnapshotMetadata } from '../../../proto/generated/raft.ts';
+import type { Store } from '../../mvcc/index.ts';
 import {
   type ConfChange,
   type ConfChangeRejection,
@@ -11,21 +11,21 @@ import {
   type Message,
   type RawNode,
   type SoftState,
-} from '../../raft/index.js';
-import type { Transport } from '../../transport/index.js';
-import type { Wal } from '../../wal/index.js';
-import { ApplyQueue } from '../apply/apply-queue.js';
-import type { ApplyResult, EntryApplier } from '../apply/entry-applier.js';
-import { staleDirectoryError } from '../directory/errors.js';
-import type { SnapshotInstaller } from '../directory/snapshot-installer.js';
-import type { LogRetention } from '../log/log-retention.js';
-import type { RaftLogStorage } from '../log/log-storage.js';
-import type { BackgroundTask, MemberEvent } from './events.js';
-import { ProposalForwarder } from './proposal-forwarder.js';
-import type { PendingProposals } from './proposals.js';
-import { ReadIndexQueue } from './read-index-queue.js';
-import type { ResponseHeaders, WithHeader } from './response-headers.js';
-import type { Statistics } from './statistics.js';
+} from '../../raft/index.ts';
+import type { Transport } from '../../transport/index.ts';
+import type { Wal } from '../../wal/index.ts';
+import { ApplyQueue } from '../apply/apply-queue.ts';
+import type { ApplyResult, EntryApplier } from '../apply/entry-applier.ts';
+import { staleDirectoryError } from '../directory/errors.ts';
+import type { SnapshotInstaller } from '../directory/snapshot-installer.ts';
+import type { LogRetention } from '../log/log-retention.ts';
+import type { RaftLogStorage } from '../log/log-storage.ts';
+import type { BackgroundTask, MemberEvent } from './events.ts';
+import { ProposalForwarder } from './proposal-forwarder.ts';
+import type { PendingProposals } from './proposals.ts';
+import { ReadIndexQueue } from './read-index-queue.ts';
+import type { ResponseHeaders, WithHeader } from './response-headers.ts';
+import type { Statistics } from './statistics.ts';
 
 export interface RaftLoopDeps {
   readonly self: bigint;

@@ -1,4 +1,4 @@
-import { etcdError } from '../../../lib/index.js';
+import { etcdError } from '../../../lib/index.ts';
 
 /** Maximum number of pending reads. Further ones are rejected with etcd's `too many requests`. */
 export const MAX_READS = 20_000;

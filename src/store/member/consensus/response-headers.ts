@@ -1,6 +1,6 @@
-import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
-import type { RawNode } from '../../raft/index.js';
-import type { MemberIdentity } from '../directory/identity.js';
+import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { MemberIdentity } from '../directory/identity.ts';
 
 /** A response, or any other result of applying an entry: some have no header. */
 export type WithHeader = { readonly header?: ResponseHeader | undefined } | undefined;

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../lib/io/index.js';
-import { type Message, MessageType } from '../../../proto/generated/raft.js';
-import type { Role } from '../../raft/index.js';
-import type { MemberIdentity } from '../directory/identity.js';
-import type { BackgroundTask, MemberEvent } from './events.js';
+import type { Clock } from '../../../lib/io/index.ts';
+import { type Message, MessageType } from '../../../proto/generated/raft.ts';
+import type { Role } from '../../raft/index.ts';
+import type { MemberIdentity } from '../directory/identity.ts';
+import type { BackgroundTask, MemberEvent } from './events.ts';
 
 /** An append without a response after this time has failed. */
 const APPEND_TIMEOUT_MS = 5_000;

@@ -1,16 +1,16 @@
 import { dirname, resolve } from 'node:path';
-import { ConfetdError, systemCode } from '../../../lib/index.js';
-import type { Disk, Random } from '../../../lib/io/index.js';
-import type { Entry } from '../../../proto/generated/raft.js';
-import { formatId } from '../../cluster/index.js';
-import { type Backend, readApplied, type Write } from '../../mvcc/index.js';
-import type { Peer } from '../../transport/index.js';
-import { LOST_LOG_ADVICE, Wal, type WalContents, type WalOptions } from '../../wal/index.js';
-import { checkFormat, writeFormat } from './format.js';
-import { type DirectoryIdentity, identityRow, readIdentity } from './identity.js';
-import { LocalState } from './local-state.js';
-import { StateDirectory, type StateDirectoryDeps } from './state-directory.js';
-import { resolveWalDirectory } from './wal-directory.js';
+import { ConfetdError, systemCode } from '../../../lib/index.ts';
+import type { Disk, Random } from '../../../lib/io/index.ts';
+import type { Entry } from '../../../proto/generated/raft.ts';
+import { formatId } from '../../cluster/index.ts';
+import { type Backend, readApplied, type Write } from '../../mvcc/index.ts';
+import type { Peer } from '../../transport/index.ts';
+import { LOST_LOG_ADVICE, Wal, type WalContents, type WalOptions } from '../../wal/index.ts';
+import { checkFormat, writeFormat } from './format.ts';
+import { type DirectoryIdentity, identityRow, readIdentity } from './identity.ts';
+import { LocalState } from './local-state.ts';
+import { StateDirectory, type StateDirectoryDeps } from './state-directory.ts';
+import { resolveWalDirectory } from './wal-directory.ts';
 
 const BOOT_ROW = 'boot';
 

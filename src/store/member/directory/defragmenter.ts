@@ -1,6 +1,6 @@
-import type { Log } from '../../../lib/io/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { StateDirectory } from './state-directory.js';
+import type { Log } from '../../../lib/io/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { StateDirectory } from './state-directory.ts';
 
 export interface DefragmenterDeps {
   readonly log: Log;

@@ -1,4 +1,4 @@
-import type { Log } from '../../../lib/io/index.js';
+import type { Log } from '../../../lib/io/index.ts';
 
 /** What a member writes: its log, its state, and a snapshot that the leader sends. */
 type Part = 'wal' | 'state' | 'snapshot';

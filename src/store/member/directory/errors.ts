@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { formatId } from '../../cluster/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { formatId } from '../../cluster/index.ts';
 
 /** Instructions for replacing a member whose data directory the cluster no longer accepts. */
 export function replacementAdvice(id: bigint): string {

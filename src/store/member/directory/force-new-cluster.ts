@@ -1,13 +1,13 @@
-import { ConfetdError, firstForcedTerm } from '../../../lib/index.js';
-import { MemberChange_Kind } from '../../../proto/generated/member.js';
-import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.js';
-import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.js';
-import { type AuxiliaryTable, type Store, TxnBuffer, tableRows } from '../../mvcc/index.js';
-import type { Wal, WalContents } from '../../wal/index.js';
-import { applyMemberChange } from '../apply/membership.js';
-import { toConfChange } from '../log/entry-codec.js';
-import { removedError } from './errors.js';
-import type { DirectoryIdentity } from './identity.js';
+import { ConfetdError, firstForcedTerm } from '../../../lib/index.ts';
+import { MemberChange_Kind } from '../../../proto/generated/member.ts';
+import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.ts';
+import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.ts';
+import { type AuxiliaryTable, type Store, TxnBuffer, tableRows } from '../../mvcc/index.ts';
+import type { Wal, WalContents } from '../../wal/index.ts';
+import { applyMemberChange } from '../apply/membership.ts';
+import { toConfChange } from '../log/entry-codec.ts';
+import { removedError } from './errors.ts';
+import type { DirectoryIdentity } from './identity.ts';
 
 export interface ForceNewClusterOptions {
   readonly identity: Pick<DirectoryIdentity, 'memberId'>;

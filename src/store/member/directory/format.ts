@@ -1,5 +1,5 @@
-import { ConfetdError, refuseNewerFormat } from '../../../lib/index.js';
-import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
+import { ConfetdError, refuseNewerFormat } from '../../../lib/index.ts';
+import { type Disk, readFile, writeFile } from '../../../lib/io/index.ts';
 
 /** Increased whenever the versions before and after can't read each other's data directory. */
 const FORMAT = 5;

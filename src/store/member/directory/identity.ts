@@ -1,6 +1,6 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { formatId } from '../../cluster/index.js';
-import type { Backend, Write } from '../../mvcc/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { formatId } from '../../cluster/index.ts';
+import type { Backend, Write } from '../../mvcc/index.ts';
 
 const IDENTITY_ROW = 'identity';
 

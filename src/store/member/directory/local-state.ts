@@ -1,7 +1,7 @@
-import { ConfetdError, Mutex, messageOf, refuseNewerFormat, versionOf } from '../../../lib/index.js';
-import { type Disk, readFile, writeFile } from '../../../lib/io/index.js';
-import { parseJson } from '../../../lib/text/index.js';
-import { formatId } from '../../cluster/index.js';
+import { ConfetdError, Mutex, messageOf, refuseNewerFormat, versionOf } from '../../../lib/index.ts';
+import { type Disk, readFile, writeFile } from '../../../lib/io/index.ts';
+import { parseJson } from '../../../lib/text/index.ts';
+import { formatId } from '../../cluster/index.ts';
 
 const FORMAT = 1;
 /** Far more than a cluster ever has members. Beyond this limit, peers that aren't members are evicted. */

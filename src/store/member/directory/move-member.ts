@@ -1,6 +1,6 @@
-import { codeOf } from '../../../lib/index.js';
-import type { Disk, Log } from '../../../lib/io/index.js';
-import { resolveWalDirectory } from './wal-directory.js';
+import { codeOf } from '../../../lib/index.ts';
+import type { Disk, Log } from '../../../lib/io/index.ts';
+import { resolveWalDirectory } from './wal-directory.ts';
 
 /**
  * Renames the member in a data directory to `target`. A WAL in --wal-dir moves with it, because the next member needs

@@ -1,11 +1,11 @@
-import { assert } from '../../../lib/index.js';
-import type { SnapshotMetadata } from '../../../proto/generated/raft.js';
-import type { AuthState } from '../../auth/index.js';
-import type { Lessor } from '../../lease/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { Alarms } from '../apply/alarms.js';
-import type { StagedSnapshot, StateDirectory } from './state-directory.js';
+import { assert } from '../../../lib/index.ts';
+import type { SnapshotMetadata } from '../../../proto/generated/raft.ts';
+import type { AuthState } from '../../auth/index.ts';
+import type { Lessor } from '../../lease/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { Alarms } from '../apply/alarms.ts';
+import type { StagedSnapshot, StateDirectory } from './state-directory.ts';
 
 export interface SnapshotInstallerDeps {
   readonly raft: Pick<RawNode, 'pendingSnapshot'>;

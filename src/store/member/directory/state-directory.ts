@@ -1,7 +1,7 @@
-import { ConfetdError, isSameHistory, messageOf } from '../../../lib/index.js';
-import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.js';
-import { ConfState } from '../../../proto/generated/raft.js';
-import { type Backend, CONF_STATE_ROW, readApplied, type Write } from '../../mvcc/index.js';
+import { ConfetdError, isSameHistory, messageOf } from '../../../lib/index.ts';
+import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.ts';
+import { ConfState } from '../../../proto/generated/raft.ts';
+import { type Backend, CONF_STATE_ROW, readApplied, type Write } from '../../mvcc/index.ts';
 
 /** Rows of table `meta` that aren't replicated. In a received snapshot they are the sender's, and must be replaced. */
 export const LOCAL_META_ROWS = ['identity', 'boot', 'instances'] as const;

@@ -1,16 +1,16 @@
-import { RESERVED, RESERVED_DIRECTORY, toByteString } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type { RequestOp } from '../../../proto/generated/etcd_rpc.js';
-import { type Entry, EntryType } from '../../../proto/generated/raft.js';
-import { clusterId } from '../../cluster/index.js';
-import { type Backend, readApplied, readCompacted, type TableName } from '../../mvcc/index.js';
-import { Wal } from '../../wal/index.js';
-import { decodeRequest } from '../log/entry-codec.js';
-import { checkFormat } from './format.js';
-import { type DirectoryIdentity, readIdentity } from './identity.js';
-import { moveMember } from './move-member.js';
-import { StateDirectory, type StateDirectoryDeps } from './state-directory.js';
-import { resolveWalDirectory } from './wal-directory.js';
+import { RESERVED, RESERVED_DIRECTORY, toByteString } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { RequestOp } from '../../../proto/generated/etcd_rpc.ts';
+import { type Entry, EntryType } from '../../../proto/generated/raft.ts';
+import { clusterId } from '../../cluster/index.ts';
+import { type Backend, readApplied, readCompacted, type TableName } from '../../mvcc/index.ts';
+import { Wal } from '../../wal/index.ts';
+import { decodeRequest } from '../log/entry-codec.ts';
+import { checkFormat } from './format.ts';
+import { type DirectoryIdentity, readIdentity } from './identity.ts';
+import { moveMember } from './move-member.ts';
+import { StateDirectory, type StateDirectoryDeps } from './state-directory.ts';
+import { resolveWalDirectory } from './wal-directory.ts';
 
 export interface UnusedMemberDeps extends StateDirectoryDeps {
   readonly clock: Clock;

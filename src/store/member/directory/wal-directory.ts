@@ -1,6 +1,6 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.js';
-import { LOST_LOG_ADVICE } from '../../wal/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.ts';
+import { LOST_LOG_ADVICE } from '../../wal/index.ts';
 
 /** A marker file that exists in a new WAL directory until the move is complete. */
 const INCOMPLETE = 'incomplete';

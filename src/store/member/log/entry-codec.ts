@@ -1,8 +1,8 @@
-import { unreachable } from '../../../lib/index.js';
-import { MemberChange, MemberChange_Kind, Request, type RequestId } from '../../../proto/generated/member.js';
-import { type ConfChange, ConfChangeType } from '../../../proto/generated/raft.js';
-import { BinaryReader } from '../../../proto/index.js';
-import type { Principal } from '../../auth/index.js';
+import { unreachable } from '../../../lib/index.ts';
+import { MemberChange, MemberChange_Kind, Request, type RequestId } from '../../../proto/generated/member.ts';
+import { type ConfChange, ConfChangeType } from '../../../proto/generated/raft.ts';
+import { BinaryReader } from '../../../proto/index.ts';
+import type { Principal } from '../../auth/index.ts';
 
 export type RequestKind = NonNullable<Request['kind']>;
 

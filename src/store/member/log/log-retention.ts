@@ -1,7 +1,7 @@
-import type { Store } from '../../mvcc/index.js';
-import type { RawNode } from '../../raft/index.js';
-import { SEGMENT_BYTES, type Wal } from '../../wal/index.js';
-import type { RaftLogStorage } from './log-storage.js';
+import type { Store } from '../../mvcc/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import { SEGMENT_BYTES, type Wal } from '../../wal/index.ts';
+import type { RaftLogStorage } from './log-storage.ts';
 
 /** Beyond this size of the log, in bytes, entries are no longer kept for snapshot transfers in progress. */
 const MAX_RETAINED_BYTES = 4 * 1024 * 1024 * 1024;

@@ -1,13 +1,13 @@
-import { ConfetdError, codeOf } from '../../../lib/index.js';
-import type { Entry, Snapshot, SnapshotMetadata } from '../../../proto/generated/raft.js';
+import { ConfetdError, codeOf } from '../../../lib/index.ts';
+import type { Entry, Snapshot, SnapshotMetadata } from '../../../proto/generated/raft.ts';
 import {
   ENTRY_OVERHEAD_BYTES,
   type EntriesUnavailable,
   type LogStorage,
   limitSize,
   MemoryStorage,
-} from '../../raft/index.js';
-import { LOST_LOG_ADVICE, type Wal } from '../../wal/index.js';
+} from '../../raft/index.ts';
+import { LOST_LOG_ADVICE, type Wal } from '../../wal/index.ts';
 
 const MiB = 1024 * 1024;
 /** Maximum number of concurrent reads from the WAL. Raft requests the remaining entries again later. */

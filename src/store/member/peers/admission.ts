@@ -1,8 +1,8 @@
-import type { Log } from '../../../lib/io/index.js';
-import { HandshakeResult, type Hello } from '../../../proto/generated/peer.js';
-import { enumName } from '../../../proto/index.js';
-import { formatId, type RaftCluster } from '../../cluster/index.js';
-import type { Incarnation, LocalState, MembershipLookup } from '../directory/local-state.js';
+import type { Log } from '../../../lib/io/index.ts';
+import { HandshakeResult, type Hello } from '../../../proto/generated/peer.ts';
+import { enumName } from '../../../proto/index.ts';
+import { formatId, type RaftCluster } from '../../cluster/index.ts';
+import type { Incarnation, LocalState, MembershipLookup } from '../directory/local-state.ts';
 
 /** Version of the protocol between members; a peer with a higher one is rejected. */
 export const PEER_PROTOCOL = 1;

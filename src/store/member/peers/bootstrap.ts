@@ -1,11 +1,11 @@
-import { type Backoff, backoffMs, ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
-import { type Clock, type Log, sleep } from '../../../lib/io/index.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf, messageOf } from '../../../lib/index.ts';
+import { type Clock, type Log, sleep } from '../../../lib/io/index.ts';
 import {
   type Description,
   HandshakeResult,
   type Hello,
   type PeerResponse,
-} from '../../../proto/generated/peer.js';
+} from '../../../proto/generated/peer.ts';
 import {
   bootstrapEntries,
   formatId,
@@ -15,12 +15,12 @@ import {
   type Member,
   memberAddCommand,
   samePeerUrls,
-} from '../../cluster/index.js';
-import type { PeerNetwork } from '../../transport/index.js';
-import type { BootstrapResult } from '../directory/data-directory.js';
-import { replacementAdvice } from '../directory/errors.js';
-import { LOG_VERSION, PEER_PROTOCOL } from './admission.js';
-import { type PeerListener, peerListenerRequiredError } from './peer-listener.js';
+} from '../../cluster/index.ts';
+import type { PeerNetwork } from '../../transport/index.ts';
+import type { BootstrapResult } from '../directory/data-directory.ts';
+import { replacementAdvice } from '../directory/errors.ts';
+import { LOG_VERSION, PEER_PROTOCOL } from './admission.ts';
+import { type PeerListener, peerListenerRequiredError } from './peer-listener.ts';
 
 /** A running member responds immediately, and one that is down must not delay the start. */
 const DESCRIBE_TIMEOUT_MS = 2_000;

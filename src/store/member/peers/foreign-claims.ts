@@ -1,9 +1,9 @@
-import { isRestoredTerm } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type { Hello } from '../../../proto/generated/peer.js';
-import type { RaftCluster } from '../../cluster/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { MemberIdentity } from '../directory/identity.js';
+import { isRestoredTerm } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { Hello } from '../../../proto/generated/peer.ts';
+import type { RaftCluster } from '../../cluster/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { MemberIdentity } from '../directory/identity.ts';
 
 /** How long a call counts. A member that is rejected calls again about once a second. */
 const CLAIM_MS = 10_000;

@@ -1,9 +1,9 @@
-import { codeOf, etcdError } from '../../../lib/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
-import type { HashKVResponse } from '../../../proto/generated/etcd_rpc.js';
-import type { Hello, PeerRequest, PeerResponse } from '../../../proto/generated/peer.js';
-import type { RawNode } from '../../raft/index.js';
-import type { Transport } from '../../transport/index.js';
+import { codeOf, etcdError } from '../../../lib/index.ts';
+import { type Clock, sleep } from '../../../lib/io/index.ts';
+import type { HashKVResponse } from '../../../proto/generated/etcd_rpc.ts';
+import type { Hello, PeerRequest, PeerResponse } from '../../../proto/generated/peer.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { Transport } from '../../transport/index.ts';
 
 /** How often a call checks for a leader while there is none. */
 const POLL_INTERVAL_MS = 20;

@@ -1,8 +1,8 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { ConfChange, ConfChangeType, EntryType } from '../../../proto/generated/raft.js';
-import { listMembers } from '../../cluster/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { WalContents } from '../../wal/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { ConfChange, ConfChangeType, EntryType } from '../../../proto/generated/raft.ts';
+import { listMembers } from '../../cluster/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { WalContents } from '../../wal/index.ts';
 
 /**
  * Who can connect to the peer port. `none`: there is no such port, so the cluster must have a single member and can't

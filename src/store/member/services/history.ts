@@ -1,11 +1,11 @@
-import { type Sliced, toByteString, toBytes } from '../../../lib/index.js';
+import { type Sliced, toByteString, toBytes } from '../../../lib/index.ts';
 import {
   type ChangesRequest,
   type ChangesResponse,
   type KeyChange,
   KeyChange_Kind,
-} from '../../../proto/generated/history.js';
-import { getMember } from '../../cluster/index.js';
+} from '../../../proto/generated/history.ts';
+import { getMember } from '../../cluster/index.ts';
 import {
   type Origin,
   type ReadView,
@@ -14,8 +14,8 @@ import {
   type Store,
   type StoredChange,
   searchTime,
-} from '../../mvcc/index.js';
-import { revisionHeader } from '../apply/convert.js';
+} from '../../mvcc/index.ts';
+import { revisionHeader } from '../apply/convert.ts';
 
 /** Reads one page of the changes of a key or a range. Rejects like {@link Store.range}. */
 export async function readKeyHistory(store: Store, request: ChangesRequest): Promise<ChangesResponse> {

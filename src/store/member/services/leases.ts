@@ -1,15 +1,15 @@
-import { etcdError, toBytes } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type * as rpc from '../../../proto/generated/etcd_rpc.js';
-import type { Principal } from '../../auth/index.js';
-import type { Lessor } from '../../lease/index.js';
-import { isV2TtlLease, type Store } from '../../mvcc/index.js';
-import { revisionHeader } from '../apply/convert.js';
-import type { Leadership } from '../consensus/leadership.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
-import type { ResponseHeaders } from '../consensus/response-headers.js';
-import type { PeerClient } from '../peers/peer-client.js';
+import { etcdError, toBytes } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type * as rpc from '../../../proto/generated/etcd_rpc.ts';
+import type { Principal } from '../../auth/index.ts';
+import type { Lessor } from '../../lease/index.ts';
+import { isV2TtlLease, type Store } from '../../mvcc/index.ts';
+import { revisionHeader } from '../apply/convert.ts';
+import type { Leadership } from '../consensus/leadership.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
+import type { ResponseHeaders } from '../consensus/response-headers.ts';
+import type { PeerClient } from '../peers/peer-client.ts';
 
 const COUNTER_BITS = 48n;
 const COUNTER_MASK = (1n << COUNTER_BITS) - 1n;

@@ -1,9 +1,9 @@
-import { ConfetdError, codeOf, etcdError, Mutex, unreachable } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
-import type * as rpc from '../../../proto/generated/etcd_rpc.js';
-import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
-import type { MembersChanged } from '../../../proto/generated/peer.js';
-import { ANONYMOUS, type Principal } from '../../auth/index.js';
+import { ConfetdError, codeOf, etcdError, Mutex, unreachable } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
+import type * as rpc from '../../../proto/generated/etcd_rpc.ts';
+import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.ts';
+import type { MembersChanged } from '../../../proto/generated/peer.ts';
+import { ANONYMOUS, type Principal } from '../../auth/index.ts';
 import {
   isPeerUrl,
   type Member,
@@ -11,15 +11,15 @@ import {
   memberId,
   type RaftCluster,
   samePeerUrls,
-} from '../../cluster/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { Transport } from '../../transport/index.js';
-import type { Leadership } from '../consensus/leadership.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
-import type { PeerClient } from '../peers/peer-client.js';
-import { memberAddNeedsListenerError, type PeerListener } from '../peers/peer-listener.js';
-import { learnerNotReadyError, strictReconfigError } from './reconfig-check.js';
+} from '../../cluster/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { Transport } from '../../transport/index.ts';
+import type { Leadership } from '../consensus/leadership.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
+import type { PeerClient } from '../peers/peer-client.ts';
+import { memberAddNeedsListenerError, type PeerListener } from '../peers/peer-listener.ts';
+import { learnerNotReadyError, strictReconfigError } from './reconfig-check.ts';
 
 /** Maximum number of changes that are queued or in progress; raft accepts one at a time. */
 const MAX_PENDING_CHANGES = 16;

@@ -1,6 +1,6 @@
-import type { RangeRequest, RangeResponse } from '../../../proto/generated/etcd_rpc.js';
-import { type RangeQuery, type RangeResult, toRpcKeyValue } from '../../mvcc/index.js';
-import { revisionHeader, toRangeQuery, toRangeResponse } from '../apply/convert.js';
+import type { RangeRequest, RangeResponse } from '../../../proto/generated/etcd_rpc.ts';
+import { type RangeQuery, type RangeResult, toRpcKeyValue } from '../../mvcc/index.ts';
+import { revisionHeader, toRangeQuery, toRangeResponse } from '../apply/convert.ts';
 
 /** Bytes of keys and values in one chunk: few enough to be converted and encoded within a millisecond or two. */
 const CHUNK_BYTES = 64 * 1024;

@@ -1,7 +1,7 @@
-import { type ConfetdError, etcdError, unreachable } from '../../../lib/index.js';
-import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
-import { isStarted, type Member } from '../../cluster/index.js';
-import type { RaftStatus } from '../../raft/index.js';
+import { type ConfetdError, etcdError, unreachable } from '../../../lib/index.ts';
+import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.ts';
+import { isStarted, type Member } from '../../cluster/index.ts';
+import type { RaftStatus } from '../../raft/index.ts';
 
 /** As in etcd, a member counts as connected once its connection is this old. */
 const HEALTHY_AFTER_MS = 5_000;

@@ -1,7 +1,7 @@
-import { byteStringToUtf8, ConfetdError, etcdError, etcdMessage, type Sliced } from '../../../lib/index.js';
-import type { Log } from '../../../lib/io/index.js';
-import { Permission_Type } from '../../../proto/generated/etcd_auth.js';
-import type * as rpc from '../../../proto/generated/etcd_rpc.js';
+import { byteStringToUtf8, ConfetdError, etcdError, etcdMessage, type Sliced } from '../../../lib/index.ts';
+import type { Log } from '../../../lib/io/index.ts';
+import { Permission_Type } from '../../../proto/generated/etcd_auth.ts';
+import type * as rpc from '../../../proto/generated/etcd_rpc.ts';
 import {
   ANONYMOUS,
   type AuthProviders,
@@ -12,14 +12,14 @@ import {
   ROOT,
   type TokenReplicator,
   type UserChange,
-} from '../../auth/index.js';
-import { type Store, scanChunks } from '../../mvcc/index.js';
-import type { AppliedAuthChange } from '../apply/apply.js';
-import { revisionHeader } from '../apply/convert.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
-import type { ResponseHeaders } from '../consensus/response-headers.js';
-import type { RequestKind } from '../log/entry-codec.js';
+} from '../../auth/index.ts';
+import { type Store, scanChunks } from '../../mvcc/index.ts';
+import type { AppliedAuthChange } from '../apply/apply.ts';
+import { revisionHeader } from '../apply/convert.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
+import type { ResponseHeaders } from '../consensus/response-headers.ts';
+import type { RequestKind } from '../log/entry-codec.ts';
 
 /** Names read in one step of a listing. */
 const CHUNK_ROWS = 250;

@@ -1,7 +1,7 @@
-import { type ByteString, byteStringToUtf8, ConfetdError, toByteString } from '../../../lib/index.js';
-import type { V2Request } from '../../../proto/generated/member.js';
-import { ANONYMOUS } from '../../auth/index.js';
-import type { Store, Watcher } from '../../mvcc/index.js';
+import { type ByteString, byteStringToUtf8, ConfetdError, toByteString } from '../../../lib/index.ts';
+import type { V2Request } from '../../../proto/generated/member.ts';
+import { ANONYMOUS } from '../../auth/index.ts';
+import type { Store, Watcher } from '../../mvcc/index.ts';
 import {
   EventTranslator,
   isValidPath,
@@ -14,10 +14,10 @@ import {
   type V2Stats,
   type V2WatchSink,
   type V2WatchSpec,
-} from '../../v2/index.js';
-import type { Alarms } from '../apply/alarms.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
+} from '../../v2/index.ts';
+import type { Alarms } from '../apply/alarms.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
 
 export interface MemberV2KeysDeps {
   readonly store: Store;

@@ -1,12 +1,12 @@
-import type { Log } from '../../../lib/io/index.js';
-import { getMember } from '../../cluster/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { RawNode } from '../../raft/index.js';
-import { CLUSTER_VERSION, CLUSTER_VERSION_ROW } from '../apply/cluster-version.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { MemberIdentity } from '../directory/identity.js';
-import type { RequestKind } from '../log/entry-codec.js';
+import type { Log } from '../../../lib/io/index.ts';
+import { getMember } from '../../cluster/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import { CLUSTER_VERSION, CLUSTER_VERSION_ROW } from '../apply/cluster-version.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { MemberIdentity } from '../directory/identity.ts';
+import type { RequestKind } from '../log/entry-codec.ts';
 
 export interface AttributePublisherDeps {
   readonly identity: Pick<MemberIdentity, 'memberId' | 'name'>;

@@ -1,11 +1,11 @@
-import { messageOf } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
-import { humanBytes } from '../../../lib/text/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { AppliedCompaction } from '../apply/apply.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { LocalState } from '../directory/local-state.js';
-import { RevisionAges } from './revision-ages.js';
+import { messageOf } from '../../../lib/index.ts';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import { humanBytes } from '../../../lib/text/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { AppliedCompaction } from '../apply/apply.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { LocalState } from '../directory/local-state.ts';
+import { RevisionAges } from './revision-ages.ts';
 
 /** Interval of compactions in revision mode, as in etcd. */
 const REVISION_INTERVAL_MS = 5 * 60_000;

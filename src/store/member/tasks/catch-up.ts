@@ -1,11 +1,11 @@
-import { messageOf } from '../../../lib/index.js';
-import { type Clock, type Log, sleep } from '../../../lib/io/index.js';
-import type { RaftCluster } from '../../cluster/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
-import type { LocalState } from '../directory/local-state.js';
-import type { Membership } from '../services/membership.js';
+import { messageOf } from '../../../lib/index.ts';
+import { type Clock, type Log, sleep } from '../../../lib/io/index.ts';
+import type { RaftCluster } from '../../cluster/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
+import type { LocalState } from '../directory/local-state.ts';
+import type { Membership } from '../services/membership.ts';
 
 const RETRY_MS = 1_000;
 

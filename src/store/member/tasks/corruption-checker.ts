@@ -1,18 +1,18 @@
-import { type Backoff, backoffMs, codeOf, messageOf } from '../../../lib/index.js';
-import { type Clock, type Log, sleep, type Timer } from '../../../lib/io/index.js';
+import { type Backoff, backoffMs, codeOf, messageOf } from '../../../lib/index.ts';
+import { type Clock, type Log, sleep, type Timer } from '../../../lib/io/index.ts';
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
   type HashKVResponse,
-} from '../../../proto/generated/etcd_rpc.js';
-import type { RaftCluster } from '../../cluster/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { Alarms } from '../apply/alarms.js';
-import { revisionHeader } from '../apply/convert.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
-import type { PeerClient } from '../peers/peer-client.js';
+} from '../../../proto/generated/etcd_rpc.ts';
+import type { RaftCluster } from '../../cluster/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { Alarms } from '../apply/alarms.ts';
+import { revisionHeader } from '../apply/convert.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
+import type { PeerClient } from '../peers/peer-client.ts';
 
 /** Attempts to find two members at the same revision and compaction. */
 const MAX_ATTEMPTS = 6;

@@ -1,9 +1,9 @@
-import { type Clock, type Log, sleep, withTimeout } from '../../../lib/io/index.js';
-import type { RaftCluster } from '../../cluster/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
-import { removedError } from '../directory/errors.js';
+import { type Clock, type Log, sleep, withTimeout } from '../../../lib/io/index.ts';
+import type { RaftCluster } from '../../cluster/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
+import { removedError } from '../directory/errors.ts';
 
 export interface DepartureDeps {
   readonly self: bigint;

@@ -1,9 +1,9 @@
-import type { Clock, Log } from '../../../lib/io/index.js';
-import type { RaftCluster } from '../../cluster/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { Transport } from '../../transport/index.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import type { RaftCluster } from '../../cluster/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { Transport } from '../../transport/index.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
 
 /** Number of election timeouts without a leader after which that is logged. */
 const LEADERLESS_ELECTIONS = 3;

@@ -1,7 +1,7 @@
-import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
-import type { Alarms } from '../apply/alarms.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { StallMonitor } from './stall-monitor.js';
+import { AlarmType } from '../../../proto/generated/etcd_rpc.ts';
+import type { Alarms } from '../apply/alarms.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { StallMonitor } from './stall-monitor.ts';
 
 export interface HealthNotifierDeps {
   readonly alarms: Pick<Alarms, 'isRaised'>;

@@ -1,12 +1,12 @@
-import type { Log } from '../../../lib/io/index.js';
-import { FROZEN_ALARM } from '../../../proto/index.js';
-import type { LeaseClock, Lessor } from '../../lease/index.js';
-import { isV2TtlLease } from '../../mvcc/index.js';
-import type { RawNode } from '../../raft/index.js';
-import type { Alarms } from '../apply/alarms.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { Proposer } from '../consensus/proposer.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
+import type { Log } from '../../../lib/io/index.ts';
+import { FROZEN_ALARM } from '../../../proto/index.ts';
+import type { LeaseClock, Lessor } from '../../lease/index.ts';
+import { isV2TtlLease } from '../../mvcc/index.ts';
+import type { RawNode } from '../../raft/index.ts';
+import type { Alarms } from '../apply/alarms.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { Proposer } from '../consensus/proposer.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
 
 /** As in etcd: interval between two checks for expired leases, and the maximum number revoked each time. */
 const INTERVAL_MS = 500;

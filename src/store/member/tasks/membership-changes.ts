@@ -1,11 +1,11 @@
-import type { Clock, Log } from '../../../lib/io/index.js';
-import type { Requester } from '../../../proto/generated/member.js';
-import type { AuthState } from '../../auth/index.js';
-import { formatId, type Member, type RaftCluster } from '../../cluster/index.js';
-import type { Peer, Transport } from '../../transport/index.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { RaftLoop } from '../consensus/raft-loop.js';
-import type { PeerListener } from '../peers/peer-listener.js';
+import type { Clock, Log } from '../../../lib/io/index.ts';
+import type { Requester } from '../../../proto/generated/member.ts';
+import type { AuthState } from '../../auth/index.ts';
+import { formatId, type Member, type RaftCluster } from '../../cluster/index.ts';
+import type { Peer, Transport } from '../../transport/index.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { RaftLoop } from '../consensus/raft-loop.ts';
+import type { PeerListener } from '../peers/peer-listener.ts';
 
 // The background tasks that react to a change of the cluster's membership.
 

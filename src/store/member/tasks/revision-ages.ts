@@ -1,4 +1,4 @@
-import type { RevisionMark } from '../directory/local-state.js';
+import type { RevisionMark } from '../directory/local-state.ts';
 
 /** Maximum time between two marks (samples of the store's revision); a short retention uses less. */
 const MAX_STEP_MS = 10 * 60_000;

@@ -1,8 +1,8 @@
-import { ConfetdError } from '../../../lib/index.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { PendingProposals } from '../consensus/proposals.js';
-import type { DiskWait, RaftLoop } from '../consensus/raft-loop.js';
-import type { DiskMonitor } from '../directory/disk-monitor.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { PendingProposals } from '../consensus/proposals.ts';
+import type { DiskWait, RaftLoop } from '../consensus/raft-loop.ts';
+import type { DiskMonitor } from '../directory/disk-monitor.ts';
 
 /** How long entries may wait for a full disk. A write into space that was reserved earlier takes less. */
 const FULL_DISK_MS = 1_000;

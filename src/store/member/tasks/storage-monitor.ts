@@ -1,11 +1,11 @@
-import type { Log } from '../../../lib/io/index.js';
-import type { Store } from '../../mvcc/index.js';
-import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
-import type { Leadership } from '../consensus/leadership.js';
-import type { Quota } from '../consensus/quota.js';
-import type { DiskMonitor } from '../directory/disk-monitor.js';
-import type { AutoCompactor } from './auto-compactor.js';
-import type { StallMonitor } from './stall-monitor.js';
+import type { Log } from '../../../lib/io/index.ts';
+import type { Store } from '../../mvcc/index.ts';
+import type { BackgroundTask, MemberEvent } from '../consensus/events.ts';
+import type { Leadership } from '../consensus/leadership.ts';
+import type { Quota } from '../consensus/quota.ts';
+import type { DiskMonitor } from '../directory/disk-monitor.ts';
+import type { AutoCompactor } from './auto-compactor.ts';
+import type { StallMonitor } from './stall-monitor.ts';
 
 const MEASURE_INTERVAL_MS = 1_000;
 /**

@@ -1,5 +1,5 @@
-import { type ByteString, ConfetdError } from '../../../lib/index.js';
-import type { Delay } from '../../../lib/io/index.js';
+import { type ByteString, ConfetdError } from '../../../lib/index.ts';
+import type { Delay } from '../../../lib/io/index.ts';
 
 /**
  * Tables of the state. `latest`: key → its newest version. `past`: (revision, key) → the version that this revision

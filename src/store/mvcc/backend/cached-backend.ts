@@ -20,10 +20,10 @@
  * there on, and doesn't displace what other clients read. Instead, a periodic sweep drops the spans that no read has used
  * since the sweep before. That also empties the cache of an idle member.
  */
-import { type ByteString, INFINITY, toByteString, toBytes } from '../../../lib/index.js';
-import type { Clock, Timer } from '../../../lib/io/index.js';
-import { type OrderedMap, orderedMap } from '../ordered-map.js';
-import { EMPTY_VALUE } from '../record.js';
+import { type ByteString, INFINITY, toByteString, toBytes } from '../../../lib/index.ts';
+import type { Clock, Timer } from '../../../lib/io/index.ts';
+import { type OrderedMap, orderedMap } from '../ordered-map.ts';
+import { EMPTY_VALUE } from '../record.ts';
 import {
   type Backend,
   type BackendCopy,
@@ -34,7 +34,7 @@ import {
   TABLES,
   type TableName,
   type Write,
-} from './backend.js';
+} from './backend.ts';
 
 const MAX_BYTES = 8 * 1024 * 1024;
 const SWEEP_INTERVAL_MS = 3_000;

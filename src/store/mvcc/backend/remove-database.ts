@@ -1,4 +1,4 @@
-import type { Disk } from '../../../lib/io/index.js';
+import type { Disk } from '../../../lib/io/index.ts';
 
 const TRUNCATE_STEP_BYTES = 8 * 1024 * 1024;
 

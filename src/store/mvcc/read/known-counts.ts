@@ -1,5 +1,5 @@
-import type { ByteString } from '../../../lib/index.js';
-import { MAX_ENCODED_KEY_BYTES } from '../keys.js';
+import type { ByteString } from '../../../lib/index.ts';
+import { MAX_ENCODED_KEY_BYTES } from '../keys.ts';
 
 const MAX_COUNTS = 256;
 

@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
 
 /** Tracks reads that span several event loop iterations, and the revisions that they still need. */
 export class LongReads {

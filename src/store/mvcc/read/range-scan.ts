@@ -1,11 +1,11 @@
-import type { ByteString, SliceBudget, Sliced } from '../../../lib/index.js';
-import type { Row } from '../backend/backend.js';
-import { type Bounds, latestBounds } from '../keys.js';
-import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf } from '../record.js';
-import type { TableAccess } from '../table-access.js';
-import type { KeyRange, KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
-import type { KnownCounts } from './known-counts.js';
-import { RevisionScan } from './revision-scan.js';
+import type { ByteString, SliceBudget, Sliced } from '../../../lib/index.ts';
+import type { Row } from '../backend/backend.ts';
+import { type Bounds, latestBounds } from '../keys.ts';
+import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf } from '../record.ts';
+import type { TableAccess } from '../table-access.ts';
+import type { KeyRange, KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.ts';
+import type { KnownCounts } from './known-counts.ts';
+import { RevisionScan } from './revision-scan.ts';
 
 /**
  * Rows per time slice, after which the read yields to the event loop. A read that needs no more than this returns

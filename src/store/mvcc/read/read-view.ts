@@ -1,10 +1,10 @@
-import { type ByteString, etcdError, type SliceBudget, type Sliced } from '../../../lib/index.js';
-import type { RowReads, TableAccess } from '../table-access.js';
-import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
-import type { AuxiliaryTable, WriteTxn } from '../write-txn.js';
-import type { KnownCounts } from './known-counts.js';
-import { RangeScan, scanInSlices, singleKeyResult } from './range-scan.js';
-import { keyValueAt } from './single-key.js';
+import { type ByteString, etcdError, type SliceBudget, type Sliced } from '../../../lib/index.ts';
+import type { RowReads, TableAccess } from '../table-access.ts';
+import type { KeyValue, RangeQuery, RangeResult } from '../types.ts';
+import type { AuxiliaryTable, WriteTxn } from '../write-txn.ts';
+import type { KnownCounts } from './known-counts.ts';
+import { RangeScan, scanInSlices, singleKeyResult } from './range-scan.ts';
+import { keyValueAt } from './single-key.ts';
 
 /** A read-only view of the store at one revision. */
 export interface ReadView extends Pick<WriteTxn, 'revision' | 'budget' | 'get' | 'rangeSingleKey' | 'range'> {

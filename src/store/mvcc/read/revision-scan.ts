@@ -1,9 +1,9 @@
-import type { ByteString } from '../../../lib/index.js';
-import type { Row } from '../backend/backend.js';
-import { type Bounds, endOfRun, keyOfRun, runBounds } from '../keys.js';
-import { modRevisionOf } from '../record.js';
-import type { TableReads } from '../table-access.js';
-import { recordAt, recordInRun, runOfLatest, runOfRow } from '../versions.js';
+import type { ByteString } from '../../../lib/index.ts';
+import type { Row } from '../backend/backend.ts';
+import { type Bounds, endOfRun, keyOfRun, runBounds } from '../keys.ts';
+import { modRevisionOf } from '../record.ts';
+import type { TableReads } from '../table-access.ts';
+import { recordAt, recordInRun, runOfLatest, runOfRow } from '../versions.ts';
 
 /** Part of a {@link RevisionScan}. */
 export interface ScannedRows {

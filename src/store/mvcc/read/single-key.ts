@@ -1,7 +1,7 @@
-import type { ByteString } from '../../../lib/index.js';
-import { decodeRecord } from '../record.js';
-import type { KeyValue } from '../types.js';
-import { recordAt, type VersionTables } from '../versions.js';
+import type { ByteString } from '../../../lib/index.ts';
+import { decodeRecord } from '../record.ts';
+import type { KeyValue } from '../types.ts';
+import { recordAt, type VersionTables } from '../versions.ts';
 
 /** A key's key-value pair at a revision. `newest` is the revision of the store or of the open transaction. */
 export function keyValueAt(

@@ -1,6 +1,6 @@
-import { type ByteString, toByteString } from '../../../lib/index.js';
-import type { V2Record } from '../../../proto/generated/store.js';
-import type { StoreEvent } from '../types.js';
+import { type ByteString, toByteString } from '../../../lib/index.ts';
+import type { V2Record } from '../../../proto/generated/store.ts';
+import type { StoreEvent } from '../types.ts';
 
 /** An event that is created only when a watcher needs it. */
 export interface EventSource {

@@ -1,15 +1,15 @@
-import { assert, type ByteString } from '../../../lib/index.js';
-import { StoredEvent_Previous, type V2Record } from '../../../proto/generated/store.js';
-import { readOrigin } from '../authors.js';
-import type { Row } from '../backend/backend.js';
-import { type DecodedEvent, decodeEvent, deletedKeyValue } from '../events.js';
-import { eventKey, revisionOfEvent } from '../keys.js';
-import { type Deletion, DeletionEvent } from '../live-event.js';
-import { decodeRecord } from '../record.js';
-import type { Tables } from '../tables.js';
-import type { KeyValue, Origin, StoreEvent } from '../types.js';
-import { pairEndedAt, type Run, recordAt } from '../versions.js';
-import type { EventSource, EventView } from './event-view.js';
+import { assert, type ByteString } from '../../../lib/index.ts';
+import { StoredEvent_Previous, type V2Record } from '../../../proto/generated/store.ts';
+import { readOrigin } from '../authors.ts';
+import type { Row } from '../backend/backend.ts';
+import { type DecodedEvent, decodeEvent, deletedKeyValue } from '../events.ts';
+import { eventKey, revisionOfEvent } from '../keys.ts';
+import { type Deletion, DeletionEvent } from '../live-event.ts';
+import { decodeRecord } from '../record.ts';
+import type { Tables } from '../tables.ts';
+import type { KeyValue, Origin, StoreEvent } from '../types.ts';
+import { pairEndedAt, type Run, recordAt } from '../versions.ts';
+import type { EventSource, EventView } from './event-view.ts';
 
 /** The part of the store from which past events are read. */
 export interface HistorySource {

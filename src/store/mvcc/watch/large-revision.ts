@@ -1,7 +1,7 @@
-import type { EventSource, EventView } from './event-view.js';
-import { type HistorySource, RevisionReader } from './history.js';
-import type { HubWatcher } from './watcher.js';
-import { PendingBatches, type WatcherIndex } from './watcher-index.js';
+import type { EventSource, EventView } from './event-view.ts';
+import { type HistorySource, RevisionReader } from './history.ts';
+import type { HubWatcher } from './watcher.ts';
+import { PendingBatches, type WatcherIndex } from './watcher-index.ts';
 
 /** Provides the events of a revision in time slices. */
 interface EventReader {

@@ -1,11 +1,11 @@
-import type { Clock } from '../../../lib/io/index.js';
-import type { LiveEvent } from '../live-event.js';
-import type { Watcher, WatchSink, WatchSpec } from '../types.js';
-import { type EventSource, type EventView, KEYS, PATHS } from './event-view.js';
-import { type HistorySource, readHistory } from './history.js';
-import { LargeRevision } from './large-revision.js';
-import { HubWatcher, type WatcherOwner } from './watcher.js';
-import { WatcherIndex } from './watcher-index.js';
+import type { Clock } from '../../../lib/io/index.ts';
+import type { LiveEvent } from '../live-event.ts';
+import type { Watcher, WatchSink, WatchSpec } from '../types.ts';
+import { type EventSource, type EventView, KEYS, PATHS } from './event-view.ts';
+import { type HistorySource, readHistory } from './history.ts';
+import { LargeRevision } from './large-revision.ts';
+import { HubWatcher, type WatcherOwner } from './watcher.ts';
+import { WatcherIndex } from './watcher-index.ts';
 
 /**
  * Events read per step for one cohort (the watchers that replay history from the same revision), and the time that one

@@ -1,7 +1,7 @@
-import { type ByteString, FROM_KEY_END, prefixEnd } from '../../../lib/index.js';
-import type { StoreEvent, WatchBatch } from '../types.js';
-import type { EventSource, EventView } from './event-view.js';
-import type { HubWatcher } from './watcher.js';
+import { type ByteString, FROM_KEY_END, prefixEnd } from '../../../lib/index.ts';
+import type { StoreEvent, WatchBatch } from '../types.ts';
+import type { EventSource, EventView } from './event-view.ts';
+import type { HubWatcher } from './watcher.ts';
 
 /** All watchers of the same key or range. */
 export interface WatcherGroup {

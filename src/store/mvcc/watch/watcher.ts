@@ -1,4 +1,4 @@
-import type { Watcher, WatchSink, WatchSpec } from '../types.js';
+import type { Watcher, WatchSink, WatchSpec } from '../types.ts';
 
 /**
  * The state of a watcher:

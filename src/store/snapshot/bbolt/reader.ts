@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../../lib/index.js';
-import type { ReadOnlyFile } from '../../../lib/io/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import type { ReadOnlyFile } from '../../../lib/io/index.ts';
 import {
   BRANCH_PAGE,
   BUCKET_BYTES,
@@ -12,7 +12,7 @@ import {
   readMeta,
   readPageHeader,
   readUint64,
-} from './format.js';
+} from './format.ts';
 
 const MIN_PAGE_BYTES = 1024;
 const MAX_PAGE_BYTES = 64 * 1024;

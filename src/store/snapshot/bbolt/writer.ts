@@ -1,5 +1,5 @@
-import { assert } from '../../../lib/index.js';
-import type { DiskFile } from '../../../lib/io/index.js';
+import { assert } from '../../../lib/index.ts';
+import type { DiskFile } from '../../../lib/io/index.ts';
 import {
   BRANCH_PAGE,
   BUCKET_BYTES,
@@ -12,7 +12,7 @@ import {
   writeMeta,
   writePageHeader,
   writeUint64,
-} from './format.js';
+} from './format.ts';
 
 const PAGE_BYTES = 4096;
 const FREELIST_PAGE_ID = 2;

@@ -1,5 +1,5 @@
-import { ConfetdError, codeOfStatus, type ErrorCode, messageOf, systemCode } from '../../../lib/index.js';
-import type { CallFailure } from './outgoing-call.js';
+import { ConfetdError, codeOfStatus, type ErrorCode, messageOf, systemCode } from '../../../lib/index.ts';
+import type { CallFailure } from './outgoing-call.ts';
 
 /** The codes that members send as a gRPC status. Any other one comes from something between them. */
 const PEER_CODES: readonly ErrorCode[] = [

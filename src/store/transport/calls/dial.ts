@@ -1,13 +1,13 @@
 import http2, { type ClientHttp2Session } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { ConfetdError } from '../../../lib/index.js';
-import { type Clock, KeepAlive } from '../../../lib/io/index.js';
-import { type ClientTlsOptions, serverName } from '../../../lib/net/index.js';
-import { keepAliveLimits, type PeerLimits } from '../limits.js';
-import { connectError, peerCallError } from './connect-error.js';
-import { type CalledMethod, OutgoingCall } from './outgoing-call.js';
-import { parsePeerUrl } from './peer-url.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { type Clock, KeepAlive } from '../../../lib/io/index.ts';
+import { type ClientTlsOptions, serverName } from '../../../lib/net/index.ts';
+import { keepAliveLimits, type PeerLimits } from '../limits.ts';
+import { connectError, peerCallError } from './connect-error.ts';
+import { type CalledMethod, OutgoingCall } from './outgoing-call.ts';
+import { parsePeerUrl } from './peer-url.ts';
 
 /** TLS settings for https:// peer URLs. */
 export type PeerTls = ClientTlsOptions;

@@ -1,11 +1,11 @@
 import http, { type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type Clock, KeepAlive } from '../../../lib/io/index.js';
-import { framed } from '../../../proto/index.js';
-import { keepAliveLimits, type PeerLimits } from '../limits.js';
-import { connectError } from './connect-error.js';
-import { type ConnectDeps, connectSocket } from './dial.js';
+import { type Clock, KeepAlive } from '../../../lib/io/index.ts';
+import { framed } from '../../../proto/index.ts';
+import { keepAliveLimits, type PeerLimits } from '../limits.ts';
+import { connectError } from './connect-error.ts';
+import { type ConnectDeps, connectSocket } from './dial.ts';
 
 /*
  * A direct connection carries the message batches of one stream with gRPC's framing but without HTTP/2, which would

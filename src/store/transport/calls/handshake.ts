@@ -1,14 +1,14 @@
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
 import {
   HandshakeResult,
   type Hello,
   type MessageBatch,
   type Welcome,
-} from '../../../proto/generated/peer.js';
-import { enumName } from '../../../proto/index.js';
-import { formatId } from '../../cluster/index.js';
-import type { PeerHandler } from '../types.js';
-import type { OutgoingCall } from './outgoing-call.js';
+} from '../../../proto/generated/peer.ts';
+import { enumName } from '../../../proto/index.ts';
+import { formatId } from '../../cluster/index.ts';
+import type { PeerHandler } from '../types.ts';
+import type { OutgoingCall } from './outgoing-call.ts';
 
 /** The peer has rejected this member's hello (its handshake message), or isn't the member that was expected. */
 export class HandshakeRejectedError extends Error {

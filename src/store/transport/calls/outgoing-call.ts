@@ -5,8 +5,8 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http2';
 import { unescape as percentDecoded } from 'node:querystring';
-import { ConfetdError, messageOf } from '../../../lib/index.js';
-import { framed, MessageReader } from '../../../proto/index.js';
+import { ConfetdError, messageOf } from '../../../lib/index.ts';
+import { framed, MessageReader } from '../../../proto/index.ts';
 
 /** A method of the generated service. */
 export interface CalledMethod<Request, Response> {

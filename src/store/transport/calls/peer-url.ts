@@ -1,4 +1,4 @@
-import { ConfetdError, parseUnixUrl, withoutBrackets } from '../../../lib/index.js';
+import { ConfetdError, parseUnixUrl, withoutBrackets } from '../../../lib/index.ts';
 
 /** The address in a peer URL. */
 export interface PeerAddress {

@@ -1,13 +1,13 @@
-import { ConfetdError, isErrorCode } from '../../../lib/index.js';
-import type { Clock } from '../../../lib/io/index.js';
+import { ConfetdError, isErrorCode } from '../../../lib/index.ts';
+import type { Clock } from '../../../lib/io/index.ts';
 import {
   HandshakeResult,
   type PeerRequest,
   type PeerResponse,
   PeerService,
-} from '../../../proto/generated/peer.js';
-import type { PeerSession } from './dial.js';
-import { rejectionName } from './handshake.js';
+} from '../../../proto/generated/peer.ts';
+import type { PeerSession } from './dial.ts';
+import { rejectionName } from './handshake.ts';
 
 /** Sends a request on an open connection. Fails like {@link PeerNetwork.call}. */
 export async function unaryCall(

@@ -1,18 +1,18 @@
-import { ConfetdError, messageOf } from '../../../lib/index.js';
-import { type Clock, sleep, type Timer } from '../../../lib/io/index.js';
+import { ConfetdError, messageOf } from '../../../lib/index.ts';
+import { type Clock, sleep, type Timer } from '../../../lib/io/index.ts';
 import {
   HandshakeResult,
   PeerService,
   type SnapshotChunk,
   type SnapshotResponse,
-} from '../../../proto/generated/peer.js';
-import type { Message } from '../../../proto/generated/raft.js';
-import { dial } from '../calls/dial.js';
-import { rejectionName } from '../calls/handshake.js';
-import type { OutgoingCall } from '../calls/outgoing-call.js';
-import type { LinkDeps } from '../link.js';
-import type { OutgoingSnapshot } from '../types.js';
-import { framePart, snapshotParts } from './snapshot-stream.js';
+} from '../../../proto/generated/peer.ts';
+import type { Message } from '../../../proto/generated/raft.ts';
+import { dial } from '../calls/dial.ts';
+import { rejectionName } from '../calls/handshake.ts';
+import type { OutgoingCall } from '../calls/outgoing-call.ts';
+import type { LinkDeps } from '../link.ts';
+import type { OutgoingSnapshot } from '../types.ts';
+import { framePart, snapshotParts } from './snapshot-stream.ts';
 
 /** Snapshot transfers to other members: one at a time per receiver, each on its own connection. */
 export class OutgoingSnapshots {

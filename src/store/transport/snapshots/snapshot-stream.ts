@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError } from '../../../lib/index.js';
-import { type Hello, SnapshotChunk } from '../../../proto/generated/peer.js';
-import type { Message } from '../../../proto/generated/raft.js';
-import { EMPTY, MESSAGE_PREFIX_BYTES, WireType, writeMessagePrefix } from '../../../proto/index.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { type Hello, SnapshotChunk } from '../../../proto/generated/peer.ts';
+import type { Message } from '../../../proto/generated/raft.ts';
+import { EMPTY, MESSAGE_PREFIX_BYTES, WireType, writeMessagePrefix } from '../../../proto/index.ts';
 
 /** Field number of SnapshotChunk.data. */
 const DATA_FIELD = 4;

@@ -1,11 +1,11 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { type ParamType, phraseOf } from '../../function.js';
-import { hasParsedType } from '../../functions/conversions.js';
-import { MissingLookups } from '../../lookups.js';
-import { phrase, plain } from '../../phrase.js';
-import { tracing } from '../../syntax/tracing.js';
-import { Float64, type Operand, realValue, type Time, Traced, type Value } from '../../values.js';
-import type { Evaluate, Frame } from './frame.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { type ParamType, phraseOf } from '../../function.ts';
+import { hasParsedType } from '../../functions/conversions.ts';
+import { MissingLookups } from '../../lookups.ts';
+import { phrase, plain } from '../../phrase.ts';
+import { tracing } from '../../syntax/tracing.ts';
+import { Float64, type Operand, realValue, type Time, Traced, type Value } from '../../values.ts';
+import type { Evaluate, Frame } from './frame.ts';
 import {
   type BoolNode,
   formatNode,
@@ -13,8 +13,8 @@ import {
   type NumberNode,
   type OperandNode,
   type StringNode,
-} from './parse/nodes.js';
-import { ExecError, type GoRun } from './run.js';
+} from './parse/nodes.ts';
+import { ExecError, type GoRun } from './run.ts';
 import {
   acceptsNil,
   formatType,
@@ -24,7 +24,7 @@ import {
   INT_HINT,
   isAssignable,
   zeroValue,
-} from './signature.js';
+} from './signature.ts';
 
 /** Compiles an operand; returns undefined for a literal. */
 export type CompileOperand = (node: OperandNode) => Evaluate | undefined;

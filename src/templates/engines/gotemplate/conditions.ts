@@ -1,9 +1,9 @@
 // In Go, a text such as `0` or `off` is true. That is a mistake in `{{if getenv "TLS"}}ssl on;{{end}}`. But a block that
 // goes on to use the value, as in `{{if getenv "N"}}n={{getenv "N"}}{{end}}`, has only asked whether it is set.
 
-import { isFalseWord } from '../../switches.js';
-import type { Value } from '../../values.js';
-import { allNodes, type BranchNode, formatNode, type Node, type OperandNode } from './parse/nodes.js';
+import { isFalseWord } from '../../switches.ts';
+import type { Value } from '../../values.ts';
+import { allNodes, type BranchNode, formatNode, type Node, type OperandNode } from './parse/nodes.ts';
 
 /** Whether the value of an operand is a word such as `off`, which the block uses if it is set. */
 export type IsUsedWord = (value: Value) => boolean;

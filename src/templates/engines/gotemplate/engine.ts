@@ -1,20 +1,20 @@
 import { basename } from 'node:path';
-import { isUnfinishedFileError } from '../../../lib/fs/index.js';
-import { ConfetdError, isWithin, messageOf, systemCode } from '../../../lib/index.js';
-import { TagNames } from '../../tag-names.js';
-import type { CompileOptions, TemplateEngine } from '../../template-engine.js';
-import type { Template, TemplateDisk } from '../../types.js';
-import { MAX_FILES, readTemplateFile } from '../files.js';
+import { isUnfinishedFileError } from '../../../lib/fs/index.ts';
+import { ConfetdError, isWithin, messageOf, systemCode } from '../../../lib/index.ts';
+import { TagNames } from '../../tag-names.ts';
+import type { CompileOptions, TemplateEngine } from '../../template-engine.ts';
+import type { Template, TemplateDisk } from '../../types.ts';
+import { MAX_FILES, readTemplateFile } from '../files.ts';
 import {
   cleanIncludePath,
   type FileContents,
   findIncludeCalls,
   type IncludeCall,
   IncludeLibrary,
-} from './includes.js';
-import { lineAt, ParseError, type Syntax } from './parse/token-stream.js';
-import { Program } from './program.js';
-import { goTemplate } from './template.js';
+} from './includes.ts';
+import { lineAt, ParseError, type Syntax } from './parse/token-stream.ts';
+import { Program } from './program.ts';
+import { goTemplate } from './template.ts';
 
 export interface GoTemplateOptions {
   /** Resolves symbolic links; without it, links aren't checked. */

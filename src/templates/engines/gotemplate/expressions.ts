@@ -1,12 +1,12 @@
-import { phrase, plain } from '../../phrase.js';
-import type { CompileOptions } from '../../template-engine.js';
-import { isMap, isTruthy, itemOf, type Operand, realValue, Time } from '../../values.js';
-import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
-import { type IsUsedWord, testedOperands } from './conditions.js';
-import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.js';
-import { type CompiledCommand, type Evaluate, type Frame, UNSET } from './frame.js';
-import { findFunction } from './functions.js';
-import { checkingOrder, isTrue } from './mistakes.js';
+import { phrase, plain } from '../../phrase.ts';
+import type { CompileOptions } from '../../template-engine.ts';
+import { isMap, isTruthy, itemOf, type Operand, realValue, Time } from '../../values.ts';
+import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.ts';
+import { type IsUsedWord, testedOperands } from './conditions.ts';
+import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.ts';
+import { type CompiledCommand, type Evaluate, type Frame, UNSET } from './frame.ts';
+import { findFunction } from './functions.ts';
+import { checkingOrder, isTrue } from './mistakes.ts';
 import {
   type BranchNode,
   type CommandNode,
@@ -14,8 +14,8 @@ import {
   type Node,
   type OperandNode,
   type PipeNode,
-} from './parse/nodes.js';
-import type { VariableScope } from './scope.js';
+} from './parse/nodes.ts';
+import type { VariableScope } from './scope.ts';
 
 /**
  * A compiled chain of fields, such as `.A.B`. Only the last field may be called with arguments. `boxed` says whether Go

@@ -1,12 +1,12 @@
-import { didYouMean } from '../../../lib/text/index.js';
-import { structFields } from '../../fmt/format.js';
-import { formatTimeLayout } from '../../fmt/time.js';
-import { FunctionError } from '../../function.js';
-import { phrase, plain } from '../../phrase.js';
-import { type Int, isMap, KvPair, newMap, type Operand, SrvRecord, Time, type Value } from '../../values.js';
-import { NO_DATA } from './mistakes.js';
-import type { GoRun } from './run.js';
-import { formatValueType, type GoFunction, type GoType, goFunction } from './signature.js';
+import { didYouMean } from '../../../lib/text/index.ts';
+import { structFields } from '../../fmt/format.ts';
+import { formatTimeLayout } from '../../fmt/time.ts';
+import { FunctionError } from '../../function.ts';
+import { phrase, plain } from '../../phrase.ts';
+import { type Int, isMap, KvPair, newMap, type Operand, SrvRecord, Time, type Value } from '../../values.ts';
+import { NO_DATA } from './mistakes.ts';
+import type { GoRun } from './run.ts';
+import { formatValueType, type GoFunction, type GoType, goFunction } from './signature.ts';
 
 /**
  * Evaluates `.Name`: a struct's field, a map's entry (undefined if missing), or a method of a time without arguments.

@@ -1,5 +1,5 @@
-import type { Operand } from '../../values.js';
-import type { GoRun } from './run.js';
+import type { Operand } from '../../values.ts';
+import type { GoRun } from './run.ts';
 
 /** Marks a variable that hasn't been declared yet. */
 export const UNSET = Symbol('not declared');

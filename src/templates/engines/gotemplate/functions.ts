@@ -4,14 +4,14 @@ import {
   type ParamType,
   type ResultType,
   type TemplateFunction,
-} from '../../function.js';
-import { functions } from '../../functions/registry.js';
-import { phrase } from '../../phrase.js';
-import { isList, normalizeInt, typedList, type Value } from '../../values.js';
-import { collectionBuiltins } from './builtins/collections.js';
-import { compareBuiltins } from './builtins/compare.js';
-import { textBuiltins } from './builtins/text.js';
-import { type GoFunction, type GoType, goFunction } from './signature.js';
+} from '../../function.ts';
+import { functions } from '../../functions/registry.ts';
+import { phrase } from '../../phrase.ts';
+import { isList, normalizeInt, typedList, type Value } from '../../values.ts';
+import { collectionBuiltins } from './builtins/collections.ts';
+import { compareBuiltins } from './builtins/compare.ts';
+import { textBuiltins } from './builtins/text.ts';
+import { type GoFunction, type GoType, goFunction } from './signature.ts';
 
 const GO_PARAM_TYPES: Readonly<Record<ParamType, GoType>> = {
   string: 'string',

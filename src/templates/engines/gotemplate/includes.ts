@@ -1,11 +1,11 @@
 import { posix } from 'node:path';
-import { FunctionError } from '../../function.js';
-import { phrase } from '../../phrase.js';
-import type { TemplateDisk } from '../../types.js';
-import { listDirectory } from '../files.js';
-import { allNodes } from './parse/nodes.js';
-import { ParseError, type Syntax, type TemplateSource } from './parse/token-stream.js';
-import { Program } from './program.js';
+import { FunctionError } from '../../function.ts';
+import { phrase } from '../../phrase.ts';
+import type { TemplateDisk } from '../../types.ts';
+import { listDirectory } from '../files.ts';
+import { allNodes } from './parse/nodes.ts';
+import { ParseError, type Syntax, type TemplateSource } from './parse/token-stream.ts';
+import { Program } from './program.ts';
 
 /** Limits for a directory whose files may be included by a computed name. */
 const MAX_DIRECTORY_FILES = 1_000;

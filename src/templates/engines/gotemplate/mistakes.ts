@@ -1,14 +1,14 @@
 // What Go accepts and confd renders, but nobody means. See `FunctionContext.reportMistake`.
 
-import { didYouMean, truncated } from '../../../lib/text/index.js';
-import { isHelper, type TemplateFunction } from '../../function.js';
-import { type WrittenArgument, wrongOrder } from '../../functions/argument-order.js';
-import { isFalseWord } from '../../switches.js';
-import { isTruthy, realValue, type Value } from '../../values.js';
-import { untypedConstant } from './calls.js';
-import type { CompiledCommand } from './frame.js';
-import { type CommandNode, formatNode, type Node, type OperandNode } from './parse/nodes.js';
-import { type GoRun, MAX_MISTAKE_CODE } from './run.js';
+import { didYouMean, truncated } from '../../../lib/text/index.ts';
+import { isHelper, type TemplateFunction } from '../../function.ts';
+import { type WrittenArgument, wrongOrder } from '../../functions/argument-order.ts';
+import { isFalseWord } from '../../switches.ts';
+import { isTruthy, realValue, type Value } from '../../values.ts';
+import { untypedConstant } from './calls.ts';
+import type { CompiledCommand } from './frame.ts';
+import { type CommandNode, formatNode, type Node, type OperandNode } from './parse/nodes.ts';
+import { type GoRun, MAX_MISTAKE_CODE } from './run.ts';
 
 export const NO_DATA =
   'the top-level value has no field but .Env: read a key with getv, or use the field inside range or with';

@@ -1,11 +1,11 @@
-import { goQuote } from '../../../lib/text/index.js';
-import { phrase, plain } from '../../phrase.js';
-import type { Operand } from '../../values.js';
-import { Frame } from './frame.js';
-import { parseGoTemplate, type Trees } from './parse/parser.js';
-import type { TemplateSource } from './parse/token-stream.js';
-import type { ActiveTemplate, GoRun } from './run.js';
-import { type CallTemplate, type CompiledBody, compileBody } from './statements.js';
+import { goQuote } from '../../../lib/text/index.ts';
+import { phrase, plain } from '../../phrase.ts';
+import type { Operand } from '../../values.ts';
+import { Frame } from './frame.ts';
+import { parseGoTemplate, type Trees } from './parse/parser.ts';
+import type { TemplateSource } from './parse/token-stream.ts';
+import type { ActiveTemplate, GoRun } from './run.ts';
+import { type CallTemplate, type CompiledBody, compileBody } from './statements.ts';
 
 /** Maximum depth of templates that call one another. Go allows 100,000, but the stack here is smaller. */
 const MAX_DEPTH = 500;

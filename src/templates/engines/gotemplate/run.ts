@@ -1,11 +1,11 @@
-import type { ErrorPosition } from '../../../lib/index.js';
-import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../lib/text/index.js';
-import { type Phrase, phrase, plain } from '../../phrase.js';
-import { RenderRun, type Tag } from '../../render-run.js';
-import type { RenderContext } from '../../types.js';
-import type { Value, ValueMap } from '../../values.js';
-import { formatNode, type Node } from './parse/nodes.js';
-import { goPosition, type TemplateSource } from './parse/token-stream.js';
+import type { ErrorPosition } from '../../../lib/index.ts';
+import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../lib/text/index.ts';
+import { type Phrase, phrase, plain } from '../../phrase.ts';
+import { RenderRun, type Tag } from '../../render-run.ts';
+import type { RenderContext } from '../../types.ts';
+import type { Value, ValueMap } from '../../values.ts';
+import { formatNode, type Node } from './parse/nodes.ts';
+import { goPosition, type TemplateSource } from './parse/token-stream.ts';
 
 /** Maximum length of a node, or of the message, in an error. */
 const MAX_SHOWN_LENGTH = 8192;

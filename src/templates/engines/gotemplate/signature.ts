@@ -1,7 +1,7 @@
-import { typeName } from '../../fmt/format.js';
-import type { ParamType } from '../../function.js';
-import { isList, isMap, listType, newMap, Time, typedList, type Value } from '../../values.js';
-import type { GoRun } from './run.js';
+import { typeName } from '../../fmt/format.ts';
+import type { ParamType } from '../../function.ts';
+import { isList, isMap, listType, newMap, Time, typedList, type Value } from '../../values.ts';
+import type { GoRun } from './run.ts';
 
 /**
  * A parameter's type as Go's errors name it. `value` accepts anything, even a missing value (reflect.Value); `list`

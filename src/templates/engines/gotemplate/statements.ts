@@ -1,10 +1,10 @@
-import { sortedEntries } from '../../fmt/format.js';
-import { useEntries } from '../../key-copies.js';
-import { phrase } from '../../phrase.js';
-import type { CompileOptions } from '../../template-engine.js';
-import { isList, isMap, isTruthy, itemOf, listType, type Operand, realValue } from '../../values.js';
-import { printValue } from './builtins/text.js';
-import { PipelineCompiler } from './expressions.js';
+import { sortedEntries } from '../../fmt/format.ts';
+import { useEntries } from '../../key-copies.ts';
+import { phrase } from '../../phrase.ts';
+import type { CompileOptions } from '../../template-engine.ts';
+import { isList, isMap, isTruthy, itemOf, listType, type Operand, realValue } from '../../values.ts';
+import { printValue } from './builtins/text.ts';
+import { PipelineCompiler } from './expressions.ts';
 import {
   BREAK,
   CONTINUE,
@@ -13,11 +13,11 @@ import {
   type Evaluate,
   type Frame,
   NEXT,
-} from './frame.js';
-import { reportNoValue } from './mistakes.js';
-import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.js';
-import type { GoRun } from './run.js';
-import { VariableScope } from './scope.js';
+} from './frame.ts';
+import { reportNoValue } from './mistakes.ts';
+import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.ts';
+import type { GoRun } from './run.ts';
+import { VariableScope } from './scope.ts';
 
 /** Runs another template of the program; `dot` is evaluated only after the template has been found. */
 export type CallTemplate = (run: GoRun, name: string, dot: () => Operand) => void;

@@ -1,12 +1,12 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { truncated, wellFormed } from '../../../lib/text/index.js';
-import { argument, FunctionError, phraseOf } from '../../function.js';
-import { phrase, plain } from '../../phrase.js';
-import type { RenderContext, RenderResult, Template } from '../../types.js';
-import type { Value } from '../../values.js';
-import { cleanIncludePath, type IncludeLibrary } from './includes.js';
-import type { Program } from './program.js';
-import { ExecError, GoRun } from './run.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { truncated, wellFormed } from '../../../lib/text/index.ts';
+import { argument, FunctionError, phraseOf } from '../../function.ts';
+import { phrase, plain } from '../../phrase.ts';
+import type { RenderContext, RenderResult, Template } from '../../types.ts';
+import type { Value } from '../../values.ts';
+import { cleanIncludePath, type IncludeLibrary } from './includes.ts';
+import type { Program } from './program.ts';
+import { ExecError, GoRun } from './run.ts';
 
 const MAX_INCLUDE_DEPTH = 10;
 const MAX_SHOWN_LENGTH = 256;

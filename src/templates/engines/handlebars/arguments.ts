@@ -1,10 +1,10 @@
 // What the compiler knows about the arguments of the built-in functions, beyond their types.
 
-import type { TemplateFunction } from '../../function.js';
-import { keyArgument } from '../../functions/key-arguments.js';
-import { isCompoundType } from '../../value-types.js';
-import { acceptsGroup, isRequired, type Need } from './paths.js';
-import type { Expression } from './sites.js';
+import type { TemplateFunction } from '../../function.ts';
+import { keyArgument } from '../../functions/key-arguments.ts';
+import { isCompoundType } from '../../value-types.ts';
+import { acceptsGroup, isRequired, type Need } from './paths.ts';
+import type { Expression } from './sites.ts';
 
 /** Functions whose untyped parameters are meant for lists and maps too. */
 const TAKES_DATA = /^(to(Pretty)?Json|toYaml|len|index|slice|dig|sortBy|dict|map|list|append)$/i;

@@ -1,8 +1,8 @@
-import { FunctionError } from '../../function.js';
-import { useEntries } from '../../key-copies.js';
-import { withoutFinalBreak } from '../../line-breaks.js';
-import { phrase, plain } from '../../phrase.js';
-import { isFalseWord, isZeroWord } from '../../switches.js';
+import { FunctionError } from '../../function.ts';
+import { useEntries } from '../../key-copies.ts';
+import { withoutFinalBreak } from '../../line-breaks.ts';
+import { phrase, plain } from '../../phrase.ts';
+import { isFalseWord, isZeroWord } from '../../switches.ts';
 import {
   describeValue,
   isAbsent,
@@ -12,14 +12,14 @@ import {
   KvPair,
   realValue,
   type Value,
-} from '../../values.js';
-import type { Condition } from './conditions.js';
-import { type Data, Scope, singleValue, type TracedData, toValue, WithArguments } from './data.js';
-import { Directory, type FlattenedGroups } from './directory.js';
-import { isEmptyData } from './filtered-directory.js';
-import { Handlebars } from './parse.js';
-import type { HandlebarsRun, Options } from './run.js';
-import type { Usage } from './usage.js';
+} from '../../values.ts';
+import type { Condition } from './conditions.ts';
+import { type Data, Scope, singleValue, type TracedData, toValue, WithArguments } from './data.ts';
+import { Directory, type FlattenedGroups } from './directory.ts';
+import { isEmptyData } from './filtered-directory.ts';
+import { Handlebars } from './parse.ts';
+import type { HandlebarsRun, Options } from './run.ts';
+import type { Usage } from './usage.ts';
 
 /** A block that sets the context. Handlebars' own can't be used, because they know neither keys nor a {@link Scope}. */
 export type Block = (run: HandlebarsRun, data: TracedData, options: Options) => string;

@@ -1,11 +1,11 @@
-import { FunctionError, type ParamType, type TemplateFunction } from '../../function.js';
-import { hasParsedType } from '../../functions/conversions.js';
-import { toInteger } from '../../functions/numbers.js';
-import { PASSES_MAPS, useWhole } from '../../key-copies.js';
-import { markParsed, withoutFinalBreak, withoutFinalBreaks } from '../../line-breaks.js';
-import { phrase, plain } from '../../phrase.js';
-import { parseSwitch } from '../../switches.js';
-import type { TracingCall } from '../../syntax/tracing.js';
+import { FunctionError, type ParamType, type TemplateFunction } from '../../function.ts';
+import { hasParsedType } from '../../functions/conversions.ts';
+import { toInteger } from '../../functions/numbers.ts';
+import { PASSES_MAPS, useWhole } from '../../key-copies.ts';
+import { markParsed, withoutFinalBreak, withoutFinalBreaks } from '../../line-breaks.ts';
+import { phrase, plain } from '../../phrase.ts';
+import { parseSwitch } from '../../switches.ts';
+import type { TracingCall } from '../../syntax/tracing.ts';
 import {
   describeValue,
   isAbsent,
@@ -15,12 +15,12 @@ import {
   type Traced,
   traceOf,
   type Value,
-} from '../../values.js';
-import { QUOTES } from './arguments.js';
-import { type Data, fieldOf, holderOf, type TracedData, toValue } from './data.js';
-import { Directory } from './directory.js';
-import { filterDirectory } from './filtered-directory.js';
-import type { HandlebarsRun } from './run.js';
+} from '../../values.ts';
+import { QUOTES } from './arguments.ts';
+import { type Data, fieldOf, holderOf, type TracedData, toValue } from './data.ts';
+import { Directory } from './directory.ts';
+import { filterDirectory } from './filtered-directory.ts';
+import type { HandlebarsRun } from './run.ts';
 
 export const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
   string: 'text',

@@ -1,14 +1,14 @@
 // Every key is text, so `false`, `off`, `no` and `0` have to be false. But in `{{#if weight}}weight {{weight}}{{/if}}`,
 // the author has only asked whether the value is set, and taking 0 for false loses a setting. That gets a note.
 
-import { withoutFinalBreak } from '../../line-breaks.js';
-import { isFalseWord, isTrueOperand, isZeroWord } from '../../switches.js';
-import { Float64 } from '../../values.js';
-import { type Data, singleValue, toValue } from './data.js';
-import { isEmptyData } from './filtered-directory.js';
-import type { HandlebarsRun } from './run.js';
-import type { Expression } from './sites.js';
-import type { Usage } from './usage.js';
+import { withoutFinalBreak } from '../../line-breaks.ts';
+import { isFalseWord, isTrueOperand, isZeroWord } from '../../switches.ts';
+import { Float64 } from '../../values.ts';
+import { type Data, singleValue, toValue } from './data.ts';
+import { isEmptyData } from './filtered-directory.ts';
+import type { HandlebarsRun } from './run.ts';
+import type { Expression } from './sites.ts';
+import type { Usage } from './usage.ts';
 
 /** What the two parts of a block use. */
 export interface Branches {

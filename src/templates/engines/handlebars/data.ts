@@ -1,5 +1,5 @@
-import type { ParamType } from '../../function.js';
-import { useWhole } from '../../key-copies.js';
+import type { ParamType } from '../../function.ts';
+import { useWhole } from '../../key-copies.ts';
 import {
   isList,
   isMap,
@@ -11,8 +11,8 @@ import {
   type Traced,
   traceOf,
   type Value,
-} from '../../values.js';
-import { Directory, VariableGroup } from './directory.js';
+} from '../../values.ts';
+import { Directory, VariableGroup } from './directory.ts';
 
 /** What an expression evaluates to. Functions only get a {@link Value}: see {@link toValue}. */
 export type Data = Value | Directory | WithArguments;

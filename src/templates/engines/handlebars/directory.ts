@@ -1,9 +1,9 @@
-import { FunctionError, type ParamType } from '../../function.js';
-import { numbersFirst } from '../../key-order.js';
-import { phrase } from '../../phrase.js';
-import { quotedKey } from '../../skipped-keys.js';
-import type { KeyEntry, KeyView } from '../../types.js';
-import { newMap, type Value } from '../../values.js';
+import { FunctionError, type ParamType } from '../../function.ts';
+import { numbersFirst } from '../../key-order.ts';
+import { phrase } from '../../phrase.ts';
+import { quotedKey } from '../../skipped-keys.ts';
+import type { KeyEntry, KeyView } from '../../types.ts';
+import { newMap, type Value } from '../../values.ts';
 
 /** The names of a list's items. */
 const INDEX = /^(0|[1-9]\d{0,14})$/;

@@ -1,16 +1,16 @@
 import { posix } from 'node:path';
-import { systemCode } from '../../../lib/index.js';
-import type { TemplateFunction } from '../../function.js';
-import { functions as builtInFunctions } from '../../functions/registry.js';
-import { TagNames } from '../../tag-names.js';
-import type { CompileOptions, TemplateEngine } from '../../template-engine.js';
-import type { Template, TemplateDisk } from '../../types.js';
-import { listDirectory, MAX_FILES, readTemplateFile } from '../files.js';
-import { type SourceLocation, templateError } from './locations.js';
-import { Handlebars, parseHandlebars } from './parse.js';
-import { HandlebarsRun, type Program, SITE_HELPER } from './run.js';
-import { type PartialReference, Sites, TemplateAnalysis } from './sites.js';
-import { addChecks } from './statements.js';
+import { systemCode } from '../../../lib/index.ts';
+import type { TemplateFunction } from '../../function.ts';
+import { functions as builtInFunctions } from '../../functions/registry.ts';
+import { TagNames } from '../../tag-names.ts';
+import type { CompileOptions, TemplateEngine } from '../../template-engine.ts';
+import type { Template, TemplateDisk } from '../../types.ts';
+import { listDirectory, MAX_FILES, readTemplateFile } from '../files.ts';
+import { type SourceLocation, templateError } from './locations.ts';
+import { Handlebars, parseHandlebars } from './parse.ts';
+import { HandlebarsRun, type Program, SITE_HELPER } from './run.ts';
+import { type PartialReference, Sites, TemplateAnalysis } from './sites.ts';
+import { addChecks } from './statements.ts';
 
 /** Maximum number of files and directories that are searched for the partials that a computed name can mean. */
 const MAX_DIRECTORY_ENTRIES = 1000;

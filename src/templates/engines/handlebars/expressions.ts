@@ -1,12 +1,12 @@
-import { isHelper, type PlainCall, type TemplateFunction } from '../../function.js';
-import { wrongOrder } from '../../functions/argument-order.js';
-import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
-import { RESERVED_NAMES } from '../../functions/reserved-names.js';
-import { suggestFunction } from '../../functions/suggestions.js';
-import { useField } from '../../key-copies.js';
-import { withoutFinalBreak } from '../../line-breaks.js';
-import { tracing } from '../../syntax/tracing.js';
-import { itemOf, realValue, Traced } from '../../values.js';
+import { isHelper, type PlainCall, type TemplateFunction } from '../../function.ts';
+import { wrongOrder } from '../../functions/argument-order.ts';
+import { bracesInKey, keyArgument } from '../../functions/key-arguments.ts';
+import { RESERVED_NAMES } from '../../functions/reserved-names.ts';
+import { suggestFunction } from '../../functions/suggestions.ts';
+import { useField } from '../../key-copies.ts';
+import { withoutFinalBreak } from '../../line-breaks.ts';
+import { tracing } from '../../syntax/tracing.ts';
+import { itemOf, realValue, Traced } from '../../values.ts';
 import {
   argumentsInResult,
   IS_OPERATOR,
@@ -15,20 +15,20 @@ import {
   literalOf,
   needOfArgument,
   READS_VARIABLE,
-} from './arguments.js';
-import { callFunction, PARAM_DESCRIPTIONS, rejectAmbiguousName } from './calls.js';
-import { checkPrintedChoice } from './conditions.js';
-import { holderOf, type TracedData } from './data.js';
-import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.js';
-import { asPath, isBare } from './names.js';
-import { callHelper } from './own-helpers.js';
-import { elseAdvice } from './parse.js';
-import { PathCompiler } from './path-compiler.js';
-import { acceptsGroup, follow, isRequired, type Need } from './paths.js';
-import { textOf } from './print.js';
-import type { Evaluate, HandlebarsRun } from './run.js';
-import type { Expression, Sites } from './sites.js';
-import { type Frame, ROOT, TRAITS, UNKNOWN } from './static-types.js';
+} from './arguments.ts';
+import { callFunction, PARAM_DESCRIPTIONS, rejectAmbiguousName } from './calls.ts';
+import { checkPrintedChoice } from './conditions.ts';
+import { holderOf, type TracedData } from './data.ts';
+import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.ts';
+import { asPath, isBare } from './names.ts';
+import { callHelper } from './own-helpers.ts';
+import { elseAdvice } from './parse.ts';
+import { PathCompiler } from './path-compiler.ts';
+import { acceptsGroup, follow, isRequired, type Need } from './paths.ts';
+import { textOf } from './print.ts';
+import type { Evaluate, HandlebarsRun } from './run.ts';
+import type { Expression, Sites } from './sites.ts';
+import { type Frame, ROOT, TRAITS, UNKNOWN } from './static-types.ts';
 
 /** A name with its arguments: a mustache, the opening of a block, or a subexpression. */
 export interface CallNode {

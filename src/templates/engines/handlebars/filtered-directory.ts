@@ -1,13 +1,13 @@
 // `where` on a directory. The items remain directories, so they behave as in a loop without the filter: a file depends only
 // on the keys that it uses, an error names its key, and a missing list is empty.
 
-import type { FunctionContext } from '../../function.js';
-import { fieldAt, NO_ENTRIES, pathOf, testFor } from '../../functions/where.js';
-import type { KeyEntry, KeyView } from '../../types.js';
-import type { Value } from '../../values.js';
-import type { Data } from './data.js';
-import { Directory, type DirectoryContents, VariableGroup } from './directory.js';
-import { Handlebars } from './parse.js';
+import type { FunctionContext } from '../../function.ts';
+import { fieldAt, NO_ENTRIES, pathOf, testFor } from '../../functions/where.ts';
+import type { KeyEntry, KeyView } from '../../types.ts';
+import type { Value } from '../../values.ts';
+import type { Data } from './data.ts';
+import { Directory, type DirectoryContents, VariableGroup } from './directory.ts';
+import { Handlebars } from './parse.ts';
 
 /** Some entries of a directory. Those of a list are numbered anew. */
 class FilteredDirectory extends Directory {

@@ -1,5 +1,5 @@
-import { ConfetdError } from '../../../lib/index.js';
-import { type Phrase, phrase } from '../../phrase.js';
+import { ConfetdError } from '../../../lib/index.ts';
+import { type Phrase, phrase } from '../../phrase.ts';
 
 /** A position in a template; line and column start at 1. `text` is the source text there, for errors. */
 export interface SourceLocation {

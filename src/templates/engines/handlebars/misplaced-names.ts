@@ -1,7 +1,7 @@
-import { quotedKey } from '../../skipped-keys.js';
-import { type Data, fieldOf, holderOf, type Scope } from './data.js';
-import { Directory } from './directory.js';
-import { describeLocation, type SourceLocation } from './locations.js';
+import { quotedKey } from '../../skipped-keys.ts';
+import { type Data, fieldOf, holderOf, type Scope } from './data.ts';
+import { Directory } from './directory.ts';
+import { describeLocation, type SourceLocation } from './locations.ts';
 
 /** A name at one place in a template. */
 export interface Name {

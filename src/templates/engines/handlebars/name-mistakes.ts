@@ -1,10 +1,10 @@
 /** The mistakes in a name that show before the render, and the advice for them. */
-import { keyArgument } from '../../functions/key-arguments.js';
-import { looksLikeVariable } from '../../variable-names.js';
-import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.js';
-import { isScoped, type ResolvedName } from './names.js';
-import { type Frame, ROOT, TRAITS } from './static-types.js';
-import { VARIABLES } from './variables.js';
+import { keyArgument } from '../../functions/key-arguments.ts';
+import { looksLikeVariable } from '../../variable-names.ts';
+import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.ts';
+import { isScoped, type ResolvedName } from './names.ts';
+import { type Frame, ROOT, TRAITS } from './static-types.ts';
+import { VARIABLES } from './variables.ts';
 
 const LOOP_VARIABLE = /^(index|key|first|last)$/;
 

@@ -1,7 +1,7 @@
 /** The syntax of a name such as `../a.b` or `@root.a`: where it starts, and which fields follow. */
-import type { Path } from './paths.js';
-import { pathNode } from './sites.js';
-import { type Frame, type Known, ROOT, UNKNOWN } from './static-types.js';
+import type { Path } from './paths.ts';
+import { pathNode } from './sites.ts';
+import { type Frame, type Known, ROOT, UNKNOWN } from './static-types.ts';
 
 export interface ResolvedName {
   readonly node: hbs.AST.PathExpression;

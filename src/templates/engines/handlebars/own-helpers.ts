@@ -1,13 +1,13 @@
 import { types } from 'node:util';
-import type { PlainCall } from '../../function.js';
-import { fromPlain, toPlain } from '../../helpers/plain-data.js';
-import { useField, useWhole } from '../../key-copies.js';
-import { HelperInputs } from '../../syntax/helper-inputs.js';
-import { isMap, type Operand, realValue, Traced } from '../../values.js';
-import { fieldOf, holderOf, Scope, type TracedData, toValue, WithArguments } from './data.js';
-import { Directory } from './directory.js';
-import { Handlebars } from './parse.js';
-import type { HandlebarsRun, Options, Program } from './run.js';
+import type { PlainCall } from '../../function.ts';
+import { fromPlain, toPlain } from '../../helpers/plain-data.ts';
+import { useField, useWhole } from '../../key-copies.ts';
+import { HelperInputs } from '../../syntax/helper-inputs.ts';
+import { isMap, type Operand, realValue, Traced } from '../../values.ts';
+import { fieldOf, holderOf, Scope, type TracedData, toValue, WithArguments } from './data.ts';
+import { Directory } from './directory.ts';
+import { Handlebars } from './parse.ts';
+import type { HandlebarsRun, Options, Program } from './run.ts';
 
 /** What a helper may pass to `options.fn` and `options.inverse` after the context. */
 interface PartOptions {

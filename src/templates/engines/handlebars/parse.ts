@@ -1,8 +1,8 @@
-import { type ConfetdError, loadPackage, messageOf } from '../../../lib/index.js';
-import { positionAt } from '../../../lib/text/index.js';
-import { ZERO_BYTE } from '../files.js';
-import { ESCAPE_ADVICE } from './foreign-tags.js';
-import { templateError } from './locations.js';
+import { type ConfetdError, loadPackage, messageOf } from '../../../lib/index.ts';
+import { positionAt } from '../../../lib/text/index.ts';
+import { ZERO_BYTE } from '../files.ts';
+import { ESCAPE_ADVICE } from './foreign-tags.ts';
+import { templateError } from './locations.ts';
 
 /**
  * Parses a template, and removes the white space around tags that have a `~` or stand alone on their line.

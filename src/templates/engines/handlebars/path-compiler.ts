@@ -1,11 +1,11 @@
-import { Traced } from '../../values.js';
-import { type Data, Scope, type TracedData } from './data.js';
-import { adviceForName, mistakeInName } from './name-mistakes.js';
-import { type ResolvedName, resolveName } from './names.js';
-import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.js';
-import type { Evaluate, Program } from './run.js';
-import { type Expression, pathNode, type Sites } from './sites.js';
-import { type Frame, type Known, knownField, ROOT } from './static-types.js';
+import { Traced } from '../../values.ts';
+import { type Data, Scope, type TracedData } from './data.ts';
+import { adviceForName, mistakeInName } from './name-mistakes.ts';
+import { type ResolvedName, resolveName } from './names.ts';
+import { acceptsGroup, follow, isRequired, type Need, type Path } from './paths.ts';
+import type { Evaluate, Program } from './run.ts';
+import { type Expression, pathNode, type Sites } from './sites.ts';
+import { type Frame, type Known, knownField, ROOT } from './static-types.ts';
 
 /** Compiles the names of one file that mean data, and records which keys and values they read. */
 export class PathCompiler {

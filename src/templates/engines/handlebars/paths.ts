@@ -1,16 +1,16 @@
-import { closestMatch, printableLine, truncated, truncatedList } from '../../../lib/text/index.js';
-import { variableAdvice, variableToSet } from '../../error-keys.js';
-import { FunctionError } from '../../function.js';
-import { type Phrase, phrase, plain } from '../../phrase.js';
-import { quotedKey } from '../../skipped-keys.js';
-import { describeValue, isAbsent, isList } from '../../values.js';
-import { looksLikeVariable } from '../../variable-names.js';
-import { type Data, fieldNames, fieldOf, holderOf, singleValue, WithArguments } from './data.js';
-import { Directory } from './directory.js';
-import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.js';
-import type { Name } from './misplaced-names.js';
-import type { HandlebarsRun } from './run.js';
-import { VARIABLES } from './variables.js';
+import { closestMatch, printableLine, truncated, truncatedList } from '../../../lib/text/index.ts';
+import { variableAdvice, variableToSet } from '../../error-keys.ts';
+import { FunctionError } from '../../function.ts';
+import { type Phrase, phrase, plain } from '../../phrase.ts';
+import { quotedKey } from '../../skipped-keys.ts';
+import { describeValue, isAbsent, isList } from '../../values.ts';
+import { looksLikeVariable } from '../../variable-names.ts';
+import { type Data, fieldNames, fieldOf, holderOf, singleValue, WithArguments } from './data.ts';
+import { Directory } from './directory.ts';
+import { ESCAPE_ADVICE, isGoVariable } from './foreign-tags.ts';
+import type { Name } from './misplaced-names.ts';
+import type { HandlebarsRun } from './run.ts';
+import { VARIABLES } from './variables.ts';
 
 /**
  * Whether a value may be absent, and what it is for. `value` is a single value, `data` may also have entries, and a

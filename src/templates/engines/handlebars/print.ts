@@ -1,12 +1,12 @@
-import { formatTime } from '../../fmt/time.js';
-import { FunctionError } from '../../function.js';
-import { withoutFinalBreak } from '../../line-breaks.js';
-import { type Phrase, phrase, plain } from '../../phrase.js';
-import { quotedKey } from '../../skipped-keys.js';
-import { describeValue, Float64, isAbsent, isList, isMap, KvPair, realValue, Time } from '../../values.js';
-import { type Data, type TracedData, WithArguments } from './data.js';
-import { Directory } from './directory.js';
-import type { HandlebarsRun } from './run.js';
+import { formatTime } from '../../fmt/time.ts';
+import { FunctionError } from '../../function.ts';
+import { withoutFinalBreak } from '../../line-breaks.ts';
+import { type Phrase, phrase, plain } from '../../phrase.ts';
+import { quotedKey } from '../../skipped-keys.ts';
+import { describeValue, Float64, isAbsent, isList, isMap, KvPair, realValue, Time } from '../../values.ts';
+import { type Data, type TracedData, WithArguments } from './data.ts';
+import { Directory } from './directory.ts';
+import type { HandlebarsRun } from './run.ts';
 
 /** Returns the marked text of `{{source}}`, or with `isRaw` that of `{{{source}}}`. */
 export function print(

@@ -1,16 +1,16 @@
-import { assert, ConfetdError } from '../../../lib/index.js';
-import { truncatedList } from '../../../lib/text/index.js';
-import { FunctionError, phraseOf } from '../../function.js';
-import { MissingLookups } from '../../lookups.js';
-import { phrase, plain } from '../../phrase.js';
-import { RenderRun, type Tag } from '../../render-run.js';
-import type { RenderContext, RenderResult } from '../../types.js';
-import type { Value } from '../../values.js';
-import { type Data, Scope, type TracedData } from './data.js';
-import { Directory } from './directory.js';
-import { describeLocation, type SourceLocation, templateError } from './locations.js';
-import { MisplacedNames, type Name } from './misplaced-names.js';
-import { Handlebars } from './parse.js';
+import { assert, ConfetdError } from '../../../lib/index.ts';
+import { truncatedList } from '../../../lib/text/index.ts';
+import { FunctionError, phraseOf } from '../../function.ts';
+import { MissingLookups } from '../../lookups.ts';
+import { phrase, plain } from '../../phrase.ts';
+import { RenderRun, type Tag } from '../../render-run.ts';
+import type { RenderContext, RenderResult } from '../../types.ts';
+import type { Value } from '../../values.ts';
+import { type Data, Scope, type TracedData } from './data.ts';
+import { Directory } from './directory.ts';
+import { describeLocation, type SourceLocation, templateError } from './locations.ts';
+import { MisplacedNames, type Name } from './misplaced-names.ts';
+import { Handlebars } from './parse.ts';
 
 /** Maximum nesting of partials, which may be recursive if their data allows it. */
 const MAX_PARTIAL_DEPTH = 32;

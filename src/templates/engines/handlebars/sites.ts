@@ -1,10 +1,10 @@
-import type { TemplateFunction } from '../../function.js';
-import type { KeyPath } from '../../types.js';
-import type { Data, TracedData } from './data.js';
-import { locate, type SourceLocation, templateError } from './locations.js';
-import { type Evaluate, SITE_HELPER, type Site } from './run.js';
-import type { Known } from './static-types.js';
-import { Usage } from './usage.js';
+import type { TemplateFunction } from '../../function.ts';
+import type { KeyPath } from '../../types.ts';
+import type { Data, TracedData } from './data.ts';
+import { locate, type SourceLocation, templateError } from './locations.ts';
+import { type Evaluate, SITE_HELPER, type Site } from './run.ts';
+import type { Known } from './static-types.ts';
+import { Usage } from './usage.ts';
 
 /** What replaces a node of the syntax tree. */
 export interface Call<Result> {

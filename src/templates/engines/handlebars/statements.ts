@@ -1,19 +1,19 @@
-import { FunctionError, type TemplateFunction } from '../../function.js';
-import { phrase, plain } from '../../phrase.js';
-import { realValue } from '../../values.js';
-import { literalOf } from './arguments.js';
-import { type Block, eachBlock, section, withBlock } from './blocks.js';
-import { type Branches, Condition } from './conditions.js';
-import { Scope, type TracedData, WithArguments } from './data.js';
-import { Expressions, hasArguments } from './expressions.js';
-import { locate } from './locations.js';
-import { asPath } from './names.js';
-import type { Need } from './paths.js';
-import { print, textOf } from './print.js';
-import type { Evaluate } from './run.js';
-import { type Expression, pathNode, type Sites } from './sites.js';
-import { type Frame, type Known, ROOT, TRAITS, UNKNOWN } from './static-types.js';
-import { PARTIAL_CONTEXT, Usage } from './usage.js';
+import { FunctionError, type TemplateFunction } from '../../function.ts';
+import { phrase, plain } from '../../phrase.ts';
+import { realValue } from '../../values.ts';
+import { literalOf } from './arguments.ts';
+import { type Block, eachBlock, section, withBlock } from './blocks.ts';
+import { type Branches, Condition } from './conditions.ts';
+import { Scope, type TracedData, WithArguments } from './data.ts';
+import { Expressions, hasArguments } from './expressions.ts';
+import { locate } from './locations.ts';
+import { asPath } from './names.ts';
+import type { Need } from './paths.ts';
+import { print, textOf } from './print.ts';
+import type { Evaluate } from './run.ts';
+import { type Expression, pathNode, type Sites } from './sites.ts';
+import { type Frame, type Known, ROOT, TRAITS, UNKNOWN } from './static-types.ts';
+import { PARTIAL_CONTEXT, Usage } from './usage.ts';
 
 /**
  * Adds strict checks to a syntax tree: every name and call becomes a call of a site, which fails instead of returning

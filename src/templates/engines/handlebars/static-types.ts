@@ -1,9 +1,9 @@
 /** What is known about a value before the render, so that `validate` finds mistakes in a loop that is still empty. */
-import { didYouMean } from '../../../lib/text/index.js';
-import { URL_FIELDS } from '../../encoding/url.js';
-import type { ParamType, ResultType } from '../../function.js';
-import { UNPRINTABLE } from './print.js';
-import type { Usage } from './usage.js';
+import { didYouMean } from '../../../lib/text/index.ts';
+import { URL_FIELDS } from '../../encoding/url.ts';
+import type { ParamType, ResultType } from '../../function.ts';
+import { UNPRINTABLE } from './print.ts';
+import type { Usage } from './usage.ts';
 
 export interface Known {
   readonly type: ResultType;

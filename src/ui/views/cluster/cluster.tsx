@@ -1,7 +1,7 @@
-import { cluster, hosts } from '../../state.js';
-import { StatusBadge } from '../badge.js';
-import { Records } from '../records.js';
-import { Leases } from './leases.js';
+import { cluster, hosts } from '../../state.ts';
+import { StatusBadge } from '../badge.tsx';
+import { Records } from '../records.tsx';
+import { Leases } from './leases.tsx';
 
 /** The members of the cluster, and the leases. */
 export function ClusterPage() {

@@ -1,15 +1,15 @@
 import { useSignal } from '@preact/signals';
-import { type ByteString, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.js';
-import { encodeUtf8 } from '../../api/bytes.js';
-import { serverTime } from '../../api/gateway.js';
-import { fetchLeases, type Lease, type LeaseList, MAX_SEARCHED_KEYS } from '../../api/leases.js';
-import { clampToDirectory } from '../../key-tree.js';
-import { session } from '../../state.js';
-import { ErrorAlert, Search } from '../controls.js';
-import { useAsync } from '../hooks.js';
-import { KeyLink } from '../key-link.js';
-import { Records } from '../records.js';
-import { Time } from '../time.js';
+import { type ByteString, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.ts';
+import { encodeUtf8 } from '../../api/bytes.ts';
+import { serverTime } from '../../api/gateway.ts';
+import { fetchLeases, type Lease, type LeaseList, MAX_SEARCHED_KEYS } from '../../api/leases.ts';
+import { clampToDirectory } from '../../key-tree.ts';
+import { session } from '../../state.ts';
+import { ErrorAlert, Search } from '../controls.tsx';
+import { useAsync } from '../hooks.ts';
+import { KeyLink } from '../key-link.tsx';
+import { Records } from '../records.tsx';
+import { Time } from '../time.tsx';
 
 const MAX_LISTED_KEYS = 10;
 const TYPING_DELAY_MS = 200;

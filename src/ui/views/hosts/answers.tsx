@@ -1,11 +1,11 @@
 import { signal, useSignalEffect } from '@preact/signals';
-import { displayOutput } from '../../api/bytes.js';
-import type { HostAnswer } from '../../api/controls.js';
-import { refreshSoon } from '../../live.js';
-import { hasRecovered } from '../../model/host.js';
-import { formatList } from '../../model/text.js';
-import { hosts } from '../../state.js';
-import { errorMessage } from '../hooks.js';
+import { displayOutput } from '../../api/bytes.ts';
+import type { HostAnswer } from '../../api/controls.ts';
+import { refreshSoon } from '../../live.ts';
+import { hasRecovered } from '../../model/host.ts';
+import { formatList } from '../../model/text.ts';
+import { hosts } from '../../state.ts';
+import { errorMessage } from '../hooks.ts';
 
 interface Line {
   readonly text: string;

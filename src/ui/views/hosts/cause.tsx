@@ -1,9 +1,9 @@
-import type { ChangeSummary, HostProblem } from '../../../fleet/index.js';
-import { authorName, authorText, type NamedAuthor } from '../../../lib/text/index.js';
-import { encodeUtf8 } from '../../api/bytes.js';
-import { changes } from '../../state.js';
-import { KeyLink } from '../key-link.js';
-import { Time } from '../time.js';
+import type { ChangeSummary, HostProblem } from '../../../fleet/index.ts';
+import { authorName, authorText, type NamedAuthor } from '../../../lib/text/index.ts';
+import { encodeUtf8 } from '../../api/bytes.ts';
+import { changes } from '../../state.ts';
+import { KeyLink } from '../key-link.tsx';
+import { Time } from '../time.tsx';
 
 /** Shows which change caused a problem, and when. A change that merely waits, as during a pause, isn't shown. */
 export function CausingChange({

@@ -1,5 +1,5 @@
-import { displayOutput } from '../../api/bytes.js';
-import { session } from '../../state.js';
+import { displayOutput } from '../../api/bytes.ts';
+import { session } from '../../state.ts';
 
 /** More commands would hide the rest of the page. */
 const MAX_COMMANDS = 5;

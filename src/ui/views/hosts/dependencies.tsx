@@ -1,13 +1,13 @@
 import type { ComponentChild } from 'preact';
-import { authorText } from '../../../lib/text/index.js';
-import { displayLine, encodeUtf8 } from '../../api/bytes.js';
-import { toNumber } from '../../api/gateway.js';
-import { fetchHistory } from '../../api/history.js';
-import { type FileDetails, toState } from '../../api/render.js';
-import { changes } from '../../state.js';
-import { useAsync } from '../hooks.js';
-import { KeyLink } from '../key-link.js';
-import { Time } from '../time.js';
+import { authorText } from '../../../lib/text/index.ts';
+import { displayLine, encodeUtf8 } from '../../api/bytes.ts';
+import { toNumber } from '../../api/gateway.ts';
+import { fetchHistory } from '../../api/history.ts';
+import { type FileDetails, toState } from '../../api/render.ts';
+import { changes } from '../../state.ts';
+import { useAsync } from '../hooks.ts';
+import { KeyLink } from '../key-link.tsx';
+import { Time } from '../time.tsx';
 
 /** The inputs of a file: its keys, lookups and templates, and the resource that declares it. */
 export function FileDependencies({ details }: { readonly details: FileDetails }) {

@@ -1,7 +1,7 @@
-import { variantsOf } from '../../../fleet/index.js';
-import { displayOutput } from '../../api/bytes.js';
-import type { HostView } from '../../model/host.js';
-import { formatList } from '../../model/text.js';
+import { variantsOf } from '../../../fleet/index.ts';
+import { displayOutput } from '../../api/bytes.ts';
+import type { HostView } from '../../model/host.ts';
+import { formatList } from '../../model/text.ts';
 
 const MAX_VARIANTS = 10;
 

@@ -1,10 +1,10 @@
-import { toNumber } from '../../api/gateway.js';
-import { type FileDetails, toState } from '../../api/render.js';
-import { parseUnifiedDiff } from '../../model/diff.js';
-import { Diff } from '../diff.js';
-import { privateTextNotice } from '../hidden.js';
-import { SENSITIVE_DIFF_NOTICE } from '../keys/preview.js';
-import { MaskedDiff } from '../masked.js';
+import { toNumber } from '../../api/gateway.ts';
+import { type FileDetails, toState } from '../../api/render.ts';
+import { parseUnifiedDiff } from '../../model/diff.ts';
+import { Diff } from '../diff.tsx';
+import { privateTextNotice } from '../hidden.tsx';
+import { SENSITIVE_DIFF_NOTICE } from '../keys/preview.tsx';
+import { MaskedDiff } from '../masked.tsx';
 
 const TITLES: Readonly<Record<string, string>> = {
   APPLIED: 'Applied change',

@@ -1,13 +1,13 @@
 import { useSignal } from '@preact/signals';
-import { stateText } from '../../../proto/index.js';
-import { BADGES_BY_SEVERITY } from '../../model/badges.js';
-import { type Cell, type Column, countBadges, gridColumns, gridRows, type Row } from '../../model/grid.js';
-import { type HostView, viewState } from '../../model/host.js';
-import { isPattern } from '../../model/paths.js';
-import { linkTo } from '../../route.js';
-import { cluster } from '../../state.js';
-import { BadgeIcon, StatusBadge } from '../badge.js';
-import { hasModifier, Search, Toggle } from '../controls.js';
+import { stateText } from '../../../proto/index.ts';
+import { BADGES_BY_SEVERITY } from '../../model/badges.ts';
+import { type Cell, type Column, countBadges, gridColumns, gridRows, type Row } from '../../model/grid.ts';
+import { type HostView, viewState } from '../../model/host.ts';
+import { isPattern } from '../../model/paths.ts';
+import { linkTo } from '../../route.ts';
+import { cluster } from '../../state.ts';
+import { BadgeIcon, StatusBadge } from '../badge.tsx';
+import { hasModifier, Search, Toggle } from '../controls.tsx';
 
 /** A phone shows this many hosts at a glance, and so saves the space of the search field. */
 const FEW_HOSTS = 5;

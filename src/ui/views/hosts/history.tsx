@@ -1,12 +1,12 @@
-import { RenderReconcile_Trigger } from '../../../proto/generated/render.js';
-import { describeTrigger, stateText } from '../../../proto/index.js';
-import { displayOutput } from '../../api/bytes.js';
-import { decode } from '../../api/decode.js';
-import { toEnum, toNumber } from '../../api/gateway.js';
-import { type FileHistoryEntry, toState } from '../../api/render.js';
-import { capitalize } from '../../model/text.js';
-import { Time } from '../time.js';
-import { ChangeAttribution } from './cause.js';
+import { RenderReconcile_Trigger } from '../../../proto/generated/render.ts';
+import { describeTrigger, stateText } from '../../../proto/index.ts';
+import { displayOutput } from '../../api/bytes.ts';
+import { decode } from '../../api/decode.ts';
+import { toEnum, toNumber } from '../../api/gateway.ts';
+import { type FileHistoryEntry, toState } from '../../api/render.ts';
+import { capitalize } from '../../model/text.ts';
+import { Time } from '../time.tsx';
+import { ChangeAttribution } from './cause.tsx';
 
 /** The attempts to update a file, and the change that triggered each. */
 export function FileHistory({

@@ -1,10 +1,10 @@
-import { stateText } from '../../../proto/index.js';
-import { displayOutput } from '../../api/bytes.js';
-import { groupHooks } from '../../model/hooks.js';
-import type { HostView } from '../../model/host.js';
-import { formatList } from '../../model/text.js';
-import { StatusBadge } from '../badge.js';
-import { Records } from '../records.js';
+import { stateText } from '../../../proto/index.ts';
+import { displayOutput } from '../../api/bytes.ts';
+import { groupHooks } from '../../model/hooks.ts';
+import type { HostView } from '../../model/host.ts';
+import { formatList } from '../../model/text.ts';
+import { StatusBadge } from '../badge.tsx';
+import { Records } from '../records.tsx';
 
 const MAX_HOOKS = 50;
 

@@ -1,15 +1,15 @@
-import { allOccurrences } from '../../../fleet/index.js';
-import { stateText } from '../../../proto/index.js';
-import { displayOutput } from '../../api/bytes.js';
-import { fileBadge, isOffline } from '../../model/host.js';
-import { isPattern } from '../../model/paths.js';
-import { findingsOf } from '../../model/problems.js';
-import { linkTo } from '../../route.js';
-import { findings, hosts } from '../../state.js';
-import { StatusBadge } from '../badge.js';
-import { HiddenFiles } from '../hidden.js';
-import { Hooks } from './hook-list.js';
-import { Problems } from './problems.js';
+import { allOccurrences } from '../../../fleet/index.ts';
+import { stateText } from '../../../proto/index.ts';
+import { displayOutput } from '../../api/bytes.ts';
+import { fileBadge, isOffline } from '../../model/host.ts';
+import { isPattern } from '../../model/paths.ts';
+import { findingsOf } from '../../model/problems.ts';
+import { linkTo } from '../../route.ts';
+import { findings, hosts } from '../../state.ts';
+import { StatusBadge } from '../badge.tsx';
+import { HiddenFiles } from '../hidden.tsx';
+import { Hooks } from './hook-list.tsx';
+import { Problems } from './problems.tsx';
 
 /** More files would make the page slow. */
 const MAX_FILES = 2_000;

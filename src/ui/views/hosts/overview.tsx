@@ -1,7 +1,7 @@
-import { describeTotals, type HostState, hostState } from '../../../fleet/index.js';
-import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
-import { describeHidden, type HostView, hostBadge, isOffline } from '../../model/host.js';
-import { formatList } from '../../model/text.js';
+import { describeTotals, type HostState, hostState } from '../../../fleet/index.ts';
+import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.ts';
+import { describeHidden, type HostView, hostBadge, isOffline } from '../../model/host.ts';
+import { formatList } from '../../model/text.ts';
 import {
   changes,
   cluster,
@@ -14,14 +14,14 @@ import {
   memberTrouble,
   servingHost,
   session,
-} from '../../state.js';
-import { Changes } from '../changes.js';
-import { ErrorBoundary } from '../error-boundary.js';
-import { HiddenFiles } from '../hidden.js';
-import { Drift } from './drift.js';
-import { Grid } from './grid.js';
-import { Hooks } from './hook-list.js';
-import { Problems, Warning } from './problems.js';
+} from '../../state.ts';
+import { Changes } from '../changes.tsx';
+import { ErrorBoundary } from '../error-boundary.tsx';
+import { HiddenFiles } from '../hidden.tsx';
+import { Drift } from './drift.tsx';
+import { Grid } from './grid.tsx';
+import { Hooks } from './hook-list.tsx';
+import { Problems, Warning } from './problems.tsx';
 
 const MAX_IGNORED = 5;
 

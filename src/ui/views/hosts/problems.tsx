@@ -1,12 +1,12 @@
 import { useSignal } from '@preact/signals';
-import { ALIVE_PREFIX, type Cause, isOfHost, type Problem } from '../../../fleet/index.js';
-import { plural, shellOperand, shellQuote } from '../../../lib/text/index.js';
-import { warningLabel } from '../../../proto/index.js';
-import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
-import { fetchHistory } from '../../api/history.js';
-import { fetchFileDetails } from '../../api/render.js';
-import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
-import { type HostView, isCritical } from '../../model/host.js';
+import { ALIVE_PREFIX, type Cause, isOfHost, type Problem } from '../../../fleet/index.ts';
+import { plural, shellOperand, shellQuote } from '../../../lib/text/index.ts';
+import { warningLabel } from '../../../proto/index.ts';
+import { displayOutput, encodeUtf8 } from '../../api/bytes.ts';
+import { fetchHistory } from '../../api/history.ts';
+import { fetchFileDetails } from '../../api/render.ts';
+import { invertDiff, parseUnifiedDiff } from '../../model/diff.ts';
+import { type HostView, isCritical } from '../../model/host.ts';
 import {
   countDests,
   destsOf,
@@ -15,20 +15,20 @@ import {
   isFile,
   namingTitle,
   titleText,
-} from '../../model/problems.js';
-import { capitalize, formatList } from '../../model/text.js';
-import { linkTo } from '../../route.js';
-import { fleet, hosts, isServingHost, localStatus } from '../../state.js';
-import { BadgeIcon } from '../badge.js';
-import { Toggle } from '../controls.js';
-import { Diff } from '../diff.js';
-import { ErrorBoundary } from '../error-boundary.js';
-import { useAsync } from '../hooks.js';
-import { MaskedDiff } from '../masked.js';
-import { Time } from '../time.js';
-import { CausingChange } from './cause.js';
-import { Commands, connectionFlags } from './commands.js';
-import { NextSteps } from './steps.js';
+} from '../../model/problems.ts';
+import { capitalize, formatList } from '../../model/text.ts';
+import { linkTo } from '../../route.ts';
+import { fleet, hosts, isServingHost, localStatus } from '../../state.ts';
+import { BadgeIcon } from '../badge.tsx';
+import { Toggle } from '../controls.tsx';
+import { Diff } from '../diff.tsx';
+import { ErrorBoundary } from '../error-boundary.tsx';
+import { useAsync } from '../hooks.ts';
+import { MaskedDiff } from '../masked.tsx';
+import { Time } from '../time.tsx';
+import { CausingChange } from './cause.tsx';
+import { Commands, connectionFlags } from './commands.tsx';
+import { NextSteps } from './steps.tsx';
 
 /** More problems, or more warnings, would push the rest of the page out of view. */
 const MAX_CARDS = 10;

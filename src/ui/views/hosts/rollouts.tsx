@@ -4,14 +4,14 @@ import {
   type Rollout,
   type RolloutAction,
   rolloutState,
-} from '../../../fleet/index.js';
-import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
-import { sendRolloutAction } from '../../api/rollouts.js';
-import { describeQueue, isActiveRollout } from '../../model/rollouts.js';
-import { capitalize } from '../../model/text.js';
-import { rolloutList, session } from '../../state.js';
-import { useAction } from '../hooks.js';
-import { Time } from '../time.js';
+} from '../../../fleet/index.ts';
+import { displayOutput, encodeUtf8 } from '../../api/bytes.ts';
+import { sendRolloutAction } from '../../api/rollouts.ts';
+import { describeQueue, isActiveRollout } from '../../model/rollouts.ts';
+import { capitalize } from '../../model/text.ts';
+import { rolloutList, session } from '../../state.ts';
+import { useAction } from '../hooks.ts';
+import { Time } from '../time.tsx';
 
 /** The rollouts that are running, paused or halted, and the keys of rollouts that make no sense. */
 export function Rollouts() {

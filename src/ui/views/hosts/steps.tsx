@@ -1,13 +1,13 @@
 import { useSignal } from '@preact/signals';
 import type { VNode } from 'preact';
-import { type Cause, ROLLOUTS_PREFIX, SHARED_SCOPE, scopePrefix } from '../../../fleet/index.js';
-import { prefixEnd } from '../../../lib/index.js';
-import { commandLine, referenceStep } from '../../../proto/index.js';
-import { displayOutput, encodeUtf8 } from '../../api/bytes.js';
-import { controlHosts, controlServingHost, type HostControl } from '../../api/controls.js';
-import { sendRolloutAction } from '../../api/rollouts.js';
-import { destsOf } from '../../model/problems.js';
-import { controlLabel, controlsOf, groupSteps, type StepGroup } from '../../model/steps.js';
+import { type Cause, ROLLOUTS_PREFIX, SHARED_SCOPE, scopePrefix } from '../../../fleet/index.ts';
+import { prefixEnd } from '../../../lib/index.ts';
+import { commandLine, referenceStep } from '../../../proto/index.ts';
+import { displayOutput, encodeUtf8 } from '../../api/bytes.ts';
+import { controlHosts, controlServingHost, type HostControl } from '../../api/controls.ts';
+import { sendRolloutAction } from '../../api/rollouts.ts';
+import { destsOf } from '../../model/problems.ts';
+import { controlLabel, controlsOf, groupSteps, type StepGroup } from '../../model/steps.ts';
 import {
   connection,
   fleet,
@@ -17,13 +17,13 @@ import {
   localStatus,
   rolloutList,
   session,
-} from '../../state.js';
-import { ErrorAlert } from '../controls.js';
-import { useAction } from '../hooks.js';
-import { Modal } from '../keys/modal.js';
-import { RollbackButton } from '../keys/undo.js';
-import { showAnswers } from './answers.js';
-import { Commands, connectionFlags } from './commands.js';
+} from '../../state.ts';
+import { ErrorAlert } from '../controls.tsx';
+import { useAction } from '../hooks.ts';
+import { Modal } from '../keys/modal.tsx';
+import { RollbackButton } from '../keys/undo.tsx';
+import { showAnswers } from './answers.tsx';
+import { Commands, connectionFlags } from './commands.tsx';
 
 /** Many files with the same problem can have a rollback each. */
 const MAX_STEPS = 5;

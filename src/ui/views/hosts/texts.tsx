@@ -1,9 +1,9 @@
-import { displayMultiline, fromBase64 } from '../../api/bytes.js';
-import { toNumber } from '../../api/gateway.js';
-import type { FileDetails } from '../../api/render.js';
-import { shortPath } from '../../model/text.js';
-import { privateTextNotice } from '../hidden.js';
-import { MaskedDiff } from '../masked.js';
+import { displayMultiline, fromBase64 } from '../../api/bytes.ts';
+import { toNumber } from '../../api/gateway.ts';
+import type { FileDetails } from '../../api/render.ts';
+import { shortPath } from '../../model/text.ts';
+import { privateTextNotice } from '../hidden.tsx';
+import { MaskedDiff } from '../masked.tsx';
 
 type FileText = NonNullable<FileDetails['content']>;
 

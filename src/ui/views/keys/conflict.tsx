@@ -1,6 +1,6 @@
-import { displayLine } from '../../api/bytes.js';
-import type { Edit } from '../../pending-edits.js';
-import { ShortValue } from '../masked.js';
+import { displayLine } from '../../api/bytes.ts';
+import type { Edit } from '../../pending-edits.ts';
+import { ShortValue } from '../masked.tsx';
 
 /** Lists the edits that would overwrite another client's change. Renders nothing if there are none. */
 export function ConflictAlert({ edits }: { readonly edits: readonly Edit[] }) {

@@ -1,20 +1,20 @@
-import type { ByteString } from '../../../lib/index.js';
-import { decodeUtf8, displayMultiline, encodeUtf8 } from '../../api/bytes.js';
-import type { KeyValue } from '../../api/kv.js';
-import { isMasked } from '../../masking.js';
-import { diffTexts } from '../../model/diff.js';
-import { formatJson, isJsonDocument } from '../../model/json.js';
-import { withLineEnding } from '../../model/line-endings.js';
-import { MAX_TXN_KEYS } from '../../model/transactions.js';
-import { addPendingEdit, type Edit, pendingEditOf, pendingEdits } from '../../pending-edits.js';
-import { isSaving } from '../../saving.js';
-import { TypedText, useDraft } from '../../typed-text.js';
-import { Diff } from '../diff.js';
-import { MaskedValue } from '../masked.js';
-import { ConflictAlert } from './conflict.js';
-import { LeaseChange } from './lease-change.js';
-import { SaveForm } from './save.js';
-import { ValueField } from './value-field.js';
+import type { ByteString } from '../../../lib/index.ts';
+import { decodeUtf8, displayMultiline, encodeUtf8 } from '../../api/bytes.ts';
+import type { KeyValue } from '../../api/kv.ts';
+import { isMasked } from '../../masking.ts';
+import { diffTexts } from '../../model/diff.ts';
+import { formatJson, isJsonDocument } from '../../model/json.ts';
+import { withLineEnding } from '../../model/line-endings.ts';
+import { MAX_TXN_KEYS } from '../../model/transactions.ts';
+import { addPendingEdit, type Edit, pendingEditOf, pendingEdits } from '../../pending-edits.ts';
+import { isSaving } from '../../saving.ts';
+import { TypedText, useDraft } from '../../typed-text.tsx';
+import { Diff } from '../diff.tsx';
+import { MaskedValue } from '../masked.tsx';
+import { ConflictAlert } from './conflict.tsx';
+import { LeaseChange } from './lease-change.tsx';
+import { SaveForm } from './save.tsx';
+import { ValueField } from './value-field.tsx';
 
 interface KeyEditorProps {
   readonly name: ByteString;

@@ -1,18 +1,18 @@
 import { useSignal } from '@preact/signals';
-import { type ByteString, isInRange, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.js';
-import { displayLine } from '../../api/bytes.js';
-import { readRange } from '../../api/kv.js';
-import { clampToDirectory, listDirectory, searchKeys, type TreeEntry } from '../../key-tree.js';
-import { isMasked } from '../../masking.js';
-import { linkTo, selectedKey } from '../../route.js';
-import { changes, saves, session } from '../../state.js';
-import { useDraft } from '../../typed-text.js';
-import { Search } from '../controls.js';
-import { useAsync } from '../hooks.js';
-import { MASK } from '../masked.js';
-import { ReadOnlyHelp } from '../read-only.js';
-import { KeyDetails } from './key.js';
-import { NewKeyDialog } from './new-key.js';
+import { type ByteString, isInRange, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.ts';
+import { displayLine } from '../../api/bytes.ts';
+import { readRange } from '../../api/kv.ts';
+import { clampToDirectory, listDirectory, searchKeys, type TreeEntry } from '../../key-tree.ts';
+import { isMasked } from '../../masking.ts';
+import { linkTo, selectedKey } from '../../route.ts';
+import { changes, saves, session } from '../../state.ts';
+import { useDraft } from '../../typed-text.tsx';
+import { Search } from '../controls.tsx';
+import { useAsync } from '../hooks.ts';
+import { MASK } from '../masked.tsx';
+import { ReadOnlyHelp } from '../read-only.tsx';
+import { KeyDetails } from './key.tsx';
+import { NewKeyDialog } from './new-key.tsx';
 
 /** All keys, and the selected one. */
 export function KeysPage() {

@@ -1,5 +1,5 @@
-import type { KeyWrite } from '../../api/kv.js';
-import { formatLease } from '../../api/leases.js';
+import type { KeyWrite } from '../../api/kv.ts';
+import { formatLease } from '../../api/leases.ts';
 
 /** Says what a write does to the lease of its key. Renders nothing if the lease stays the same. */
 export function LeaseChange({ lease, base }: Pick<KeyWrite, 'lease' | 'base'>) {

@@ -2,9 +2,9 @@
 
 import { type Signal, signal } from '@preact/signals';
 import { useId } from 'preact/hooks';
-import { changeMessageProblem, MESSAGE_NOT_KEPT } from '../../../lib/index.js';
-import { capitalize } from '../../model/text.js';
-import { isSaving } from '../../saving.js';
+import { changeMessageProblem, MESSAGE_NOT_KEPT } from '../../../lib/index.ts';
+import { capitalize } from '../../model/text.ts';
+import { isSaving } from '../../saving.ts';
 
 export function MessageField({ message }: { readonly message: Signal<string> }) {
   const id = useId();

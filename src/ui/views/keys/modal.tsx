@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
-import { mayDiscard } from '../../typed-text.js';
+import { mayDiscard } from '../../typed-text.tsx';
 
 interface ModalProps {
   readonly title: ComponentChildren;

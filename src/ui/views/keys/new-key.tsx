@@ -1,15 +1,15 @@
-import { isInRange, RESERVED } from '../../../lib/index.js';
-import { mayEdit } from '../../api/access.js';
-import { decodeUtf8, encodeUtf8 } from '../../api/bytes.js';
-import { readRange } from '../../api/kv.js';
-import { type Edit, pendingEditOf } from '../../pending-edits.js';
-import { linkTo, selectedKey } from '../../route.js';
-import { isSaving } from '../../saving.js';
-import { session } from '../../state.js';
-import { TypedText, useDraft } from '../../typed-text.js';
-import { useAsync } from '../hooks.js';
-import { KeyEditor } from './editor.js';
-import { Modal } from './modal.js';
+import { isInRange, RESERVED } from '../../../lib/index.ts';
+import { mayEdit } from '../../api/access.ts';
+import { decodeUtf8, encodeUtf8 } from '../../api/bytes.ts';
+import { readRange } from '../../api/kv.ts';
+import { type Edit, pendingEditOf } from '../../pending-edits.ts';
+import { linkTo, selectedKey } from '../../route.ts';
+import { isSaving } from '../../saving.ts';
+import { session } from '../../state.ts';
+import { TypedText, useDraft } from '../../typed-text.tsx';
+import { useAsync } from '../hooks.ts';
+import { KeyEditor } from './editor.tsx';
+import { Modal } from './modal.tsx';
 
 const DEBOUNCE_MS = 200;
 

@@ -1,19 +1,19 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { changeMessageProblem } from '../../../lib/index.js';
-import { DISCARDED_TEXT } from '../../../lib/text/index.js';
-import { GRPC_CODE, RpcError } from '../../api/gateway.js';
-import type { KeyWrite } from '../../api/kv.js';
-import { fetchCheck, fetchPreview, type Preview, refusalsOf } from '../../api/render.js';
-import { type Edit, rebase } from '../../pending-edits.js';
-import { isSaving, save } from '../../saving.js';
-import { connection, saves } from '../../state.js';
-import { ErrorAlert } from '../controls.js';
-import { errorMessage, useAction, useAsync } from '../hooks.js';
-import { ConflictAlert } from './conflict.js';
-import { MessageField, reportMessage } from './message.js';
-import { ChangePreview, CheckSummary, useImpact } from './preview.js';
+import { changeMessageProblem } from '../../../lib/index.ts';
+import { DISCARDED_TEXT } from '../../../lib/text/index.ts';
+import { GRPC_CODE, RpcError } from '../../api/gateway.ts';
+import type { KeyWrite } from '../../api/kv.ts';
+import { fetchCheck, fetchPreview, type Preview, refusalsOf } from '../../api/render.ts';
+import { type Edit, rebase } from '../../pending-edits.ts';
+import { isSaving, save } from '../../saving.ts';
+import { connection, saves } from '../../state.ts';
+import { ErrorAlert } from '../controls.tsx';
+import { errorMessage, useAction, useAsync } from '../hooks.ts';
+import { ConflictAlert } from './conflict.tsx';
+import { MessageField, reportMessage } from './message.tsx';
+import { ChangePreview, CheckSummary, useImpact } from './preview.tsx';
 
 interface SaveFormProps {
   /** The pending writes, each with the version of the key that it is based on. */

@@ -1,14 +1,14 @@
 import { useSignal } from '@preact/signals';
-import { decodeUtf8, displayLine } from '../../api/bytes.js';
-import { type Edit, pendingEdits, pendingMessage, removePendingEdit } from '../../pending-edits.js';
-import { isSaving } from '../../saving.js';
-import { session } from '../../state.js';
-import { ValueChange } from '../value-change.js';
-import { KeyEditor } from './editor.js';
-import { LeaseChange } from './lease-change.js';
-import { Modal } from './modal.js';
-import { NewKeyDialog } from './new-key.js';
-import { SaveForm } from './save.js';
+import { decodeUtf8, displayLine } from '../../api/bytes.ts';
+import { type Edit, pendingEdits, pendingMessage, removePendingEdit } from '../../pending-edits.ts';
+import { isSaving } from '../../saving.ts';
+import { session } from '../../state.ts';
+import { ValueChange } from '../value-change.tsx';
+import { KeyEditor } from './editor.tsx';
+import { LeaseChange } from './lease-change.tsx';
+import { Modal } from './modal.tsx';
+import { NewKeyDialog } from './new-key.tsx';
+import { SaveForm } from './save.tsx';
 
 /** Shows that there are pending edits, and opens their review. */
 export function PendingTransaction() {

@@ -1,19 +1,19 @@
 import { signal, useSignal } from '@preact/signals';
-import type { ByteString } from '../../../lib/index.js';
-import { mayEdit } from '../../api/access.js';
-import { displayLine } from '../../api/bytes.js';
-import { formatList } from '../../model/text.js';
-import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
-import type { Edit } from '../../pending-edits.js';
-import { connection, session } from '../../state.js';
-import { TypedText, useDraft } from '../../typed-text.js';
-import { loadRollback, loadUndo, type Undoable } from '../../undoable.js';
-import { useAsync } from '../hooks.js';
-import { ShortValue } from '../masked.js';
-import { Time } from '../time.js';
-import { LeaseChange } from './lease-change.js';
-import { Modal } from './modal.js';
-import { SaveForm } from './save.js';
+import type { ByteString } from '../../../lib/index.ts';
+import { mayEdit } from '../../api/access.ts';
+import { displayLine } from '../../api/bytes.ts';
+import { formatList } from '../../model/text.ts';
+import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.ts';
+import type { Edit } from '../../pending-edits.ts';
+import { connection, session } from '../../state.ts';
+import { TypedText, useDraft } from '../../typed-text.tsx';
+import { loadRollback, loadUndo, type Undoable } from '../../undoable.ts';
+import { useAsync } from '../hooks.ts';
+import { ShortValue } from '../masked.tsx';
+import { Time } from '../time.tsx';
+import { LeaseChange } from './lease-change.tsx';
+import { Modal } from './modal.tsx';
+import { SaveForm } from './save.tsx';
 
 /** Without `keys`, the changes of `revision` are undone. With `keys`, those are restored to `revision`. */
 interface UndoTarget {

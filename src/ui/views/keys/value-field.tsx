@@ -1,7 +1,7 @@
 import { type Signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { type LineEnding, lineEndingOf, withLineEnding } from '../../model/line-endings.js';
-import { isSaving } from '../../saving.js';
+import { type LineEnding, lineEndingOf, withLineEnding } from '../../model/line-endings.ts';
+import { isSaving } from '../../saving.ts';
 
 interface ValueFieldProps {
   /** Exactly what will be saved, including its line endings. */

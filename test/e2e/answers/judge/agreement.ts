@@ -1,7 +1,7 @@
 // Judges whether the commands agree with each other.
-import { failedIn, type StatusAnswer, summaryOf, type TargetStatus, type WaitAnswer } from '../answers.js';
-import type { Truth } from '../truth.js';
-import { type Verdict, wrong } from './verdict.js';
+import { failedIn, type StatusAnswer, summaryOf, type TargetStatus, type WaitAnswer } from '../answers.ts';
+import type { Truth } from '../truth.ts';
+import { type Verdict, wrong } from './verdict.ts';
 
 /** What the commands have said while confetd was at rest. */
 export interface Survey {

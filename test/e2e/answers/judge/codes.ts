@@ -1,8 +1,8 @@
 // What confetd's reasons and warnings claim about the host.
-import type { Problem } from '../answers.js';
-import type { Target } from '../targets.js';
-import type { Condition, Evidence } from '../truth.js';
-import type { Exemption } from './exemptions.js';
+import type { Problem } from '../answers.ts';
+import type { Target } from '../targets.ts';
+import type { Condition, Evidence } from '../truth.ts';
+import type { Exemption } from './exemptions.ts';
 
 /** The conditions that a failed attempt to apply a file can have as its cause. */
 export const OBSTACLES: readonly Condition[] = [

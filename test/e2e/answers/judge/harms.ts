@@ -1,8 +1,8 @@
 // Which commands answer for a value that is in effect and does harm: the one that has stored it, its repetitions,
 // and a wait for all files.
-import type { Target } from '../targets.js';
-import type { Evidence } from '../truth.js';
-import type { Question } from './question.js';
+import type { Target } from '../targets.ts';
+import type { Evidence } from '../truth.ts';
+import type { Question } from './question.ts';
 
 export class Harms {
   /** The targets whose harmful value was loaded by its own change, while all was well. */

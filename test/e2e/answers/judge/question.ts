@@ -1,4 +1,4 @@
-import type { Target } from '../targets.js';
+import type { Target } from '../targets.ts';
 
 /** What a command that waits was asked to prove. */
 export interface Question {

@@ -1,9 +1,9 @@
 // Judges the status, in both directions: what is wrong must be named, and what is named must be wrong.
-import type { StatusAnswer, TargetStatus } from '../answers.js';
-import type { Target } from '../targets.js';
-import type { Evidence } from '../truth.js';
-import { awaitedRetry, hasCause, NOT_LOADED, NOT_SERVED, names } from './codes.js';
-import { type Verdict, wrong } from './verdict.js';
+import type { StatusAnswer, TargetStatus } from '../answers.ts';
+import type { Target } from '../targets.ts';
+import type { Evidence } from '../truth.ts';
+import { awaitedRetry, hasCause, NOT_LOADED, NOT_SERVED, names } from './codes.ts';
+import { type Verdict, wrong } from './verdict.ts';
 
 /** A status that takes longer may have given up looking at a service. */
 const STATUS_LOOKS_MS = 1_000;

@@ -1,4 +1,4 @@
-import type { Exemption } from './exemptions.js';
+import type { Exemption } from './exemptions.ts';
 
 export const WRONG_ANSWERS = ['false success', 'false alarm', 'disagreement', 'useless advice'] as const;
 

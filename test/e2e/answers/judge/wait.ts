@@ -1,12 +1,12 @@
 // Judges a command that waits, in both directions: a success must be served, and a problem must have its cause.
-import type { Problem, WaitAnswer } from '../answers.js';
-import type { Target } from '../targets.js';
-import type { Evidence } from '../truth.js';
-import { awaitedRetry, DOUBTS, HARMS, HOLDS, hasCause, NOT_LOADED, names, OBSTACLES } from './codes.js';
-import type { Exemption } from './exemptions.js';
-import type { Harms } from './harms.js';
-import { covers, type Question } from './question.js';
-import { type Verdict, wrong } from './verdict.js';
+import type { Problem, WaitAnswer } from '../answers.ts';
+import type { Target } from '../targets.ts';
+import type { Evidence } from '../truth.ts';
+import { awaitedRetry, DOUBTS, HARMS, HOLDS, hasCause, NOT_LOADED, names, OBSTACLES } from './codes.ts';
+import type { Exemption } from './exemptions.ts';
+import type { Harms } from './harms.ts';
+import { covers, type Question } from './question.ts';
+import { type Verdict, wrong } from './verdict.ts';
 
 export function* judgeWait(
   question: Question,

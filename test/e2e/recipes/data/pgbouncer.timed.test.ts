@@ -1,11 +1,11 @@
 import { chmodSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../../support/child.js';
-import { runConfetd, scratch, writeFiles } from '../../../support/daemon.js';
-import { peer } from '../../../support/peers.js';
-import { asUser } from '../as-user.js';
-import { describeRecipe } from '../recipe-suite.js';
+import { run } from '../../../support/child.ts';
+import { runConfetd, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
+import { asUser } from '../as-user.ts';
+import { describeRecipe } from '../recipe-suite.ts';
 
 describeRecipe({
   recipe: 'pgbouncer',

@@ -1,7 +1,7 @@
 import { Resolver } from 'node:dns/promises';
 import { dirname } from 'node:path';
-import { writeFiles } from '../../../support/daemon.js';
-import { describeRecipe } from '../recipe-suite.js';
+import { writeFiles } from '../../../support/daemon.ts';
+import { describeRecipe } from '../recipe-suite.ts';
 
 describeRecipe({
   recipe: 'dnsmasq-hosts',

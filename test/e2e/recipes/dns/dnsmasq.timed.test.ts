@@ -1,5 +1,5 @@
-import { queryDns } from '../query.js';
-import { describeRecipe } from '../recipe-suite.js';
+import { queryDns } from '../query.ts';
+import { describeRecipe } from '../recipe-suite.ts';
 
 describeRecipe({
   recipe: 'dnsmasq',

@@ -1,6 +1,6 @@
 import { afterAll } from 'vitest';
-import { run } from '../../../support/child.js';
-import { describeRecipe } from '../recipe-suite.js';
+import { run } from '../../../support/child.ts';
+import { describeRecipe } from '../recipe-suite.ts';
 
 /** keepalived gets its own network namespace, in which it can add addresses. */
 const NETWORK = `confetd-test-${process.pid}`;

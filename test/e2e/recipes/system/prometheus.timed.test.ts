@@ -1,5 +1,5 @@
-import { describeRecipe } from '../recipe-suite.js';
-import { runPrometheus } from './prometheus.js';
+import { describeRecipe } from '../recipe-suite.ts';
+import { runPrometheus } from './prometheus.ts';
 
 describeRecipe({
   recipe: 'prometheus',

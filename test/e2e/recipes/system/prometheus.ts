@@ -1,4 +1,4 @@
-import type { ServiceContext } from '../real-service.js';
+import type { ServiceContext } from '../real-service.ts';
 
 /** Settings and start command of a Prometheus that doesn't run under systemd. */
 export function runPrometheus({ directory, program, port }: ServiceContext, config: string) {

@@ -1,6 +1,6 @@
-import { claimPort } from '../../../support/daemon.js';
-import { queryHttp } from '../query.js';
-import { describeRecipe } from '../recipe-suite.js';
+import { claimPort } from '../../../support/daemon.ts';
+import { queryHttp } from '../query.ts';
+import { describeRecipe } from '../recipe-suite.ts';
 
 describeRecipe({
   recipe: 'caddy',

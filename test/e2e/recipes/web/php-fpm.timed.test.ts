@@ -1,5 +1,5 @@
-import { run } from '../../../support/child.js';
-import { describeRecipe } from '../recipe-suite.js';
+import { run } from '../../../support/child.ts';
+import { describeRecipe } from '../recipe-suite.ts';
 
 describeRecipe({
   recipe: 'php-fpm',

@@ -1,4 +1,4 @@
-import type { Trials } from '../types.js';
+import type { Trials } from '../types.ts';
 
 const routes = (name: string, ...networks: readonly number[]) =>
   `protocol static ${name} { ipv4; ${networks.map((each) => `route 10.${each}.0.0/16 blackhole;`).join(' ')} }\n`;

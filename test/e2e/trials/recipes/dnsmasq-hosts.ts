@@ -1,5 +1,5 @@
-import { askHost, PROBE, UNHEALTHY } from '../dns.js';
-import type { Trials } from '../types.js';
+import { askHost, PROBE, UNHEALTHY } from '../dns.ts';
+import type { Trials } from '../types.ts';
 
 const host = (name: string, number: number) => `10.0.0.${number} www.${name}.test\n`;
 

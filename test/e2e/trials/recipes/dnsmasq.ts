@@ -1,5 +1,5 @@
-import { askHost, PROBE, UNHEALTHY } from '../dns.js';
-import type { Trials } from '../types.js';
+import { askHost, PROBE, UNHEALTHY } from '../dns.ts';
+import type { Trials } from '../types.ts';
 
 const host = (name: string, number: number) => `host-record=www.${name}.test,10.0.0.${number}\n`;
 const main = (lines: string) => `no-resolv\ndhcp-range=10.0.0.100,10.0.0.150\n${lines}`;

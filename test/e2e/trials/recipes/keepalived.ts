@@ -1,4 +1,4 @@
-import type { Trials } from '../types.js';
+import type { Trials } from '../types.ts';
 
 const instance = (id: number, hosts: readonly number[], device = 'test0') => `vrrp_instance test${id} {
   interface ${device}

@@ -1,4 +1,4 @@
-import type { Suite } from '../../../support/booted-host.js';
+import type { Suite } from '../../../support/booted-host.ts';
 import {
   addRecord,
   askHost,
@@ -8,8 +8,8 @@ import {
   WRITE_OTHER_ZONE,
   zone,
   zoneTrials,
-} from '../dns.js';
-import type { Trials } from '../types.js';
+} from '../dns.ts';
+import type { Trials } from '../types.ts';
 
 const list = (...names: readonly string[]) =>
   `zone:\n${names.map((name) => `  - domain: ${name}.test\n    storage: /etc/knot\n`).join('')}`;

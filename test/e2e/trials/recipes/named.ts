@@ -1,5 +1,5 @@
-import { addRecord, askHost, OTHER_ZONE, PROBE, WRITE_OTHER_ZONE, zone, zoneTrials } from '../dns.js';
-import type { Trials } from '../types.js';
+import { addRecord, askHost, OTHER_ZONE, PROBE, WRITE_OTHER_ZONE, zone, zoneTrials } from '../dns.ts';
+import type { Trials } from '../types.ts';
 
 const primary = (name: string, options = '') =>
   `zone "${name}.test" { type primary; file "/var/lib/bind/${name}.test.zone"; ${options} };\n`;

@@ -1,6 +1,6 @@
-import { run } from '../../../support/child.js';
-import type { Trials } from '../types.js';
-import nginx from './nginx.js';
+import { run } from '../../../support/child.ts';
+import type { Trials } from '../types.ts';
+import nginx from './nginx.ts';
 
 const debian = nginx();
 

@@ -1,5 +1,5 @@
-import { askCertificate, askHttp, HTPASSWD, occupyPort, PAIRS, presented, RSA_KEY } from '../common.js';
-import type { Trials } from '../types.js';
+import { askCertificate, askHttp, HTPASSWD, occupyPort, PAIRS, presented, RSA_KEY } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 const [first, second, third] = PAIRS;
 

@@ -1,5 +1,5 @@
-import { askHost, OTHER_ZONE, PROBE, WRITE_OTHER_ZONE, zone, zoneTrials } from '../dns.js';
-import type { Trials } from '../types.js';
+import { askHost, OTHER_ZONE, PROBE, WRITE_OTHER_ZONE, zone, zoneTrials } from '../dns.ts';
+import type { Trials } from '../types.ts';
 
 const list = (...names: readonly string[]) =>
   names.map((name) => `zone:\n  name: ${name}.test\n  include-pattern: primary\n`).join('');

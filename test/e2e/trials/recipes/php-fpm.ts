@@ -1,6 +1,6 @@
-import type { Suite } from '../../../support/booted-host.js';
-import { inBackground, occupyPort } from '../common.js';
-import type { Trials } from '../types.js';
+import type { Suite } from '../../../support/booted-host.ts';
+import { inBackground, occupyPort } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 const SOCKET = '/run/php/site.sock';
 const PATIENT = '[global]\nprocess_control_timeout = 30s\n';

@@ -1,6 +1,6 @@
-import type { Suite } from '../../../support/booted-host.js';
-import { PAIRS } from '../common.js';
-import type { Trials } from '../types.js';
+import type { Suite } from '../../../support/booted-host.ts';
+import { PAIRS } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 const [first, second, third] = PAIRS;
 

@@ -1,5 +1,5 @@
-import type { Trials } from '../types.js';
-import prometheus from './prometheus.js';
+import type { Trials } from '../types.ts';
+import prometheus from './prometheus.ts';
 
 const targets = (...ports: number[]) =>
   JSON.stringify([{ targets: ports.map((port) => `localhost:${port}`) }]);

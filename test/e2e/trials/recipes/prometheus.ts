@@ -1,4 +1,4 @@
-import type { Trials } from '../types.js';
+import type { Trials } from '../types.ts';
 
 const main = (...jobs: string[]) => `rule_files: [rules/*.yml]
 scrape_configs: [${jobs.map((job) => `{ ${job} }`).join(', ')}]

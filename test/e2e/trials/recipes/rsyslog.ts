@@ -1,5 +1,5 @@
-import { occupyPort } from '../common.js';
-import type { Trials } from '../types.js';
+import { occupyPort } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 const input = (port: number, answer: string, address = '127.0.0.1') => `
 template(name="t${port}" type="string" string="${answer}\\n")

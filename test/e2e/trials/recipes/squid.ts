@@ -1,5 +1,5 @@
-import { HTPASSWD, occupyPort, START_ORIGIN } from '../common.js';
-import type { Trials } from '../types.js';
+import { HTPASSWD, occupyPort, START_ORIGIN } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 // Squid answers each request itself, with a redirect that names the rule.
 const rule = (name: string, target: string, domains = `${name}.test`) => `acl ${name} dstdomain -n ${domains}

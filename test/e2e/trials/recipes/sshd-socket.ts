@@ -1,5 +1,5 @@
-import type { Trials } from '../types.js';
-import sshd, { main } from './sshd.js';
+import type { Trials } from '../types.ts';
+import sshd, { main } from './sshd.ts';
 
 const idle = 'systemctl disable --now ssh.service; test ! -e /run/sshd';
 

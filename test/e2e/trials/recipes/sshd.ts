@@ -1,5 +1,5 @@
-import { occupyPort } from '../common.js';
-import type { Trials } from '../types.js';
+import { occupyPort } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 export const main = (word: string, more = '') =>
   `Include /etc/ssh/sshd_config.d/*.conf\nVersionAddendum ${word}\n${more}`;

@@ -1,5 +1,5 @@
-import { occupyPort, PAIRS, presented } from '../common.js';
-import type { Trials } from '../types.js';
+import { occupyPort, PAIRS, presented } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 const [first, second, third] = PAIRS;
 

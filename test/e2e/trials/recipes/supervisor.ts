@@ -1,4 +1,4 @@
-import type { Trials } from '../types.js';
+import type { Trials } from '../types.ts';
 
 const program = (name: string, command: string) => `[program:${name}]\ncommand = ${command}\n`;
 const HTTP = '[inet_http_server]\nport = 127.0.0.1:9001\n';

@@ -1,6 +1,6 @@
-import { askHttp } from '../common.js';
-import { EXEC_START, serverTrials, unitFile, write } from '../plain-unit.js';
-import type { Trials } from '../types.js';
+import { askHttp } from '../common.ts';
+import { EXEC_START, serverTrials, unitFile, write } from '../plain-unit.ts';
+import type { Trials } from '../types.ts';
 
 const unit = 'app@blue.service';
 const setup =

@@ -1,5 +1,5 @@
-import { EXEC_START, serverTrials, unitFile } from '../plain-unit.js';
-import type { Trials } from '../types.js';
+import { EXEC_START, serverTrials, unitFile } from '../plain-unit.ts';
+import type { Trials } from '../types.ts';
 
 const SERVICE = `Type=notify-reload\n${EXEC_START} /etc/app.json\nRestart=on-failure`;
 

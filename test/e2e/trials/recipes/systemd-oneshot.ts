@@ -1,5 +1,5 @@
-import { commonTrials, pages, unitFile, VERSION } from '../plain-unit.js';
-import type { Trials } from '../types.js';
+import { commonTrials, pages, unitFile, VERSION } from '../plain-unit.ts';
+import type { Trials } from '../types.ts';
 
 // Like nftables.service, it loads its file into something that outlives the process.
 const LOAD = "/bin/sh -c 'jq . /etc/app.json >/run/app.new && mv /run/app.new /run/app.json'";

@@ -1,5 +1,5 @@
-import { EXEC_START, pages, serverTrials, unitFile, write } from '../plain-unit.js';
-import type { Trials } from '../types.js';
+import { EXEC_START, pages, serverTrials, unitFile, write } from '../plain-unit.ts';
+import type { Trials } from '../types.ts';
 
 const unit = 'app.service';
 const setup = `${unitFile(unit, `Type=notify\n${EXEC_START} /etc/app.json\nExecReload=/bin/kill -HUP $MAINPID`)}

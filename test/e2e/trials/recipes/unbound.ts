@@ -1,5 +1,5 @@
-import { askHost, OTHER_ZONE, PROBE, UNHEALTHY, WRITE_OTHER_ZONE, zone } from '../dns.js';
-import type { Trials } from '../types.js';
+import { askHost, OTHER_ZONE, PROBE, UNHEALTHY, WRITE_OTHER_ZONE, zone } from '../dns.ts';
+import type { Trials } from '../types.ts';
 
 const host = (name: string, number: number) => `  local-data: "www.${name}.test. A 10.0.0.${number}"\n`;
 const main = (

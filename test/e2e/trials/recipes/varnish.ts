@@ -1,6 +1,6 @@
-import type { Suite } from '../../../support/booted-host.js';
-import { askHttp, START_ORIGIN } from '../common.js';
-import type { Trials } from '../types.js';
+import type { Suite } from '../../../support/booted-host.ts';
+import { askHttp, START_ORIGIN } from '../common.ts';
+import type { Trials } from '../types.ts';
 
 const answer = (path: string, text: string, status = 200) =>
   `sub vcl_recv { if (req.url == "${path}") { return (synth(${status}, "${text}")); } }\n`;

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { STORES, Store } from '../../../compat/clients/store.js';
-import { run, WAIT_MS } from '../../../support/child.js';
-import { installedClient } from '../../../support/peers.js';
+import { STORES, Store } from '../../../compat/clients/store.ts';
+import { run, WAIT_MS } from '../../../support/child.ts';
+import { installedClient } from '../../../support/peers.ts';
 
 const library = installedClient('etcd3gw');
 

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { STORES, Store } from '../../../compat/clients/store.js';
-import { Child, run } from '../../../support/child.js';
-import { installedClient } from '../../../support/peers.js';
+import { STORES, Store } from '../../../compat/clients/store.ts';
+import { Child, run } from '../../../support/child.ts';
+import { installedClient } from '../../../support/peers.ts';
 
 const directory = installedClient('grpcurl');
 const program = join(directory ?? '', 'grpcurl');

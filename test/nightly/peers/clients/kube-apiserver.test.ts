@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Store } from '../../../compat/clients/store.js';
-import { KINDS } from '../../../compat/etcd/servers.js';
-import { KubeApiserver, type KubeList, type KubeObject } from '../../../support/kube-apiserver.js';
-import { installedClient } from '../../../support/peers.js';
+import { Store } from '../../../compat/clients/store.ts';
+import { KINDS } from '../../../compat/etcd/servers.ts';
+import { KubeApiserver, type KubeList, type KubeObject } from '../../../support/kube-apiserver.ts';
+import { installedClient } from '../../../support/peers.ts';
 
 const directory = installedClient('kube-apiserver');
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { describe } from 'vitest';
-import { sessions, testSessions } from '../../../compat/tutorials/session-tests.js';
-import { canEnterMachine } from '../../../support/new-machine.js';
+import { sessions, testSessions } from '../../../compat/tutorials/session-tests.ts';
+import { canEnterMachine } from '../../../support/new-machine.ts';
 
 /** The tutorials need an etcdctl that still supports API 2. */
 const STOCK_ETCDCTL = '/usr/bin/etcdctl';

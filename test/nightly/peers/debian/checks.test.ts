@@ -2,9 +2,9 @@
 // A recipe's check sees what the service sees under its own unit, and leaves nothing behind that harms it.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { wholeFiles } from '../../../e2e/debian/whole-files.js';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.js';
-import { portUsedBy } from '../../../support/messages.js';
+import { wholeFiles } from '../../../e2e/debian/whole-files.ts';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.ts';
+import { portUsedBy } from '../../../support/messages.ts';
 
 describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
   let host: BootedHost;

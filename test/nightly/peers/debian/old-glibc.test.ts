@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Container, canRunContainers } from '../../../e2e/executable/container.js';
-import { DAEMON, ONE_SHOT, RESOURCE } from '../../../e2e/executable/unsuitable-system.js';
-import { BUILD_TIMEOUT_MS } from '../../../support/builds.js';
+import { Container, canRunContainers } from '../../../e2e/executable/container.ts';
+import { DAEMON, ONE_SHOT, RESOURCE } from '../../../e2e/executable/unsuitable-system.ts';
+import { BUILD_TIMEOUT_MS } from '../../../support/builds.ts';
 
 test.skipIf(!canRunContainers())(
   'on Debian 11, the executable renders, and stores a key',

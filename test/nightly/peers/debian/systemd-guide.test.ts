@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { guideSteps, page } from '../../../e2e/debian/systemd-guide.js';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.js';
-import { ADD_POLKIT_RULE, NEW_MEMBER } from '../../../support/messages.js';
+import { guideSteps, page } from '../../../e2e/debian/systemd-guide.ts';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.ts';
+import { ADD_POLKIT_RULE, NEW_MEMBER } from '../../../support/messages.ts';
 
 const HAPROXY = `defaults
   mode http

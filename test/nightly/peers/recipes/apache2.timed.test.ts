@@ -1,13 +1,13 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { killDaemon } from '../../../e2e/recipes/processes.js';
-import { queryHttp } from '../../../e2e/recipes/query.js';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { resourceFiles } from '../../../e2e/services/proxies.js';
-import { run } from '../../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.js';
-import { peer } from '../../../support/peers.js';
+import { killDaemon } from '../../../e2e/recipes/processes.ts';
+import { queryHttp } from '../../../e2e/recipes/query.ts';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { resourceFiles } from '../../../e2e/services/proxies.ts';
+import { run } from '../../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 describeRecipe({
   recipe: 'apache2',

@@ -1,5 +1,5 @@
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { run } from '../../../support/child.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { run } from '../../../support/child.ts';
 
 describeRecipe({
   recipe: 'bird',

@@ -2,12 +2,12 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { killDaemon } from '../../../e2e/recipes/processes.js';
-import type { Setup } from '../../../e2e/recipes/real-service.js';
-import { runPrometheus } from '../../../e2e/recipes/system/prometheus.js';
-import { Child, run } from '../../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.js';
-import { peer } from '../../../support/peers.js';
+import { killDaemon } from '../../../e2e/recipes/processes.ts';
+import type { Setup } from '../../../e2e/recipes/real-service.ts';
+import { runPrometheus } from '../../../e2e/recipes/system/prometheus.ts';
+import { Child, run } from '../../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 const PASSES = { code: 0, stderr: '' };
 const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });

@@ -1,10 +1,10 @@
 import { readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { queryDns } from '../../../e2e/recipes/query.js';
-import { Child } from '../../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.js';
-import { peer } from '../../../support/peers.js';
+import { queryDns } from '../../../e2e/recipes/query.ts';
+import { Child } from '../../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 const knotd = peer('knotd');
 

@@ -1,7 +1,7 @@
-import { asUser } from '../../../e2e/recipes/as-user.js';
-import { queryDns } from '../../../e2e/recipes/query.js';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { writeZones } from './zones.js';
+import { asUser } from '../../../e2e/recipes/as-user.ts';
+import { queryDns } from '../../../e2e/recipes/query.ts';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { writeZones } from './zones.ts';
 
 describeRecipe({
   recipe: 'knot',

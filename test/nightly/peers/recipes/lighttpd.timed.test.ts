@@ -1,4 +1,4 @@
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
 
 describeRecipe({
   recipe: 'lighttpd',

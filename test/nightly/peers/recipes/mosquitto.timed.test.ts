@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
 
 describeRecipe({
   recipe: 'mosquitto',

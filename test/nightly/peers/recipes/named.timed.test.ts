@@ -1,7 +1,7 @@
-import { queryDns } from '../../../e2e/recipes/query.js';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { claimPort, writeFiles } from '../../../support/daemon.js';
-import { writeZones } from './zones.js';
+import { queryDns } from '../../../e2e/recipes/query.ts';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { claimPort, writeFiles } from '../../../support/daemon.ts';
+import { writeZones } from './zones.ts';
 
 describeRecipe({
   recipe: 'named',

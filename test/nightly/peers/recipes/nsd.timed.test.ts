@@ -1,6 +1,6 @@
-import { queryDns } from '../../../e2e/recipes/query.js';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { writeZones } from './zones.js';
+import { queryDns } from '../../../e2e/recipes/query.ts';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { writeZones } from './zones.ts';
 
 describeRecipe({
   recipe: 'nsd',

@@ -1,12 +1,12 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { asUser } from '../../../e2e/recipes/as-user.js';
-import { killDaemon } from '../../../e2e/recipes/processes.js';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { Child, run } from '../../../support/child.js';
-import { Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.js';
-import { peer } from '../../../support/peers.js';
+import { asUser } from '../../../e2e/recipes/as-user.ts';
+import { killDaemon } from '../../../e2e/recipes/processes.ts';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { Child, run } from '../../../support/child.ts';
+import { Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 describeRecipe({
   recipe: 'postgresql',

@@ -1,6 +1,6 @@
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { runPrometheus } from '../../../e2e/recipes/system/prometheus.js';
-import { writeFiles } from '../../../support/daemon.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { runPrometheus } from '../../../e2e/recipes/system/prometheus.ts';
+import { writeFiles } from '../../../support/daemon.ts';
 
 describeRecipe({
   recipe: 'prometheus-targets',

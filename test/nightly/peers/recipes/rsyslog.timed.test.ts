@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { eventually } from '../../../support/daemon.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { eventually } from '../../../support/daemon.ts';
 
 let messages = 0;
 

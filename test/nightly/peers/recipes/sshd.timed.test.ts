@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { run } from '../../../support/child.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { run } from '../../../support/child.ts';
 
 describeRecipe({
   recipe: 'sshd',

@@ -1,6 +1,6 @@
 import { connect } from 'node:tls';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { run } from '../../../support/child.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { run } from '../../../support/child.ts';
 
 describeRecipe({
   recipe: 'stunnel',

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { runConfetd, scratch, writeFiles } from '../../../support/daemon.js';
-import { peer } from '../../../support/peers.js';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { runConfetd, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 describeRecipe({
   recipe: 'supervisor',

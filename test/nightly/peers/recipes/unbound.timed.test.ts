@@ -1,5 +1,5 @@
-import { queryDns } from '../../../e2e/recipes/query.js';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
+import { queryDns } from '../../../e2e/recipes/query.ts';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
 
 describeRecipe({
   recipe: 'unbound',

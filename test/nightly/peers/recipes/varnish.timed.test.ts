@@ -1,6 +1,6 @@
-import { queryHttp } from '../../../e2e/recipes/query.js';
-import { describeRecipe } from '../../../e2e/recipes/recipe-suite.js';
-import { writeFiles } from '../../../support/daemon.js';
+import { queryHttp } from '../../../e2e/recipes/query.ts';
+import { describeRecipe } from '../../../e2e/recipes/recipe-suite.ts';
+import { writeFiles } from '../../../support/daemon.ts';
 
 describeRecipe({
   recipe: 'varnish',

@@ -1,4 +1,4 @@
-import { writeFiles } from '../../../support/daemon.js';
+import { writeFiles } from '../../../support/daemon.ts';
 
 /** Writes the files 1.zone to 20.zone, each with its number in the TXT record of `answer.test`. */
 export function writeZones(directory: string): void {

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ctl, setUp, spawn } from '../../../e2e/render/etcd-host.js';
-import { claimPort, eventually, writeFiles } from '../../../support/daemon.js';
-import type { RealEtcd } from '../../../support/etcd.js';
-import { peer } from '../../../support/peers.js';
+import { ctl, setUp, spawn } from '../../../e2e/render/etcd-host.ts';
+import { claimPort, eventually, writeFiles } from '../../../support/daemon.ts';
+import type { RealEtcd } from '../../../support/etcd.ts';
+import { peer } from '../../../support/peers.ts';
 
 /** Forwards connections to etcd. */
 async function forward(etcd: RealEtcd, host: string, port: number) {

@@ -1,9 +1,9 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { haproxyPrograms } from '../../../compat/haproxy/programs.js';
-import { type Setup, startCheckedHaproxy, startUpstream } from '../../../e2e/services/checked-haproxy.js';
-import { Cluster } from '../../../support/cluster.js';
-import { confetctl } from '../../../support/confetctl.js';
-import { claimPort, Daemon, eventually, runConfetd } from '../../../support/daemon.js';
+import { haproxyPrograms } from '../../../compat/haproxy/programs.ts';
+import { type Setup, startCheckedHaproxy, startUpstream } from '../../../e2e/services/checked-haproxy.ts';
+import { Cluster } from '../../../support/cluster.ts';
+import { confetctl } from '../../../support/confetctl.ts';
+import { claimPort, Daemon, eventually, runConfetd } from '../../../support/daemon.ts';
 
 const FAILED = /every server of the backend web has failed its health check/;
 const failure = { code: 1, stderr: expect.stringMatching(FAILED) };

@@ -7,9 +7,9 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { describe, expect } from 'vitest';
-import { type Reader, testReader } from '../../../compat/syntax/property.js';
-import { directoryOf, OUTPUT, pythonReader } from '../../../compat/syntax/readers.js';
-import { nginxModules, peer, pythonWith } from '../../../support/peers.js';
+import { type Reader, testReader } from '../../../compat/syntax/property.ts';
+import { directoryOf, OUTPUT, pythonReader } from '../../../compat/syntax/readers.ts';
+import { nginxModules, peer, pythonWith } from '../../../support/peers.ts';
 
 const ANY = /^/;
 const QUOTERS = ['quote', 'squote', 'shquote', 'toJson'];

@@ -9,13 +9,13 @@ import {
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from '../../../e2e/ui/browser.js';
-import { put } from '../../../e2e/ui/fleet.js';
-import { type Child, run } from '../../../support/child.js';
-import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.js';
-import { allUpToDate } from '../../../support/messages.js';
-import { CONFETCTL, inShell } from '../../../support/programs.js';
-import { reasonText } from '../../../support/reasons.js';
+} from '../../../e2e/ui/browser.ts';
+import { put } from '../../../e2e/ui/fleet.ts';
+import { type Child, run } from '../../../support/child.ts';
+import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.ts';
+import { allUpToDate } from '../../../support/messages.ts';
+import { CONFETCTL, inShell } from '../../../support/programs.ts';
+import { reasonText } from '../../../support/reasons.ts';
 
 useBrowser();
 

@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.js';
-import { put, writeReports } from '../../../e2e/ui/fleet.js';
-import { Daemon, scratch, writeFiles } from '../../../support/daemon.js';
-import { reportedFile } from '../../../support/file-status.js';
-import { expectFasterThan } from '../../../support/timing.js';
+import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.ts';
+import { put, writeReports } from '../../../e2e/ui/fleet.ts';
+import { Daemon, scratch, writeFiles } from '../../../support/daemon.ts';
+import { reportedFile } from '../../../support/file-status.ts';
+import { expectFasterThan } from '../../../support/timing.ts';
 
 useBrowser();
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.js';
-import { put } from '../../../e2e/ui/fleet.js';
-import { Daemon, scratch } from '../../../support/daemon.js';
+import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.ts';
+import { put } from '../../../e2e/ui/fleet.ts';
+import { Daemon, scratch } from '../../../support/daemon.ts';
 
 useBrowser();
 

@@ -8,9 +8,9 @@ import {
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from '../../../e2e/ui/browser.js';
-import { callGateway, put } from '../../../e2e/ui/fleet.js';
-import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.js';
+} from '../../../e2e/ui/browser.ts';
+import { callGateway, put } from '../../../e2e/ui/fleet.ts';
+import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.ts';
 
 useBrowser();
 

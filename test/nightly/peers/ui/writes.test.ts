@@ -4,16 +4,16 @@ import {
   queuePrefix,
   ROLLOUTS_PREFIX,
   type RolloutRecord,
-} from '../../../../src/fleet/rollout/record.js';
+} from '../../../../src/fleet/rollout/record.ts';
 import {
   CHROMIUM,
   LONG_TIMEOUT_FLAGS,
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from '../../../e2e/ui/browser.js';
-import { callGateway, put, writeReports } from '../../../e2e/ui/fleet.js';
-import { Daemon, scratch, writeFiles } from '../../../support/daemon.js';
+} from '../../../e2e/ui/browser.ts';
+import { callGateway, put, writeReports } from '../../../e2e/ui/fleet.ts';
+import { Daemon, scratch, writeFiles } from '../../../support/daemon.ts';
 
 useBrowser();
 

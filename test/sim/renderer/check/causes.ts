@@ -1,5 +1,5 @@
-import type { ManagedFile } from '../managed-file.js';
-import type { World } from '../world.js';
+import type { ManagedFile } from '../managed-file.ts';
+import type { World } from '../world.ts';
 
 /** Something that has really gone wrong with a file, and that an answer may therefore report. */
 export type Cause =

@@ -1,8 +1,8 @@
-import { hasDefect, parse } from '../content.js';
-import type { Writer } from '../disk.js';
-import { LOOK_MS } from '../files.js';
-import type { ManagedFile, Text } from '../managed-file.js';
-import type { World } from '../world.js';
+import { hasDefect, parse } from '../content.ts';
+import type { Writer } from '../disk.ts';
+import { LOOK_MS } from '../files.ts';
+import type { ManagedFile, Text } from '../managed-file.ts';
+import type { World } from '../world.ts';
 
 /** A file may be replaced this long after the swap of another one in its batch has failed. */
 const SWAP_MS = 1_000;

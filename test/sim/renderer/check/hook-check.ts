@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { inSubtrees } from '../../../../src/backends/subtree.js';
-import type { HookState } from '../../../../src/render/hooks/index.js';
-import type { Gap } from '../../../../src/render/hooks/input.js';
-import { parse, SHARED_KEY } from '../content.js';
-import type { SimulatedHook } from '../hooks/hook.js';
-import type { ManagedFile, Text } from '../managed-file.js';
-import type { World } from '../world.js';
-import type { Exemptions } from './exemptions.js';
-import type { Invariant } from './invariants.js';
+import { inSubtrees } from '../../../../src/backends/subtree.ts';
+import type { HookState } from '../../../../src/render/hooks/index.ts';
+import type { Gap } from '../../../../src/render/hooks/input.ts';
+import { parse, SHARED_KEY } from '../content.ts';
+import type { SimulatedHook } from '../hooks/hook.ts';
+import type { ManagedFile, Text } from '../managed-file.ts';
+import type { World } from '../world.ts';
+import type { Exemptions } from './exemptions.ts';
+import type { Invariant } from './invariants.ts';
 
 /** A line of a command's input, or an object in a request. */
 export interface ReceivedEvent {

@@ -1,15 +1,15 @@
 import { basename, dirname, extname } from 'node:path';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import type { ResourceStatus } from '../../../../src/proto/generated/render.js';
-import { stateName } from '../../../../src/proto/render-status.js';
-import { fitTogether, hasDefect, keyOf, parse, startupSettingOf } from '../content.js';
-import type { Dice } from '../dice.js';
-import { type Daemon, STATE_DIRECTORY } from '../host.js';
-import type { ManagedFile } from '../managed-file.js';
-import type { World } from '../world.js';
-import type { Exemption } from './exemptions.js';
-import type { Invariant } from './invariants.js';
-import { codeOf, describeStatus } from './status-check.js';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import type { ResourceStatus } from '../../../../src/proto/generated/render.ts';
+import { stateName } from '../../../../src/proto/render-status.ts';
+import { fitTogether, hasDefect, keyOf, parse, startupSettingOf } from '../content.ts';
+import type { Dice } from '../dice.ts';
+import { type Daemon, STATE_DIRECTORY } from '../host.ts';
+import type { ManagedFile } from '../managed-file.ts';
+import type { World } from '../world.ts';
+import type { Exemption } from './exemptions.ts';
+import type { Invariant } from './invariants.ts';
+import { codeOf, describeStatus } from './status-check.ts';
 
 /** The longest backoff is an hour. */
 const RECOVERY_MS = 3 * 3_600_000;

@@ -1,8 +1,8 @@
-import { type Log, logTo } from '../../../../src/lib/io/log.js';
-import type { OnceResult } from '../../../../src/render/index.js';
-import type { ManagedFile } from '../managed-file.js';
-import type { World } from '../world.js';
-import type { Question } from './problem-check.js';
+import { type Log, logTo } from '../../../../src/lib/io/log.ts';
+import type { OnceResult } from '../../../../src/render/index.ts';
+import type { ManagedFile } from '../managed-file.ts';
+import type { World } from '../world.ts';
+import type { Question } from './problem-check.ts';
 
 /** Compares the exit code and the messages of one one-shot with what is the case. */
 export class OneShotCheck {

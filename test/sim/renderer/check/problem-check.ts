@@ -1,10 +1,10 @@
-import { REASONS, type ReasonCode } from '../../../../src/render/model/reasons/table.js';
-import { hasDefect } from '../content.js';
-import { HANG_TIMEOUT_MS } from '../files.js';
-import type { ManagedFile } from '../managed-file.js';
-import type { World } from '../world.js';
-import type { Cause } from './causes.js';
-import type { Exemptions } from './exemptions.js';
+import { REASONS, type ReasonCode } from '../../../../src/render/model/reasons/table.ts';
+import { hasDefect } from '../content.ts';
+import { HANG_TIMEOUT_MS } from '../files.ts';
+import type { ManagedFile } from '../managed-file.ts';
+import type { World } from '../world.ts';
+import type { Cause } from './causes.ts';
+import type { Exemptions } from './exemptions.ts';
 
 /** A check that fails with the files in place is repeated once a minute, and takes some time itself. */
 const RECHECK_MS = 65_000;

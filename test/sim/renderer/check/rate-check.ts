@@ -1,4 +1,4 @@
-import type { World } from '../world.js';
+import type { World } from '../world.ts';
 
 /** Enough for the first, fast retries of each file, and for the subsets of a batch. */
 const BURST_OF_ATTEMPTS = 60;

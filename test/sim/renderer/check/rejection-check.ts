@@ -1,6 +1,6 @@
-import { hasDefect } from '../content.js';
-import type { ManagedFile, Text } from '../managed-file.js';
-import type { World } from '../world.js';
+import { hasDefect } from '../content.ts';
+import type { ManagedFile, Text } from '../managed-file.ts';
+import type { World } from '../world.ts';
 
 /** The shortest delays between the retries after a timeout: they double from the first to the longest. */
 const FIRST_DELAY_MS = 500;

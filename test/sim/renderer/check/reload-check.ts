@@ -1,7 +1,7 @@
-import { LOOK_MS } from '../files.js';
-import type { ManagedFile, Text } from '../managed-file.js';
-import type { Program } from '../program.js';
-import type { World } from '../world.js';
+import { LOOK_MS } from '../files.ts';
+import type { ManagedFile, Text } from '../managed-file.ts';
+import type { Program } from '../program.ts';
+import type { World } from '../world.ts';
 
 /** Checks each reload that confetd causes. */
 export class ReloadCheck {

@@ -1,11 +1,11 @@
-import type { Service } from '../../../../src/services/service.js';
-import type { ServiceChange, ServiceResult } from '../../../../src/services/types.js';
-import { NO_FINDINGS } from '../../../support/configuration-inspector.js';
-import type { ManagedFile } from '../managed-file.js';
-import type { Process } from '../process.js';
-import type { SimulatedService } from '../service.js';
-import type { World } from '../world.js';
-import type { Exemptions } from './exemptions.js';
+import type { Service } from '../../../../src/services/service.ts';
+import type { ServiceChange, ServiceResult } from '../../../../src/services/types.ts';
+import { NO_FINDINGS } from '../../../support/configuration-inspector.ts';
+import type { ManagedFile } from '../managed-file.ts';
+import type { Process } from '../process.ts';
+import type { SimulatedService } from '../service.ts';
+import type { World } from '../world.ts';
+import type { Exemptions } from './exemptions.ts';
 
 /** Longer than confetd needs to notice a crash and to restore the files. */
 const ROLLBACK_MS = 10_000;

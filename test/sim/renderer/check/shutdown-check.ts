@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
-import type { Process } from '../process.js';
-import type { World } from '../world.js';
+import type { Process } from '../process.ts';
+import type { World } from '../world.ts';
 
 /** Checks that a renderer has left nothing behind. */
 export function checkShutdown(world: World, process: Process): void {

@@ -1,11 +1,11 @@
-import type { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
-import { stateName } from '../../../../src/proto/render-status.js';
-import type { RenderEvent } from '../../../../src/render/index.js';
-import type { Daemon } from '../host.js';
-import type { ManagedFile } from '../managed-file.js';
-import type { World } from '../world.js';
-import type { Exemptions } from './exemptions.js';
-import { NOT_LOADED, type Question } from './problem-check.js';
+import type { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.ts';
+import { stateName } from '../../../../src/proto/render-status.ts';
+import type { RenderEvent } from '../../../../src/render/index.ts';
+import type { Daemon } from '../host.ts';
+import type { ManagedFile } from '../managed-file.ts';
+import type { World } from '../world.ts';
+import type { Exemptions } from './exemptions.ts';
+import { NOT_LOADED, type Question } from './problem-check.ts';
 
 export const codeOf = ({ status }: ResourceStatus): string => status?.reason?.code ?? '';
 

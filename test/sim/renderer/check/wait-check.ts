@@ -1,16 +1,16 @@
-import type { Timer } from '../../../../src/lib/io/clock.js';
-import type { RenderWaitResponse } from '../../../../src/proto/generated/render.js';
-import { stateName } from '../../../../src/proto/render-status.js';
-import { HOOK_GRACE_MS, type SessionWaitOptions } from '../../../../src/render/session.js';
-import { fails, isWarning, verdictOf } from '../../../../src/success/index.js';
-import { SHARED_KEY } from '../content.js';
-import type { Dice } from '../dice.js';
-import { HANG_TIMEOUT_MS } from '../files.js';
-import type { Daemon } from '../host.js';
-import type { ManagedFile, Text } from '../managed-file.js';
-import type { World } from '../world.js';
-import type { Exemptions } from './exemptions.js';
-import { NOT_LOADED, type Question } from './problem-check.js';
+import type { Timer } from '../../../../src/lib/io/clock.ts';
+import type { RenderWaitResponse } from '../../../../src/proto/generated/render.ts';
+import { stateName } from '../../../../src/proto/render-status.ts';
+import { HOOK_GRACE_MS, type SessionWaitOptions } from '../../../../src/render/session.ts';
+import { fails, isWarning, verdictOf } from '../../../../src/success/index.ts';
+import { SHARED_KEY } from '../content.ts';
+import type { Dice } from '../dice.ts';
+import { HANG_TIMEOUT_MS } from '../files.ts';
+import type { Daemon } from '../host.ts';
+import type { ManagedFile, Text } from '../managed-file.ts';
+import type { World } from '../world.ts';
+import type { Exemptions } from './exemptions.ts';
+import { NOT_LOADED, type Question } from './problem-check.ts';
 
 const WAIT_MS = 120_000;
 /** When a wait that is still open is compared with the status. */

@@ -1,6 +1,6 @@
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import { parseToml } from '../confd.js';
-import type { Dice } from '../dice.js';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import { parseToml } from '../confd.ts';
+import type { Dice } from '../dice.ts';
 
 export const HOOK_COMMAND = 'notify';
 

@@ -1,15 +1,15 @@
-import { sleep } from '../../../../src/lib/io/clock.js';
-import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
-import type { Problem } from '../../../../src/proto/generated/render.js';
-import { stateName } from '../../../../src/proto/render-status.js';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import type { RendererSession, SessionDeps } from '../../../../src/render/index.js';
-import { HookCheck } from '../check/hook-check.js';
-import type { Dice } from '../dice.js';
-import type { Process } from '../process.js';
-import type { World } from '../world.js';
-import { HOOK_COMMAND, RECEIVER_FAULTS, SimulatedHook } from './hook.js';
-import { receivers } from './receivers.js';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import type { RunCommand } from '../../../../src/lib/subprocess/types.ts';
+import type { Problem } from '../../../../src/proto/generated/render.ts';
+import { stateName } from '../../../../src/proto/render-status.ts';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import type { RendererSession, SessionDeps } from '../../../../src/render/index.ts';
+import { HookCheck } from '../check/hook-check.ts';
+import type { Dice } from '../dice.ts';
+import type { Process } from '../process.ts';
+import type { World } from '../world.ts';
+import { HOOK_COMMAND, RECEIVER_FAULTS, SimulatedHook } from './hook.ts';
+import { receivers } from './receivers.ts';
 
 const WAIT_MS = 120_000;
 /** Longer than a timeout and the longest backoff. */

@@ -1,9 +1,9 @@
-import type { SendHttp } from '../../../../src/lib/io/http.js';
-import type { Exit } from '../../../../src/lib/subprocess/exit.js';
-import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
-import type { HookCheck, Received, ReceivedEvent } from '../check/hook-check.js';
-import type { Process } from '../process.js';
-import type { World } from '../world.js';
+import type { SendHttp } from '../../../../src/lib/io/http.ts';
+import type { Exit } from '../../../../src/lib/subprocess/exit.ts';
+import type { RunCommand } from '../../../../src/lib/subprocess/types.ts';
+import type { HookCheck, Received, ReceivedEvent } from '../check/hook-check.ts';
+import type { Process } from '../process.ts';
+import type { World } from '../world.ts';
 
 type Outcome = 'succeeded' | 'failed' | 'refused' | 'timedOut' | 'cancelled';
 type Posted = ReceivedEvent | { readonly type: 'gap'; readonly revision: number };

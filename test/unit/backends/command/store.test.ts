@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { openSource, type SourceDeps } from '../../../../src/backends/registry.js';
-import type { SourceTiming } from '../../../../src/backends/source.js';
-import { eventually, removeScratch, scratch, waitForFile } from '../../../support/daemon.js';
-import { deps } from '../deps.js';
-import { Recorder } from '../recorder.js';
+import { openSource, type SourceDeps } from '../../../../src/backends/registry.ts';
+import type { SourceTiming } from '../../../../src/backends/source.ts';
+import { eventually, removeScratch, scratch, waitForFile } from '../../../support/daemon.ts';
+import { deps } from '../deps.ts';
+import { Recorder } from '../recorder.ts';
 
 afterEach(removeScratch);
 

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openSource } from '../../../../src/backends/registry.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { KEYS_FORBIDDEN } from '../../../support/messages.js';
-import { deps } from '../deps.js';
-import { Recorder } from '../recorder.js';
-import { type Exchange, type ReplayServer, replayServer } from '../replay-server.js';
+import { openSource } from '../../../../src/backends/registry.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { KEYS_FORBIDDEN } from '../../../support/messages.ts';
+import { deps } from '../deps.ts';
+import { Recorder } from '../recorder.ts';
+import { type Exchange, type ReplayServer, replayServer } from '../replay-server.ts';
 
 const { signal } = new AbortController();
 

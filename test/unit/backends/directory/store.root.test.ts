@@ -12,13 +12,13 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { readDirectory } from '../../../../src/backends/directory/read.js';
-import { openSource } from '../../../../src/backends/registry.js';
-import { bytesOf } from '../../../../src/lib/text/byte-text.js';
-import { directoryWith, removeScratch, scratch, writeFiles } from '../../../support/daemon.js';
-import { DANGLING_LINK } from '../../../support/messages.js';
-import { deps } from '../deps.js';
-import { Recorder } from '../recorder.js';
+import { readDirectory } from '../../../../src/backends/directory/read.ts';
+import { openSource } from '../../../../src/backends/registry.ts';
+import { bytesOf } from '../../../../src/lib/text/byte-text.ts';
+import { directoryWith, removeScratch, scratch, writeFiles } from '../../../support/daemon.ts';
+import { DANGLING_LINK } from '../../../support/messages.ts';
+import { deps } from '../deps.ts';
+import { Recorder } from '../recorder.ts';
 
 afterEach(removeScratch);
 

@@ -1,12 +1,12 @@
 import { linkSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { openSource } from '../../../../src/backends/registry.js';
-import { QuickClock } from '../../../support/clocks.js';
-import { directoryWith, removeScratch, writeFiles } from '../../../support/daemon.js';
-import { failWatches } from '../../../support/failing-watches.js';
-import { deps } from '../deps.js';
-import { Recorder } from '../recorder.js';
+import { openSource } from '../../../../src/backends/registry.ts';
+import { QuickClock } from '../../../support/clocks.ts';
+import { directoryWith, removeScratch, writeFiles } from '../../../support/daemon.ts';
+import { failWatches } from '../../../support/failing-watches.ts';
+import { deps } from '../deps.ts';
+import { Recorder } from '../recorder.ts';
 
 afterEach(removeScratch);
 

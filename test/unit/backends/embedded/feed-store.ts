@@ -1,5 +1,5 @@
-import type { EmbeddedFeed, FeedBatch, FeedSink } from '../../../../src/backends/embedded/feed.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
+import type { EmbeddedFeed, FeedBatch, FeedSink } from '../../../../src/backends/embedded/feed.ts';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
 
 /** A member with history, behind the interface of its feed. */
 export class FeedStore implements EmbeddedFeed {

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import type { FeedMessage, FeedRequest } from '../../../../src/backends/embedded/feed.js';
-import { FeedServer } from '../../../../src/backends/embedded/feed-server.js';
-import { PARTITIONED_AFTER_MS } from '../../../../src/backends/embedded/leader-monitor.js';
-import { EmbeddedSource } from '../../../../src/backends/embedded/source.js';
-import { Mirror } from '../../../../src/backends/mirror.js';
-import type { ChangeBatch, Snapshot } from '../../../../src/backends/source.js';
-import type { Clock } from '../../../../src/lib/io/clock.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { UNTIL_CAUGHT_UP } from '../../../support/messages.js';
-import { FeedStore } from './feed-store.js';
+import type { FeedMessage, FeedRequest } from '../../../../src/backends/embedded/feed.ts';
+import { FeedServer } from '../../../../src/backends/embedded/feed-server.ts';
+import { PARTITIONED_AFTER_MS } from '../../../../src/backends/embedded/leader-monitor.ts';
+import { EmbeddedSource } from '../../../../src/backends/embedded/source.ts';
+import { Mirror } from '../../../../src/backends/mirror.ts';
+import type { ChangeBatch, Snapshot } from '../../../../src/backends/source.ts';
+import type { Clock } from '../../../../src/lib/io/clock.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { UNTIL_CAUGHT_UP } from '../../../support/messages.ts';
+import { FeedStore } from './feed-store.ts';
 
 /**
  * The wait for a leader ends when a test advances the time; all other timers fire in the next iteration of the event

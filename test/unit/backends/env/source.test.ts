@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { EnvSource } from '../../../../src/backends/env/source.js';
-import type { Snapshot, Source } from '../../../../src/backends/source.js';
+import { EnvSource } from '../../../../src/backends/env/source.ts';
+import type { Snapshot, Source } from '../../../../src/backends/source.ts';
 
 const signal = new AbortController().signal;
 const source: Source = new EnvSource({

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decodePage } from '../../../../src/backends/etcdv3/decode.js';
-import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import { anyText } from '../../../support/any-text.js';
+import { decodePage } from '../../../../src/backends/etcdv3/decode.ts';
+import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { anyText } from '../../../support/any-text.ts';
 
 const int64 = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 const text = anyText();

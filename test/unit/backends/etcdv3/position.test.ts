@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { WatchPosition } from '../../../../src/backends/etcdv3/position.js';
-import { findSpans } from '../../../../src/backends/etcdv3/spans.js';
-import { storeOrigin } from '../../../../src/lib/index.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { Event, Event_EventType } from '../../../../src/proto/generated/etcd_kv.js';
-import { type RangeRequest, RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import { Recorder } from '../recorder.js';
+import { WatchPosition } from '../../../../src/backends/etcdv3/position.ts';
+import { findSpans } from '../../../../src/backends/etcdv3/spans.ts';
+import { storeOrigin } from '../../../../src/lib/index.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { Event, Event_EventType } from '../../../../src/proto/generated/etcd_kv.ts';
+import { type RangeRequest, RangeResponse } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { Recorder } from '../recorder.ts';
 
 const HEADER = { clusterId: 7n, raftTerm: 2 };
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { ProgressRequests } from '../../../../src/backends/etcdv3/progress-requests.js';
-import { StatusResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { ProgressRequests } from '../../../../src/backends/etcdv3/progress-requests.ts';
+import { StatusResponse } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 
 /** The watcher is at member 1. Without a version, the server rejects the request for its status. */
 async function setup(version: string | undefined, responder = 1n) {

@@ -1,10 +1,10 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import type { ClusterClient } from '../../../../src/backends/etcdv3/client.js';
-import { RelayedClient, RelayServer } from '../../../../src/backends/etcdv3/relay.js';
-import type { WatchListener } from '../../../../src/client/watch.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { WatchResponse } from '../../../../src/proto/generated/etcd_rpc.js';
+import type { ClusterClient } from '../../../../src/backends/etcdv3/client.ts';
+import { RelayedClient, RelayServer } from '../../../../src/backends/etcdv3/relay.ts';
+import type { WatchListener } from '../../../../src/client/watch.ts';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { WatchResponse } from '../../../../src/proto/generated/etcd_rpc.ts';
 
 const RANGE = { key: Buffer.from('/'), rangeEnd: Buffer.from('0'), startRevision: 1 };
 

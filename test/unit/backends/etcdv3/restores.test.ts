@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { RestoreDetector } from '../../../../src/backends/etcdv3/restores.js';
-import { silentLog } from '../../../../src/lib/io/index.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { RestoreDetector } from '../../../../src/backends/etcdv3/restores.ts';
+import { silentLog } from '../../../../src/lib/io/index.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 /** `a5x` is the key `/a`, put at revision 5 with the value `x`. */
 function snapshot(revision: number, text: string) {

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { findSpans, mergeRanges } from '../../../../src/backends/etcdv3/spans.js';
-import { keyRanges } from '../../../../src/backends/subtree.js';
-import type { KeyRange } from '../../../../src/lib/bytes.js';
-import { isInRange } from '../../../../src/lib/keyspace.js';
+import { findSpans, mergeRanges } from '../../../../src/backends/etcdv3/spans.ts';
+import { keyRanges } from '../../../../src/backends/subtree.ts';
+import type { KeyRange } from '../../../../src/lib/bytes.ts';
+import { isInRange } from '../../../../src/lib/keyspace.ts';
 
 const sortedRanges = (subtrees: readonly string[]): readonly KeyRange[] =>
   keyRanges(subtrees).toSorted((a, b) => (a.key < b.key ? -1 : 1));

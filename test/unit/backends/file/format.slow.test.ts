@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { formatKeysFile } from '../../../../src/backends/file/format.js';
-import { parseKeysFile } from '../../../../src/backends/file/keys-file.js';
-import { byteText } from '../../../../src/lib/text/byte-text.js';
-import { anyText } from '../../../support/any-text.js';
-import { VALUE_AND_CHILDREN } from '../../../support/messages.js';
+import { formatKeysFile } from '../../../../src/backends/file/format.ts';
+import { parseKeysFile } from '../../../../src/backends/file/keys-file.ts';
+import { byteText } from '../../../../src/lib/text/byte-text.ts';
+import { anyText } from '../../../support/any-text.ts';
+import { VALUE_AND_CHILDREN } from '../../../support/messages.ts';
 
 function formatWhole(keys: ReadonlyMap<string, string>, language: 'yaml' | 'json') {
   const { chunks, flatBecause } = formatKeysFile(keys, language);

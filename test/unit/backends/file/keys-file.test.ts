@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { parseKeysFile } from '../../../../src/backends/file/keys-file.js';
-import { bytesOf } from '../../../../src/lib/text/byte-text.js';
-import { Page } from '../../../e2e/operations/lan.js';
-import { BAD_LIST_ITEM, DUPLICATE_IN_LINE, VALUE_AND_CHILDREN } from '../../../support/messages.js';
+import { parseKeysFile } from '../../../../src/backends/file/keys-file.ts';
+import { bytesOf } from '../../../../src/lib/text/byte-text.ts';
+import { Page } from '../../../e2e/operations/lan.ts';
+import { BAD_LIST_ITEM, DUPLICATE_IN_LINE, VALUE_AND_CHILDREN } from '../../../support/messages.ts';
 
 async function read(text: string, strict: boolean, name = 'k.yaml') {
   const { keys, error } = await parseKeysFile(text, { name, isJson: name.endsWith('.json'), strict });

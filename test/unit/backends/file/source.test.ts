@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FileSource, type WatchPaths } from '../../../../src/backends/file/source.js';
-import { formatNumber } from '../../../../src/backends/flatten.js';
-import type { ChangeBatch, Snapshot, SourceListener } from '../../../../src/backends/source.js';
-import { BAD_LIST_ITEM } from '../../../support/messages.js';
+import { FileSource, type WatchPaths } from '../../../../src/backends/file/source.ts';
+import { formatNumber } from '../../../../src/backends/flatten.ts';
+import type { ChangeBatch, Snapshot, SourceListener } from '../../../../src/backends/source.ts';
+import { BAD_LIST_ITEM } from '../../../support/messages.ts';
 
 let directory: string;
 beforeEach(async () => {

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { EnvSource } from '../../../../src/backends/env/source.js';
-import { LayeredSource } from '../../../../src/backends/layered/source.js';
-import { LayerStack, withStoreChanges } from '../../../../src/backends/layered/stack.js';
-import type { KeyUpdate, Source, SourceListener } from '../../../../src/backends/source.js';
-import { HookFeed } from '../../../../src/render/hooks/feed.js';
-import type { HookBatch } from '../../../../src/render/hooks/input.js';
-import { withKeys } from '../../../../src/render/preview/proposal.js';
-import { type ManualSource, sourceOf } from '../../render/scenarios/support/rig.js';
+import { EnvSource } from '../../../../src/backends/env/source.ts';
+import { LayeredSource } from '../../../../src/backends/layered/source.ts';
+import { LayerStack, withStoreChanges } from '../../../../src/backends/layered/stack.ts';
+import type { KeyUpdate, Source, SourceListener } from '../../../../src/backends/source.ts';
+import { HookFeed } from '../../../../src/render/hooks/feed.ts';
+import type { HookBatch } from '../../../../src/render/hooks/input.ts';
+import { withKeys } from '../../../../src/render/preview/proposal.ts';
+import { type ManualSource, sourceOf } from '../../render/scenarios/support/rig.ts';
 
 const { signal } = new AbortController();
 

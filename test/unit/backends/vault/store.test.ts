@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openSource } from '../../../../src/backends/registry.js';
-import type { VaultAuth } from '../../../../src/backends/vault/session.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { deps } from '../deps.js';
-import { Recorder } from '../recorder.js';
-import { type Exchange, replayServer } from '../replay-server.js';
+import { openSource } from '../../../../src/backends/registry.ts';
+import type { VaultAuth } from '../../../../src/backends/vault/session.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { deps } from '../deps.ts';
+import { Recorder } from '../recorder.ts';
+import { type Exchange, replayServer } from '../replay-server.ts';
 
 const { signal } = new AbortController();
 const TOKEN: VaultAuth = { type: 'token', token: 's.T' };

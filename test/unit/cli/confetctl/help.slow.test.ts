@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { commandUsage, findCommand } from '../../../../src/cli/command-set.js';
-import { API_2 } from '../../../../src/cli/confetctl/etcdctl-v2/registry.js';
-import { GLOBAL_FLAGS } from '../../../../src/cli/confetctl/invocation/globals.js';
-import { API_3, COMMANDS, isConfetctlCommand } from '../../../../src/cli/confetctl/registry.js';
-import { findFlag, parseFlags } from '../../../../src/lib/flags/parse.js';
-import { confetctl } from '../../../support/confetctl.js';
-import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../../support/help-text.js';
+import { commandUsage, findCommand } from '../../../../src/cli/command-set.ts';
+import { API_2 } from '../../../../src/cli/confetctl/etcdctl-v2/registry.ts';
+import { GLOBAL_FLAGS } from '../../../../src/cli/confetctl/invocation/globals.ts';
+import { API_3, COMMANDS, isConfetctlCommand } from '../../../../src/cli/confetctl/registry.ts';
+import { findFlag, parseFlags } from '../../../../src/lib/flags/parse.ts';
+import { confetctl } from '../../../support/confetctl.ts';
+import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../../support/help-text.ts';
 
 async function output(...argv: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await confetctl(argv);

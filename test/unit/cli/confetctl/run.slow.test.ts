@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { confetctl } from '../../../support/confetctl.js';
+import { confetctl } from '../../../support/confetctl.ts';
 
 describe('without a server', () => {
   test('prints the help of the program, of a group and of a command', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { jsonLine } from '../../../../src/cli/output/json-line.js';
+import { jsonLine } from '../../../../src/cli/output/json-line.ts';
 
 test('a backslash before b or f is not a control character', () => {
   const text = 'C:\\bin\\foo \\\b';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { wrap } from '../../../../src/cli/output/layout.js';
+import { wrap } from '../../../../src/cli/output/layout.ts';
 
 test('wrapping keeps the command of a redaction on one line, and turns tabs into spaces', () => {
   const command = 'confetctl why --reveal /etc/nginx/conf.d/nginx.conf]';

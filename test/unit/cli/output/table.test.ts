@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { table } from '../../../../src/cli/output/table.js';
-import { humanBytes } from '../../../../src/lib/text/human-bytes.js';
+import { table } from '../../../../src/cli/output/table.ts';
+import { humanBytes } from '../../../../src/lib/text/human-bytes.ts';
 
 test('a table counts characters, not bytes', () => {
   expect(table(['a', 'bcd'], [['ü☃', '1']])).toBe(

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { goUnquote } from '../../../../src/cli/confetctl/invocation/tokenize.js';
-import { goQuote, hexBytes } from '../../../../src/cli/output/text.js';
+import { goUnquote } from '../../../../src/cli/confetctl/invocation/tokenize.ts';
+import { goQuote, hexBytes } from '../../../../src/cli/output/text.ts';
 
 test('any bytes survive quoting and unquoting', async () => {
   await fc.assert(

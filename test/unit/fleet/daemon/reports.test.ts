@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { FleetReports } from '../../../../src/fleet/daemon/reports.js';
-import { FleetStore } from '../../../../src/fleet/daemon/store.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import { briefOf } from '../../../support/brief-status.js';
-import { put, textAt } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
+import { FleetReports } from '../../../../src/fleet/daemon/reports.ts';
+import { FleetStore } from '../../../../src/fleet/daemon/store.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { RenderStatusResponse } from '../../../../src/proto/generated/render.ts';
+import { briefOf } from '../../../support/brief-status.ts';
+import { put, textAt } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
 
 async function singleMember() {
   const { clock, member, connect } = await fleetStore();

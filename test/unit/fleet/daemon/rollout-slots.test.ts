@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { FleetSlots } from '../../../../src/fleet/daemon/rollout-slots.js';
-import { FleetStore, type FleetStoreOptions } from '../../../../src/fleet/daemon/store.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { REPORT, REQUEST } from '../rollout/slot-request.js';
-import { fleetStore } from '../support.js';
+import { FleetSlots } from '../../../../src/fleet/daemon/rollout-slots.ts';
+import { FleetStore, type FleetStoreOptions } from '../../../../src/fleet/daemon/store.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { REPORT, REQUEST } from '../rollout/slot-request.ts';
+import { fleetStore } from '../support.ts';
 
 async function slotsOn(options?: Pick<FleetStoreOptions, 'member' | 'source'>) {
   const { clock, api, connect } = await fleetStore();

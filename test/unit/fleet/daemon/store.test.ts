@@ -1,10 +1,10 @@
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { FleetStore } from '../../../../src/fleet/daemon/store.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { Certificates } from '../../server/certificates.js';
+import { FleetStore } from '../../../../src/fleet/daemon/store.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { Certificates } from '../../server/certificates.ts';
 
 /** A long timeout, because the host may be busy. */
 const POLL_OPTIONS = { timeout: 20_000 };

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { put } from '../../store/member/single-member.js';
-import { readQueue } from '../queue/read-queue.js';
-import { queueDeps } from '../queue/support.js';
-import { fleetStore } from '../support.js';
+import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { put } from '../../store/member/single-member.ts';
+import { readQueue } from '../queue/read-queue.ts';
+import { queueDeps } from '../queue/support.ts';
+import { fleetStore } from '../support.ts';
 
 const PREFIX = '/_confetd/hooks/locks/h/';
 const REQUEST = { after: { origin: 'c', revision: 1 }, limitMs: 60_000, failures: 0, knownHolder: undefined };

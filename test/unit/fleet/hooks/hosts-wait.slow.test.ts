@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import { filesHandler } from '../../../../src/fleet/requests/files.js';
-import { Responder } from '../../../../src/fleet/requests/responder.js';
-import { silentLog, sleep } from '../../../../src/lib/io/index.js';
-import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import type { HookFiles } from '../../../../src/render/hooks/index.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { HistorySource, Host, hook } from '../../render/hooks/rig.js';
-import { put } from '../../store/member/single-member.js';
-import { queueDeps } from '../queue/support.js';
-import { fleetStore } from '../support.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
+import { filesHandler } from '../../../../src/fleet/requests/files.ts';
+import { Responder } from '../../../../src/fleet/requests/responder.ts';
+import { silentLog, sleep } from '../../../../src/lib/io/index.ts';
+import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import type { HookFiles } from '../../../../src/render/hooks/index.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { HistorySource, Host, hook } from '../../render/hooks/rig.ts';
+import { put } from '../../store/member/single-member.ts';
+import { queueDeps } from '../queue/support.ts';
+import { fleetStore } from '../support.ts';
 
 const PURGE = hook('purge', ['/a'], { once: 'cluster', afterFiles: true, batch: false });
 const APPLIED: HookFiles['verdict'] = async () => ({ is: 'applied', revision: 0 });

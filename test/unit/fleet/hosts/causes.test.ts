@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { groupByCause, headingOf } from '../../../../src/fleet/hosts/causes.js';
-import type { HostProblem } from '../../../../src/fleet/hosts/details.js';
-import { hostMatcher } from '../../../../src/fleet/hosts/host-pattern.js';
+import { groupByCause, headingOf } from '../../../../src/fleet/hosts/causes.ts';
+import type { HostProblem } from '../../../../src/fleet/hosts/details.ts';
+import { hostMatcher } from '../../../../src/fleet/hosts/host-pattern.ts';
 
 const problem = (
   host: string,

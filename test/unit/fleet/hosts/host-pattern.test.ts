@@ -4,7 +4,7 @@ import {
   isHostPattern,
   withoutHosts,
   withoutSuffixes,
-} from '../../../../src/fleet/hosts/host-pattern.js';
+} from '../../../../src/fleet/hosts/host-pattern.ts';
 
 const HOSTS = ['web-1', 'web-1~2', 'web-3', 'lb-a'];
 

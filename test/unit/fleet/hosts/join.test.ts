@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { NO_DETAILS } from '../../../../src/fleet/hosts/details.js';
-import { joinHosts } from '../../../../src/fleet/hosts/join.js';
-import { RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.js';
-import { reportedFile } from '../../../support/file-status.js';
-import { fakeRecords } from '../../../support/fleet-records.js';
+import { NO_DETAILS } from '../../../../src/fleet/hosts/details.ts';
+import { joinHosts } from '../../../../src/fleet/hosts/join.ts';
+import { RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.ts';
+import { reportedFile } from '../../../support/file-status.ts';
+import { fakeRecords } from '../../../support/fleet-records.ts';
 
 const reason = (code: string) => ({ code, message: code, severity: 'warning' });
 const status = RenderStatusResponse.fromPartial({

@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
-import { describeHost } from '../../../../src/fleet/daemon/host.js';
-import { HostDetailsSchema } from '../../../../src/fleet/hosts/details.js';
-import { listHosts, startingHost } from '../../../../src/fleet/hosts/list.js';
-import { encodeProblem, ProblemSchema } from '../../../../src/fleet/hosts/problem.js';
-import { describeMismatch, PROTOCOL } from '../../../../src/fleet/hosts/protocol.js';
-import { buildReport } from '../../../../src/fleet/hosts/report.js';
-import { HostResourcesSchema } from '../../../../src/fleet/hosts/resources.js';
-import { HostSummarySchema } from '../../../../src/fleet/hosts/summary.js';
-import { recordsOf } from '../../../../src/fleet/hosts/writer.js';
-import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.js';
-import { SCHEMAS } from '../../../../src/fleet/requests/records.js';
-import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import { fakeRecords } from '../../../support/fleet-records.js';
+import { describeHost } from '../../../../src/fleet/daemon/host.ts';
+import { HostDetailsSchema } from '../../../../src/fleet/hosts/details.ts';
+import { listHosts, startingHost } from '../../../../src/fleet/hosts/list.ts';
+import { encodeProblem, ProblemSchema } from '../../../../src/fleet/hosts/problem.ts';
+import { describeMismatch, PROTOCOL } from '../../../../src/fleet/hosts/protocol.ts';
+import { buildReport } from '../../../../src/fleet/hosts/report.ts';
+import { HostResourcesSchema } from '../../../../src/fleet/hosts/resources.ts';
+import { HostSummarySchema } from '../../../../src/fleet/hosts/summary.ts';
+import { recordsOf } from '../../../../src/fleet/hosts/writer.ts';
+import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.ts';
+import { SCHEMAS } from '../../../../src/fleet/requests/records.ts';
+import { RenderStatusResponse } from '../../../../src/proto/generated/render.ts';
+import { fakeRecords } from '../../../support/fleet-records.ts';
 
 const entry = (key: string, value: string, modRevision: number) => ({ key, value, lease: 1n, modRevision });
 

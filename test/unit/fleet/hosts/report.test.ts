@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { groupByCause } from '../../../../src/fleet/hosts/causes.js';
+import { groupByCause } from '../../../../src/fleet/hosts/causes.ts';
 import {
   detailsFingerprint,
   HostDetailsSchema,
   problemsOfDetails,
-} from '../../../../src/fleet/hosts/details.js';
-import { buildReport } from '../../../../src/fleet/hosts/report.js';
-import { mayReadElsewhere, sensitiveSubtrees } from '../../../../src/fleet/hosts/resources.js';
-import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.js';
-import { type DeepPartial, RenderStatusResponse } from '../../../../src/proto/generated/render.js';
+} from '../../../../src/fleet/hosts/details.ts';
+import { buildReport } from '../../../../src/fleet/hosts/report.ts';
+import { mayReadElsewhere, sensitiveSubtrees } from '../../../../src/fleet/hosts/resources.ts';
+import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.ts';
+import { type DeepPartial, RenderStatusResponse } from '../../../../src/proto/generated/render.ts';
 import {
   blocked,
   failed,
@@ -17,8 +17,8 @@ import {
   reportedFile,
   UNVERIFIED,
   upToDate,
-} from '../../../support/file-status.js';
-import { fakeRecords } from '../../../support/fleet-records.js';
+} from '../../../support/file-status.ts';
+import { fakeRecords } from '../../../support/fleet-records.ts';
 
 const report = (status: DeepPartial<RenderStatusResponse>) =>
   buildReport(RenderStatusResponse.fromPartial({ filesKnown: true, changedRevision: 7, ...status }));

@@ -1,21 +1,21 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/api.js';
-import { listHosts } from '../../../../src/fleet/hosts/list.js';
-import { HostReporter } from '../../../../src/fleet/hosts/reporter.js';
-import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import { etcdError } from '../../../../src/lib/etcd-errors.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/api.ts';
+import { listHosts } from '../../../../src/fleet/hosts/list.ts';
+import { HostReporter } from '../../../../src/fleet/hosts/reporter.ts';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
+import { etcdError } from '../../../../src/lib/etcd-errors.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
 import {
   type DeepPartial,
   RenderStatusResponse,
   type Status,
-} from '../../../../src/proto/generated/render.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { briefOf } from '../../../support/brief-status.js';
-import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
-import { put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
+} from '../../../../src/proto/generated/render.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { briefOf } from '../../../support/brief-status.ts';
+import { blocked, failed, pending, upToDate } from '../../../support/file-status.ts';
+import { put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
 
 let store: Awaited<ReturnType<typeof fleetStore>>;
 let machines: number;

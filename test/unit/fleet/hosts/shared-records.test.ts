@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { type ReadKeys, SharedRecords } from '../../../../src/fleet/hosts/shared-records.js';
-import { type FakeHost, fakeKeys, fakeRecords } from '../../../support/fleet-records.js';
+import { type ReadKeys, SharedRecords } from '../../../../src/fleet/hosts/shared-records.ts';
+import { type FakeHost, fakeKeys, fakeRecords } from '../../../support/fleet-records.ts';
 
 const NO_LIMIT = { records: 1_000, bytes: 1_000_000 };
 

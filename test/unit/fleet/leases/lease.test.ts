@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { OnDemandLease, renewUntilLost } from '../../../../src/fleet/leases/lease.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedStore } from '../registration/fake-store.js';
+import { OnDemandLease, renewUntilLost } from '../../../../src/fleet/leases/lease.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimulatedStore } from '../registration/fake-store.ts';
 
 test('a lease is kept through an outage, and replaced after a loss', async () => {
   const clock = new VirtualClock();

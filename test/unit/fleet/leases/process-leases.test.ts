@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { currentProcess, ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
+import { currentProcess, ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
 
 const MAX_INT64 = 2n ** 63n - 1n;
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { FleetApi } from '../../../../src/fleet/api.js';
-import { OnDemandLease } from '../../../../src/fleet/leases/lease.js';
-import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import { acquireSlot } from '../../../../src/fleet/queue/queue.js';
-import { Session } from '../../../../src/fleet/queue/session.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { fleetStore } from '../support.js';
+import type { FleetApi } from '../../../../src/fleet/api.ts';
+import { OnDemandLease } from '../../../../src/fleet/leases/lease.ts';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
+import { acquireSlot } from '../../../../src/fleet/queue/queue.ts';
+import { Session } from '../../../../src/fleet/queue/session.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { fleetStore } from '../support.ts';
 
 const PROCESS = { pid: 12, host: 5, isRunning: () => true };
 

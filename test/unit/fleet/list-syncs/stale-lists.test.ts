@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import { keyLease } from '../../../../src/fleet/list-syncs/key-lease.js';
-import { forgetFollowed } from '../../../../src/fleet/list-syncs/records.js';
-import { ListSyncReporter } from '../../../../src/fleet/list-syncs/reporter.js';
-import { StaleLists } from '../../../../src/fleet/list-syncs/stale-lists.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
+import { keyLease } from '../../../../src/fleet/list-syncs/key-lease.ts';
+import { forgetFollowed } from '../../../../src/fleet/list-syncs/records.ts';
+import { ListSyncReporter } from '../../../../src/fleet/list-syncs/reporter.ts';
+import { StaleLists } from '../../../../src/fleet/list-syncs/stale-lists.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
 
 async function setup() {
   const store = await fleetStore();

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { withPrefix } from '../../../../src/fleet/api.js';
-import { waitingKey } from '../../../../src/fleet/queue/keys.js';
-import { acquireSlot, type QueueRequest } from '../../../../src/fleet/queue/queue.js';
-import { SESSION_TTL_SECONDS } from '../../../../src/fleet/queue/session.js';
-import { sleep } from '../../../../src/lib/io/index.js';
-import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
-import { readQueue } from './read-queue.js';
-import { queueDeps } from './support.js';
+import { withPrefix } from '../../../../src/fleet/api.ts';
+import { waitingKey } from '../../../../src/fleet/queue/keys.ts';
+import { acquireSlot, type QueueRequest } from '../../../../src/fleet/queue/queue.ts';
+import { SESSION_TTL_SECONDS } from '../../../../src/fleet/queue/session.ts';
+import { sleep } from '../../../../src/lib/io/index.ts';
+import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
+import { readQueue } from './read-queue.ts';
+import { queueDeps } from './support.ts';
 
 const prefix = '/q/';
 const NEVER = new AbortController().signal;

@@ -1,6 +1,6 @@
-import { type Entry, type FleetApi, toEntry } from '../../../../src/fleet/api.js';
-import { slotsOf, waitingOf } from '../../../../src/fleet/queue/keys.js';
-import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { type Entry, type FleetApi, toEntry } from '../../../../src/fleet/api.ts';
+import { slotsOf, waitingOf } from '../../../../src/fleet/queue/keys.ts';
+import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
 
 /** The slots that are held, and the number of waiting entries. */
 export async function readQueue(

@@ -1,9 +1,9 @@
-import type { FleetApi } from '../../../../src/fleet/api.js';
-import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import type { QueueDeps } from '../../../../src/fleet/queue/queue.js';
-import { Session } from '../../../../src/fleet/queue/session.js';
-import type { Clock } from '../../../../src/lib/io/index.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
+import type { FleetApi } from '../../../../src/fleet/api.ts';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
+import type { QueueDeps } from '../../../../src/fleet/queue/queue.ts';
+import { Session } from '../../../../src/fleet/queue/session.ts';
+import type { Clock } from '../../../../src/lib/io/index.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
 
 /** What a process needs to wait in queues. Each process must have another `id`. */
 export function queueDeps(api: FleetApi, clock: Clock, id: number): QueueDeps {

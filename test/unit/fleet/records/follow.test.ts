@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { withPrefix } from '../../../../src/fleet/api.js';
-import { follow } from '../../../../src/fleet/records/follow.js';
-import { logTo } from '../../../../src/lib/io/log.js';
-import { DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
+import { withPrefix } from '../../../../src/fleet/api.ts';
+import { follow } from '../../../../src/fleet/records/follow.ts';
+import { logTo } from '../../../../src/lib/io/log.ts';
+import { DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
 
 test('has the keys of the range after changes, and reads them again after an interruption', async () => {
   const { clock, member, random, connect } = await fleetStore();

@@ -1,15 +1,15 @@
-import type { FleetApi } from '../../../../src/fleet/api.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { etcdError } from '../../../../src/lib/etcd-errors.js';
-import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
-import type { KeyValue } from '../../../../src/proto/generated/etcd_kv.js';
+import type { FleetApi } from '../../../../src/fleet/api.ts';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { etcdError } from '../../../../src/lib/etcd-errors.ts';
+import { type Clock, sleep } from '../../../../src/lib/io/clock.ts';
+import type { KeyValue } from '../../../../src/proto/generated/etcd_kv.ts';
 import {
   LeaseRevokeResponse,
   type RangeRequest,
   RangeResponse,
   type TxnRequest,
   TxnResponse,
-} from '../../../../src/proto/generated/etcd_rpc.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
 
 type StoredKey = Pick<KeyValue, 'value' | 'lease' | 'modRevision'>;
 

@@ -1,8 +1,8 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { probeCheckFactory } from '../../../../src/fleet/registration/probe-check.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { probeCheckFactory } from '../../../../src/fleet/registration/probe-check.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 
 /** Answers with these statuses, one after the other, and then no more. */
 async function serve(...statuses: number[]): Promise<string> {

@@ -1,17 +1,17 @@
 import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
 import {
   Registration,
   type RegistrationDeps,
   type RegistrationOptions,
-} from '../../../../src/fleet/registration/registration.js';
-import { describeFailedRemoval, describeRegistration } from '../../../../src/fleet/registration/state.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { etcdError } from '../../../../src/lib/etcd-errors.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedStore } from './fake-store.js';
+} from '../../../../src/fleet/registration/registration.ts';
+import { describeFailedRemoval, describeRegistration } from '../../../../src/fleet/registration/state.ts';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { etcdError } from '../../../../src/lib/etcd-errors.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimulatedStore } from './fake-store.ts';
 
 const KEY = '/services/web/a';
 const VALUE = '10.0.0.5:8001';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeRegistration } from '../../../../src/fleet/registration/state.js';
+import { describeRegistration } from '../../../../src/fleet/registration/state.ts';
 
 test("another host's value or a failing command can't control the terminal", () => {
   const reason = 'the key has the value "\u009b31m\u007f"';

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { unmatchedGlobs } from '../../../../src/fleet/hosts/host-pattern.js';
-import { type Control, controlHandler } from '../../../../src/fleet/requests/control.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.js';
+import { unmatchedGlobs } from '../../../../src/fleet/hosts/host-pattern.ts';
+import { type Control, controlHandler } from '../../../../src/fleet/requests/control.ts';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.ts';
 
 const resources = ['a', 'b'].map((item) => ({ dest: `/${item}`, name: `sites[/${item}]` }));
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Host, listHosts } from '../../../../src/fleet/hosts/list.js';
-import { removedMembers } from '../../../../src/fleet/hosts/members.js';
-import { whyUncounted } from '../../../../src/fleet/requests/counted.js';
+import { type Host, listHosts } from '../../../../src/fleet/hosts/list.ts';
+import { removedMembers } from '../../../../src/fleet/hosts/members.ts';
+import { whyUncounted } from '../../../../src/fleet/requests/counted.ts';
 
 const SUMMARY = { state: 'up_to_date', revision: 1, files: 1, version: '1', digest: 'd' };
 const MEMBERS = [

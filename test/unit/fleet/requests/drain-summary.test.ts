@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { summarizeDrain } from '../../../../src/fleet/requests/drain-summary.js';
+import { summarizeDrain } from '../../../../src/fleet/requests/drain-summary.ts';
 
 test('a summary keeps the verdict and the codes, but no other text', () => {
   const texts = { message: 'secret', item: 'secret', by: 'secret', rollout: 'secret', host: 'secret' };

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { type DrainedRenderer, drainHandler } from '../../../../src/fleet/requests/drain.js';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import { RenderWaitResponse } from '../../../../src/proto/generated/render.js';
-import { judgeChange } from '../../../support/judged-wait.js';
-import { fleetStore } from '../support.js';
+import { type DrainedRenderer, drainHandler } from '../../../../src/fleet/requests/drain.ts';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import { RenderWaitResponse } from '../../../../src/proto/generated/render.ts';
+import { judgeChange } from '../../../support/judged-wait.ts';
+import { fleetStore } from '../support.ts';
 
 test('a host whose first observation is slow says that it is working', async () => {
   const { clock } = await fleetStore();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { withServiceGrace } from '../../../../src/fleet/requests/ephemeral.js';
-import type { FleetAnswer } from '../../../../src/fleet/requests/records.js';
-import { SimulatedHost } from '../../services/simulated-host.js';
+import { withServiceGrace } from '../../../../src/fleet/requests/ephemeral.ts';
+import type { FleetAnswer } from '../../../../src/fleet/requests/records.ts';
+import { SimulatedHost } from '../../services/simulated-host.ts';
 
 const messages = (state: 'failed' | 'warning', code: string) => [
   { dest: '/x', state, reason: { code, message: '' } },

@@ -1,10 +1,10 @@
 // The answers of a real renderer, where revisions can mislead.
 
 import { expect, test } from 'vitest';
-import type { FleetRequest } from '../../../../src/fleet/requests/records.js';
-import { waitHandler } from '../../../../src/fleet/requests/wait.js';
-import { judgedWait } from '../../../support/judged-wait.js';
-import { Rig, resource, sourceOf } from '../../render/scenarios/support/rig.js';
+import type { FleetRequest } from '../../../../src/fleet/requests/records.ts';
+import { waitHandler } from '../../../../src/fleet/requests/wait.ts';
+import { judgedWait } from '../../../support/judged-wait.ts';
+import { Rig, resource, sourceOf } from '../../render/scenarios/support/rig.ts';
 
 async function started(more: Parameters<typeof resource>[1] = {}): Promise<Rig> {
   const rig = new Rig({ source: sourceOf({ '/v': 'old' }, 100) }).template('x', '$/v');

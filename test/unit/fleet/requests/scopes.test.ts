@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { withPrefix } from '../../../../src/fleet/api.js';
-import { scopeOfPath } from '../../../../src/fleet/requests/keys.js';
-import { grantedScopes, scopeForKey } from '../../../../src/fleet/requests/scopes.js';
-import { Permission_Type as Type } from '../../../../src/proto/generated/etcd_auth.js';
+import { withPrefix } from '../../../../src/fleet/api.ts';
+import { scopeOfPath } from '../../../../src/fleet/requests/keys.ts';
+import { grantedScopes, scopeForKey } from '../../../../src/fleet/requests/scopes.ts';
+import { Permission_Type as Type } from '../../../../src/proto/generated/etcd_auth.ts';
 
 test('only a permission to write a whole scope of the kind names one', () => {
   const grant = (below: string, permType: Type = Type.Readwrite) => ({

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
-import { waitHandler } from '../../../../src/fleet/requests/wait.js';
-import { Problem, RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.js';
-import { type Code, carriedGrades } from '../../../../src/success/index.js';
-import { judgeChange } from '../../../support/judged-wait.js';
+import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.ts';
+import { waitHandler } from '../../../../src/fleet/requests/wait.ts';
+import { Problem, RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.ts';
+import { type Code, carriedGrades } from '../../../../src/success/index.ts';
+import { judgeChange } from '../../../support/judged-wait.ts';
 
 const { signal } = new AbortController();
 const CHANGE = { revision: 5, change: { keys: ['/a', '/b'], since: 5 } };

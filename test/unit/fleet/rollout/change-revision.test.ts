@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { changeRevision } from '../../../../src/fleet/rollout/change-revision.js';
-import { CompactionRequest, DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
+import { changeRevision } from '../../../../src/fleet/rollout/change-revision.ts';
+import { CompactionRequest, DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
 
 const CHANGES = [
   put('/web/a', 'x'), // 2

@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { ALIVE_PREFIX, HOSTS_PREFIX } from '../../../../src/fleet/keys.js';
-import { RolloutHalts } from '../../../../src/fleet/rollout/halts.js';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import type { Reason } from '../../../../src/proto/generated/render.js';
-import { put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
-import { REPORT, REQUEST } from './slot-request.js';
-import { control, coordinator, decided } from './support.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../../../../src/fleet/keys.ts';
+import { RolloutHalts } from '../../../../src/fleet/rollout/halts.ts';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import type { Reason } from '../../../../src/proto/generated/render.ts';
+import { put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
+import { REPORT, REQUEST } from './slot-request.ts';
+import { control, coordinator, decided } from './support.ts';
 
 /** The rollout `web` has halted at the host `a`, and `a` and `b` watch it. */
 async function halted({ reports }: { readonly reports: boolean }) {

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import { put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
-import { REPORT, REQUEST } from './slot-request.js';
-import { coordinator } from './support.js';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import { put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
+import { REPORT, REQUEST } from './slot-request.ts';
+import { coordinator } from './support.ts';
 
 const IDLE_MS = 20_000;
 const RUN_MS = 900_000;

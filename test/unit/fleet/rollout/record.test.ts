@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { IgnoredRecord } from '../../../../src/fleet/records/parse.js';
+import { IgnoredRecord } from '../../../../src/fleet/records/parse.ts';
 import {
   blankRecord,
   inCluster,
   parseRollout,
   type RolloutRecord,
-} from '../../../../src/fleet/rollout/record.js';
+} from '../../../../src/fleet/rollout/record.ts';
 
 const failure = { host: 'a', service: 's', reason: '', revision: 5, dests: [], isInPlace: false };
 const HALTED: RolloutRecord = {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { blankRecord, ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.js';
-import { watchedSubtrees } from '../../../../src/render/confdir/index.js';
-import { ANY, reasonPattern } from '../../../support/reasons.js';
-import { resource } from '../../render/scenarios/support/rig.js';
-import { HEALTHY_FOR_MS, renderingFleet, WEB } from './rendering-fleet.js';
+import { blankRecord, ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.ts';
+import { watchedSubtrees } from '../../../../src/render/confdir/index.ts';
+import { ANY, reasonPattern } from '../../../support/reasons.ts';
+import { resource } from '../../render/scenarios/support/rig.ts';
+import { HEALTHY_FOR_MS, renderingFleet, WEB } from './rendering-fleet.ts';
 
 type Fleet = Awaited<ReturnType<typeof renderingFleet>>;
 

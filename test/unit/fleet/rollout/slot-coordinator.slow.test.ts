@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import type { FleetApi } from '../../../../src/fleet/api.js';
-import { ALIVE_PREFIX } from '../../../../src/fleet/keys.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { etcdError } from '../../../../src/lib/etcd-errors.js';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import type { SlotOutcome, SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.js';
-import { put } from '../../store/member/single-member.js';
-import { fleetStore } from '../support.js';
-import { LIMIT_MS, REPORT, REQUEST } from './slot-request.js';
-import { coordinator, decided, readRollout } from './support.js';
+import type { FleetApi } from '../../../../src/fleet/api.ts';
+import { ALIVE_PREFIX } from '../../../../src/fleet/keys.ts';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { etcdError } from '../../../../src/lib/etcd-errors.ts';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import type { SlotOutcome, SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.ts';
+import { put } from '../../store/member/single-member.ts';
+import { fleetStore } from '../support.ts';
+import { LIMIT_MS, REPORT, REQUEST } from './slot-request.ts';
+import { coordinator, decided, readRollout } from './support.ts';
 
 const PASSED: SlotOutcome = { type: 'passed' };
 const FAILED: SlotOutcome = { type: 'failed', reason: 'rejected', dests: ['/x'], isInPlace: false };

@@ -1,4 +1,4 @@
-import type { RolloutReport, SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.js';
+import type { RolloutReport, SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.ts';
 
 export const LIMIT_MS = 60_000;
 const SERVICE = { rollout: 'web', service: 'nginx', templates: ['t1'], definitions: ['d1'] };

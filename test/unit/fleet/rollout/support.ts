@@ -1,16 +1,16 @@
-import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/api.js';
-import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.js';
-import { Session } from '../../../../src/fleet/queue/session.js';
-import { afterAction, type RolloutAction } from '../../../../src/fleet/rollout/actions.js';
-import { listRollouts } from '../../../../src/fleet/rollout/list.js';
-import { ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.js';
-import { SlotCoordinator } from '../../../../src/fleet/rollout/slot-coordinator.js';
-import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
-import { type Log, silentLog } from '../../../../src/lib/io/log.js';
-import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp } from '../../../../src/proto/operations.js';
-import type { SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
+import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/api.ts';
+import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
+import { Session } from '../../../../src/fleet/queue/session.ts';
+import { afterAction, type RolloutAction } from '../../../../src/fleet/rollout/actions.ts';
+import { listRollouts } from '../../../../src/fleet/rollout/list.ts';
+import { ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.ts';
+import { SlotCoordinator } from '../../../../src/fleet/rollout/slot-coordinator.ts';
+import { type Clock, sleep } from '../../../../src/lib/io/clock.ts';
+import { type Log, silentLog } from '../../../../src/lib/io/log.ts';
+import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { modifiedAt, putOp } from '../../../../src/proto/operations.ts';
+import type { SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
 
 export interface Process {
   readonly name: string;

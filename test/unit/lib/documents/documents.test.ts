@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { JsonError, readJson, readYaml, Unquoted } from '../../../../src/lib/documents/index.js';
+import { JsonError, readJson, readYaml, Unquoted } from '../../../../src/lib/documents/index.ts';
 
 describe.each([readJson, readYaml])('%o', (read) => {
   test.each(['1.10', '1e+21', '1E3', '-0', '12345678901234567890'])('keeps the text %s', (number) => {

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { formatDuration, parseDuration } from '../../../../src/lib/duration.js';
-import { parseFlags } from '../../../../src/lib/flags/parse.js';
-import { resolveSettings } from '../../../../src/lib/flags/settings.js';
-import type { FlagSet } from '../../../../src/lib/flags/spec.js';
-import { flagLines } from '../../../../src/lib/flags/usage.js';
-import { EXPECTED_DURATION, UNKNOWN_VARIABLE } from '../../../support/messages.js';
+import { formatDuration, parseDuration } from '../../../../src/lib/duration.ts';
+import { parseFlags } from '../../../../src/lib/flags/parse.ts';
+import { resolveSettings } from '../../../../src/lib/flags/settings.ts';
+import type { FlagSet } from '../../../../src/lib/flags/spec.ts';
+import { flagLines } from '../../../../src/lib/flags/usage.ts';
+import { EXPECTED_DURATION, UNKNOWN_VARIABLE } from '../../../support/messages.ts';
 
 const FLAGS = {
   name: { kind: 'string', default: 'default', usage: 'a name' },

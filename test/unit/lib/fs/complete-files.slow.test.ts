@@ -1,10 +1,10 @@
 import { appendFileSync, closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { CompleteFiles } from '../../../../src/lib/fs/complete-files.js';
-import * as lease from '../../../../src/lib/linux/open-for-writing.js';
-import { directoryWith, removeScratch } from '../../../support/daemon.js';
-import { STILL_BEING_WRITTEN } from '../../../support/messages.js';
+import { CompleteFiles } from '../../../../src/lib/fs/complete-files.ts';
+import * as lease from '../../../../src/lib/linux/open-for-writing.ts';
+import { directoryWith, removeScratch } from '../../../support/daemon.ts';
+import { STILL_BEING_WRITTEN } from '../../../support/messages.ts';
 
 afterEach(removeScratch);
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { Debouncer, QUIET_PERIOD_MS } from '../../../../src/lib/fs/debouncer.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { Debouncer, QUIET_PERIOD_MS } from '../../../../src/lib/fs/debouncer.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 function burst(durationMs: number) {
   const clock = new ManualClock();

@@ -6,8 +6,8 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { build } from 'rolldown';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { lockDirectory } from '../../../../src/lib/fs/directory-lock.js';
-import { DIRECTORY_LOCKED } from '../../../support/messages.js';
+import { lockDirectory } from '../../../../src/lib/fs/directory-lock.ts';
+import { DIRECTORY_LOCKED } from '../../../support/messages.ts';
 
 /** What a contender says once it knows: `locked`, or the error. It ends, releasing, when its input does. */
 const CONTENDER = `

@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readlink, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/fs/disk.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.ts';
 
 describe('NodeDisk', () => {
   const disk = new NodeDisk();

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { withEntry } from '../../../../src/lib/fs/safe-path.js';
+import { withEntry } from '../../../../src/lib/fs/safe-path.ts';
 
 // What needs a second account is in test/e2e/security/links.test.ts.
 

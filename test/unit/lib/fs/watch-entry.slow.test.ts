@@ -1,8 +1,8 @@
 import { appendFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { watchEntry } from '../../../../src/lib/fs/watch-entry.js';
-import { removeScratch, scratch } from '../../../support/daemon.js';
+import { watchEntry } from '../../../../src/lib/fs/watch-entry.ts';
+import { removeScratch, scratch } from '../../../support/daemon.ts';
 
 afterEach(removeScratch);
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isLogged, logTo, silentLog } from '../../../../src/lib/io/log.js';
+import { isLogged, logTo, silentLog } from '../../../../src/lib/io/log.ts';
 
 test('says which levels are logged', () => {
   const log = logTo(() => undefined, 'info');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Log, silentLog } from '../../../../src/lib/io/log.js';
-import { rateLimitedLog } from '../../../../src/lib/io/rate-limited-log.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { type Log, silentLog } from '../../../../src/lib/io/log.ts';
+import { rateLimitedLog } from '../../../../src/lib/io/rate-limited-log.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 
 test("equal lines keep their level five times a minute, and others aren't touched by that", async () => {
   const clock = new VirtualClock();

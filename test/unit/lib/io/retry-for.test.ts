@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Clock, retryFor } from '../../../../src/lib/io/clock.js';
+import { type Clock, retryFor } from '../../../../src/lib/io/clock.ts';
 
 /** Retries for 600 ms of virtual time something that exists from `readyAtMs` on. */
 function retry(readyAtMs: number): Promise<number> {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import * as c from '../../../../src/lib/linux/libc.js';
-import * as kernel from '../../../../src/lib/linux/netlink.js';
+import * as c from '../../../../src/lib/linux/libc.ts';
+import * as kernel from '../../../../src/lib/linux/netlink.ts';
 
 const STRUCTS = {
   'struct flock': c.flock,

@@ -5,7 +5,7 @@ import {
   findUser,
   groupName,
   userName,
-} from '../../../../src/lib/linux/name-service.js';
+} from '../../../../src/lib/linux/name-service.ts';
 
 const UNUSED_ID = 2_000_000_123;
 

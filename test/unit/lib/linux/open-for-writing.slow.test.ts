@@ -4,8 +4,8 @@ import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { isOpenForWriting } from '../../../../src/lib/linux/open-for-writing.js';
-import { directoryWith, removeScratch } from '../../../support/daemon.js';
+import { isOpenForWriting } from '../../../../src/lib/linux/open-for-writing.ts';
+import { directoryWith, removeScratch } from '../../../support/daemon.ts';
 
 afterEach(removeScratch);
 

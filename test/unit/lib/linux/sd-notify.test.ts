@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Log } from '../../../../src/lib/io/log.js';
-import { SdNotify } from '../../../../src/lib/linux/sd-notify.js';
-import { ManualClock } from '../../../support/clocks.js';
+import type { Log } from '../../../../src/lib/io/log.ts';
+import { SdNotify } from '../../../../src/lib/linux/sd-notify.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 /** `failures` are the error codes of the first attempts to send. */
 function notifier(env: Readonly<Record<string, string>>, failures: string[] = []) {

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { socketOwner } from '../../../../src/lib/linux/socket-owner.js';
-import { claimPort } from '../../../support/daemon.js';
+import { socketOwner } from '../../../../src/lib/linux/socket-owner.ts';
+import { claimPort } from '../../../support/daemon.ts';
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),

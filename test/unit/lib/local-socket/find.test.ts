@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { findLocalSockets } from '../../../../src/lib/local-socket/find.js';
+import { findLocalSockets } from '../../../../src/lib/local-socket/find.ts';
 
 test('a socket in a working directory such as /tmp/confetd-demo is no daemon', async () => {
   const root = mkdtempSync(join(tmpdir(), 'find-'));

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { findLocalSockets, listenLocally } from '../../../../src/lib/local-socket/index.js';
+import { findLocalSockets, listenLocally } from '../../../../src/lib/local-socket/index.ts';
 
 function setUp() {
   // The temporary directory of macOS leaves too little room for the name of a socket.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { logConsoleErrors } from '../../../../src/lib/log/log.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { logConsoleErrors } from '../../../../src/lib/log/log.ts';
 
 test('what a library prints is logged', () => {
   const lines: string[] = [];

@@ -1,6 +1,6 @@
 import { fstatSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { journalFormat } from '../../../../src/lib/log/journal.js';
+import { journalFormat } from '../../../../src/lib/log/journal.ts';
 
 const { dev, ino } = fstatSync(2, { bigint: true });
 

@@ -3,8 +3,8 @@ import { closeSync, constants, mkdtempSync, openSync, readFileSync, readSync, rm
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LineWriter } from '../../../../src/lib/log/line-writer.js';
-import { logDestination } from '../../../../src/lib/log/log-destination.js';
+import { LineWriter } from '../../../../src/lib/log/line-writer.ts';
+import { logDestination } from '../../../../src/lib/log/log-destination.ts';
 
 test('a full disk is reported once, and delays neither the process nor its exit', async () => {
   const fd = openSync('/dev/full', 'a');

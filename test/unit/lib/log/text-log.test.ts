@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { terminalLog, textLog } from '../../../../src/lib/log/text-log.js';
+import { terminalLog, textLog } from '../../../../src/lib/log/text-log.ts';
 
 function line(fields: object, message: string, isDaemon = true): string {
   let text = '';

@@ -3,9 +3,9 @@ import {
   bundleValidity,
   chainValidity,
   readCertificates,
-} from '../../../../src/lib/net/certificate-validity.js';
-import { type Issued, issue } from '../../../support/certificates.js';
-import { ManualClock } from '../../../support/clocks.js';
+} from '../../../../src/lib/net/certificate-validity.ts';
+import { type Issued, issue } from '../../../support/certificates.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 const until = (year: number) => ({ validToMs: Date.UTC(year, 0, 1) });
 const ca = (name: string, year: number, options: Parameters<typeof issue>[1] = {}) =>

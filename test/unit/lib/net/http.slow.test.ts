@@ -5,8 +5,8 @@ import https from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import { burstClient, HttpTransport, httpClient } from '../../../../src/lib/net/http.js';
-import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../../src/lib/net/x509.js';
+import { burstClient, HttpTransport, httpClient } from '../../../../src/lib/net/http.ts';
+import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../../src/lib/net/x509.ts';
 
 const servers: http.Server[] = [];
 afterEach(() => {

@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { createCertificate } from '../../../../src/lib/net/x509.js';
+import { createCertificate } from '../../../../src/lib/net/x509.ts';
 
 const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
 const terms = {

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { NodeMemory } from '../../../../src/lib/node/memory.js';
+import { NodeMemory } from '../../../../src/lib/node/memory.ts';
 
 test("a render in the main thread may use no more than the container's memory", () => {
   const limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(128 * 2 ** 20);

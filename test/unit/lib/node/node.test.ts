@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
 
 // Not with fake timers: Vitest restores each spy again after the file, which would leave the fake to later files.
 test('NodeClock passes no negative delay to Node, which would warn', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/index.js';
-import { spawnSpecOf } from '../../../../src/lib/subprocess/context.js';
-import { commandRunner } from '../../../../src/lib/subprocess/run.js';
-import type { CommandContext } from '../../../../src/lib/subprocess/types.js';
+import { NodeClock } from '../../../../src/lib/node/index.ts';
+import { spawnSpecOf } from '../../../../src/lib/subprocess/context.ts';
+import { commandRunner } from '../../../../src/lib/subprocess/run.ts';
+import type { CommandContext } from '../../../../src/lib/subprocess/types.ts';
 
 const CONTEXT: CommandContext = {
   credentials: undefined,

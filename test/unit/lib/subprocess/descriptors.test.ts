@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { describeExit } from '../../../../src/lib/subprocess/exit.js';
-import { commandRunner } from '../../../../src/lib/subprocess/run.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { describeExit } from '../../../../src/lib/subprocess/exit.ts';
+import { commandRunner } from '../../../../src/lib/subprocess/run.ts';
 
 const run = commandRunner(new NodeClock());
 

@@ -1,7 +1,7 @@
 import { userInfo } from 'node:os';
 import { afterEach, expect, test, vi } from 'vitest';
-import { runInForeground } from '../../../../src/lib/subprocess/child.js';
-import { commandEnvironment } from '../../../../src/lib/subprocess/environment.js';
+import { runInForeground } from '../../../../src/lib/subprocess/child.ts';
+import { commandEnvironment } from '../../../../src/lib/subprocess/environment.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

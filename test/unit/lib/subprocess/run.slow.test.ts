@@ -3,10 +3,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { runInForeground } from '../../../../src/lib/subprocess/child.js';
-import { describeExit } from '../../../../src/lib/subprocess/exit.js';
-import { commandRunner } from '../../../../src/lib/subprocess/run.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { runInForeground } from '../../../../src/lib/subprocess/child.ts';
+import { describeExit } from '../../../../src/lib/subprocess/exit.ts';
+import { commandRunner } from '../../../../src/lib/subprocess/run.ts';
 
 const run = commandRunner(new NodeClock());
 const node = process.execPath;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { commandRunner } from '../../../../src/lib/subprocess/run.js';
-import { replacingShell } from '../../../../src/lib/subprocess/shell.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { commandRunner } from '../../../../src/lib/subprocess/run.ts';
+import { replacingShell } from '../../../../src/lib/subprocess/shell.ts';
 
 test.each([
   'app',

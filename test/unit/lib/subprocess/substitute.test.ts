@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { substitute, withQuotedPaths } from '../../../../src/lib/subprocess/substitute.js';
+import { substitute, withQuotedPaths } from '../../../../src/lib/subprocess/substitute.ts';
 
 const plain = { src: '/t/.a.conf123', dest: '/etc/a.conf' };
 

@@ -7,8 +7,8 @@ import {
   compareBytes,
   sortAsBytes,
   wellFormed,
-} from '../../../../src/lib/text/byte-text.js';
-import { anyText } from '../../../support/any-text.js';
+} from '../../../../src/lib/text/byte-text.ts';
+import { anyText } from '../../../support/any-text.ts';
 
 const bytes = fc.array(fc.nat({ max: 255 }), { maxLength: 24 });
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { decodeText } from '../../../../src/lib/text/index.js';
-import { NOT_UTF8 } from '../../../support/messages.js';
+import { decodeText } from '../../../../src/lib/text/index.ts';
+import { NOT_UTF8 } from '../../../support/messages.ts';
 
 test('drops only a leading byte order mark', () => {
   expect(decodeText(Buffer.from('\ufeffcafé\ufeff\r\n'), 'a')).toBe('café\ufeff\r\n');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { changedLines } from '../../../../src/lib/text/equal-files.js';
+import { changedLines } from '../../../../src/lib/text/equal-files.ts';
 
 const changeOf = (name: string, line: string): string =>
   changedLines(`--- a/sites/${name}.conf\n+++ b/sites/${name}.conf\n@@ -1 +1,2 @@\n # ${name}\n+${line}\n`);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { filesNamed } from '../../../../src/lib/text/file-names.js';
+import { filesNamed } from '../../../../src/lib/text/file-names.ts';
 
 const FILES = [
   { dest: '/etc/lb', name: 'haproxy' },

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { goJson, goJsonString } from '../../../../src/lib/text/go-json.js';
+import { goJson, goJsonString } from '../../../../src/lib/text/go-json.ts';
 
 describe('goJson', () => {
   test('keeps the order of fields, omits undefined ones, and writes 64-bit numbers and base64', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { humanBytes } from '../../../../src/lib/text/human-bytes.js';
+import { humanBytes } from '../../../../src/lib/text/human-bytes.ts';
 
 // Two digits, and halves to the even one, as Go prints them.
 test.each([

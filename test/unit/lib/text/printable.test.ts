@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { printable, printableJson, printableLine } from '../../../../src/lib/text/printable.js';
+import { printable, printableJson, printableLine } from '../../../../src/lib/text/printable.ts';
 
 const CONTROLS = Array.from('\0\x07\b\r\x1b\x7f\x85\x9b\u061c\u200f\u2028\u202a\u202e\u2066\u2069');
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasPrivateKey, isSecretName } from '../../../../src/lib/text/index.js';
+import { hasPrivateKey, isSecretName } from '../../../../src/lib/text/index.ts';
 
 test.each(['/db/password', 'db_password', 'DB_PASSWORD', 'apiToken', 'APIToken', 'client-secret', 'token'])(
   '%s names a secret',

@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
-import type { ClusterClient } from '../../../../src/backends/etcdv3/client.js';
-import { openSource } from '../../../../src/backends/registry.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { silentLog } from '../../../../src/lib/io/index.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { LoadTimeout } from '../../../../src/main/commands/source.js';
-import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import { ManualClock } from '../../../support/clocks.js';
+import type { ClusterClient } from '../../../../src/backends/etcdv3/client.ts';
+import { openSource } from '../../../../src/backends/registry.ts';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { silentLog } from '../../../../src/lib/io/index.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
+import { LoadTimeout } from '../../../../src/main/commands/source.ts';
+import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 const PAGES = 5;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../../src/config/config.js';
-import { demoHint } from '../../../../src/main/daemon/demo.js';
-import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
+import { readConfig } from '../../../../src/config/config.ts';
+import { demoHint } from '../../../../src/main/daemon/demo.ts';
+import { defaultDirectory } from '../../../../src/render/confdir/default-directory.ts';
 
 const argv = ['node', '/src/confetd/bin/confetd.cjs'];
 const cwd = '/src/confetd';

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../../src/config/config.js';
-import { memberConfig } from '../../../../src/config/member-config.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
+import { readConfig } from '../../../../src/config/config.ts';
+import { memberConfig } from '../../../../src/config/member-config.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
 import {
   clusterFullError,
   type DiscoveryNetwork,
   discoverMember,
-} from '../../../../src/main/daemon/discovery.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { FakeService } from '../../store/cluster/discovery/fake-service.js';
+} from '../../../../src/main/daemon/discovery.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { FakeService } from '../../store/cluster/discovery/fake-service.ts';
 
 const A = ['--name=a', '--initial-advertise-peer-urls=http://a:2380'];
 

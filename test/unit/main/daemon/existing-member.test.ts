@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../../src/config/config.js';
-import { settingsConflicts } from '../../../../src/main/daemon/existing-member.js';
-import { hashClusterToken, memberId } from '../../../../src/store/cluster/identity.js';
-import type { StoredCluster } from '../../../../src/store/member/member-service.js';
-import { BAD_INITIAL_CLUSTER, PROXY_IGNORED } from '../../../support/messages.js';
+import { readConfig } from '../../../../src/config/config.ts';
+import { settingsConflicts } from '../../../../src/main/daemon/existing-member.ts';
+import { hashClusterToken, memberId } from '../../../../src/store/cluster/identity.ts';
+import type { StoredCluster } from '../../../../src/store/member/member-service.ts';
+import { BAD_INITIAL_CLUSTER, PROXY_IGNORED } from '../../../support/messages.ts';
 
 const url = (name: string): string => `http://${name}:2380`;
 const initial = (...names: string[]): string =>

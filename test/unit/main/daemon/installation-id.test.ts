@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { installationIdOf } from '../../../../src/main/daemon/installation-id.js';
+import { installationIdOf } from '../../../../src/main/daemon/installation-id.ts';
 
 const DEFAULT_CLUSTER = 0xcdf818194e3a8c32n;
 

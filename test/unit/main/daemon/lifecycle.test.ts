@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { Lifecycle, StartupInterruptedError } from '../../../../src/main/daemon/lifecycle.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { Lifecycle, StartupInterruptedError } from '../../../../src/main/daemon/lifecycle.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 function setup(onTerminal = false) {
   const clock = new ManualClock();

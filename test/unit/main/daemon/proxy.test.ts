@@ -1,13 +1,13 @@
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { type Config, readConfig } from '../../../../src/config/config.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import type { DiscoveryNetwork } from '../../../../src/main/daemon/discovery.js';
-import { findPeerUrls, flagsForRenderer, otherClusterWarning } from '../../../../src/main/daemon/proxy.js';
-import { proxyConfig } from '../../../../src/main/daemon/proxy-config.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { BAD_INITIAL_CLUSTER, STILL_A_PROXY } from '../../../support/messages.js';
-import { FakeService } from '../../store/cluster/discovery/fake-service.js';
+import { type Config, readConfig } from '../../../../src/config/config.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import type { DiscoveryNetwork } from '../../../../src/main/daemon/discovery.ts';
+import { findPeerUrls, flagsForRenderer, otherClusterWarning } from '../../../../src/main/daemon/proxy.ts';
+import { proxyConfig } from '../../../../src/main/daemon/proxy-config.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { BAD_INITIAL_CLUSTER, STILL_A_PROXY } from '../../../support/messages.ts';
+import { FakeService } from '../../store/cluster/discovery/fake-service.ts';
 
 function config(...argv: readonly string[]): Config {
   const read = readConfig(argv, {});

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../../src/config/config.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { connectToSystemd, withStateDirectory } from '../../../../src/main/daemon/systemd.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { readConfig } from '../../../../src/config/config.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { connectToSystemd, withStateDirectory } from '../../../../src/main/daemon/systemd.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 test.each([
   ['60000000', 0, 60_000],

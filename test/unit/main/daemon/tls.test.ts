@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { readConfig } from '../../../../src/config/config.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { loadClientTls } from '../../../../src/main/daemon/tls.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { readConfig } from '../../../../src/config/config.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { loadClientTls } from '../../../../src/main/daemon/tls.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const directory = mkdtempSync(join(tmpdir(), 'confetd-auto-tls-'));

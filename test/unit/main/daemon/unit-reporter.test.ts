@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { UnitReporter, type UnitState } from '../../../../src/main/daemon/unit-reporter.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { UnitReporter, type UnitState } from '../../../../src/main/daemon/unit-reporter.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 function follow(state: UnitState) {
   const clock = new ManualClock();

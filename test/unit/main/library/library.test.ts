@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { render, TemplateError, validate } from '../../../../src/main/library/library.js';
-import { directoryWith, scratch } from '../../../support/daemon.js';
+import { render, TemplateError, validate } from '../../../../src/main/library/library.ts';
+import { directoryWith, scratch } from '../../../support/daemon.ts';
 
 describe('render', () => {
   test.each(['handlebars', 'go'] as const)(

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { load } from '../../../../src/render/confdir/load.js';
-import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
+import { load } from '../../../../src/render/confdir/load.ts';
+import { loadResource, root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

@@ -1,9 +1,9 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { configDigest, requireConfigDigest } from '../../../../src/render/confdir/digest.js';
-import { directoryWith, scratch } from '../../../support/daemon.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { configDigest, requireConfigDigest } from '../../../../src/render/confdir/digest.ts';
+import { directoryWith, scratch } from '../../../support/daemon.ts';
 
 const clock = new NodeClock();
 const FILES = { 'conf.d/a.toml': 'a', 'templates/parts/b.hbs': 'b' };

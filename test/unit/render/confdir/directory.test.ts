@@ -1,9 +1,9 @@
 import { chmod, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { formatProblem, load } from '../../../../src/render/confdir/load.js';
-import { DANGLING_LINK, FILE_TOO_LONG, NOT_REGULAR, NOT_UTF8 } from '../../../support/messages.js';
-import { root, template, useDirectory, write } from './temporary-confdir.js';
+import { formatProblem, load } from '../../../../src/render/confdir/load.ts';
+import { DANGLING_LINK, FILE_TOO_LONG, NOT_REGULAR, NOT_UTF8 } from '../../../support/messages.ts';
+import { root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

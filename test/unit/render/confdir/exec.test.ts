@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { readExec } from '../../../../src/render/confdir/exec.js';
-import type { Problem } from '../../../../src/render/confdir/problem.js';
-import { Fields } from '../../../../src/render/confdir/toml/fields.js';
-import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
-import { Positions } from '../../../../src/render/confdir/toml/positions.js';
-import { BAD_SIGNAL } from '../../../support/messages.js';
+import { readExec } from '../../../../src/render/confdir/exec.ts';
+import type { Problem } from '../../../../src/render/confdir/problem.ts';
+import { Fields } from '../../../../src/render/confdir/toml/fields.ts';
+import { parseToml } from '../../../../src/render/confdir/toml/parse.ts';
+import { Positions } from '../../../../src/render/confdir/toml/positions.ts';
+import { BAD_SIGNAL } from '../../../support/messages.ts';
 
 function read(text: string, command?: readonly string[]) {
   const problems: Problem[] = [];

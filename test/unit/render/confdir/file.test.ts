@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import { describe, expect, test } from 'vitest';
-import { formatProblem, load } from '../../../../src/render/confdir/load.js';
-import { BAD_HEADER } from '../../../support/messages.js';
-import { root, template, useDirectory, write } from './temporary-confdir.js';
+import { formatProblem, load } from '../../../../src/render/confdir/load.ts';
+import { BAD_HEADER } from '../../../support/messages.ts';
+import { root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

@@ -1,10 +1,10 @@
 import { parse as smolParse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
-import { parseFile } from '../../../../src/render/confdir/file.js';
-import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { fileContext } from '../../../support/definitions.js';
-import { repeats } from '../../../support/nightly.js';
+import { parseFile } from '../../../../src/render/confdir/file.ts';
+import { parseToml } from '../../../../src/render/confdir/toml/parse.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { fileContext } from '../../../support/definitions.ts';
+import { repeats } from '../../../support/nightly.ts';
 
 const INPUTS = repeats(10_000);
 

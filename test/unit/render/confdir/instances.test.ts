@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { load, readFiles } from '../../../../src/render/confdir/load.js';
-import { resolveConfiguration } from '../../../../src/render/confdir/resolve.js';
-import type { Configuration } from '../../../../src/render/confdir/types.js';
-import { root, useDirectory, write } from './temporary-confdir.js';
+import { load, readFiles } from '../../../../src/render/confdir/load.ts';
+import { resolveConfiguration } from '../../../../src/render/confdir/resolve.ts';
+import type { Configuration } from '../../../../src/render/confdir/types.ts';
+import { root, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

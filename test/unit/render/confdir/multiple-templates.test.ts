@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { instantiate } from '../../../../src/render/confdir/for-each.js';
-import { load } from '../../../../src/render/confdir/load.js';
-import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
+import { instantiate } from '../../../../src/render/confdir/for-each.ts';
+import { load } from '../../../../src/render/confdir/load.ts';
+import { loadResource, root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

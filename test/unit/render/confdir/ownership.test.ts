@@ -1,8 +1,8 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { load } from '../../../../src/render/confdir/load.js';
-import { root, template, useDirectory, write } from './temporary-confdir.js';
+import { load } from '../../../../src/render/confdir/load.ts';
+import { root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { formatProblem, load } from '../../../../src/render/confdir/load.js';
+import { formatProblem, load } from '../../../../src/render/confdir/load.ts';
 import {
   DEBOUNCE_AND_WAIT,
   DOUBLE_STAR,
@@ -10,8 +10,8 @@ import {
   EXPECTED_TEXT,
   NOT_UTF8,
   SRC_OUTSIDE,
-} from '../../../support/messages.js';
-import { problems, root, template, useDirectory, write } from './temporary-confdir.js';
+} from '../../../support/messages.ts';
+import { problems, root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

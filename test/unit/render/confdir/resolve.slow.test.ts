@@ -6,10 +6,10 @@ import {
   parseSavedCopies,
   readFiles,
   reservedDirectories,
-} from '../../../../src/render/confdir/load.js';
-import { resolveConfiguration } from '../../../../src/render/confdir/resolve.js';
-import type { Configuration } from '../../../../src/render/confdir/types.js';
-import { root, template, useDirectory, write } from './temporary-confdir.js';
+} from '../../../../src/render/confdir/load.ts';
+import { resolveConfiguration } from '../../../../src/render/confdir/resolve.ts';
+import type { Configuration } from '../../../../src/render/confdir/types.ts';
+import { root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { instantiate } from '../../../../src/render/confdir/for-each.js';
-import { load } from '../../../../src/render/confdir/load.js';
-import { parsedResource } from '../../../support/definitions.js';
-import { loadResource, problems, root, template, useDirectory, write } from './temporary-confdir.js';
+import { instantiate } from '../../../../src/render/confdir/for-each.ts';
+import { load } from '../../../../src/render/confdir/load.ts';
+import { parsedResource } from '../../../support/definitions.ts';
+import { loadResource, problems, root, template, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

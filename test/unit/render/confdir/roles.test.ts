@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { readRecipe } from '../../../../src/render/confdir/recipes/read-recipe.js';
-import { inRole } from '../../../../src/render/confdir/roles.js';
-import { BAD_REGEXP, DOUBLE_STAR, SIGNAL_WITHOUT_PROOF } from '../../../support/messages.js';
-import { loadResource, useDirectory, write } from './temporary-confdir.js';
+import { readRecipe } from '../../../../src/render/confdir/recipes/read-recipe.ts';
+import { inRole } from '../../../../src/render/confdir/roles.ts';
+import { BAD_REGEXP, DOUBLE_STAR, SIGNAL_WITHOUT_PROOF } from '../../../support/messages.ts';
+import { loadResource, useDirectory, write } from './temporary-confdir.ts';
 
 useDirectory();
 

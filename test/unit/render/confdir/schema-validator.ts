@@ -1,4 +1,4 @@
-import type { JsonSchema } from '../../../../src/render/confdir/settings/json-schema.js';
+import type { JsonSchema } from '../../../../src/render/confdir/settings/json-schema.ts';
 
 /** Whether a value is valid according to JSON Schema, draft 7. Supports the keywords of {@link JsonSchema}. */
 export function isValid(value: unknown, schema: JsonSchema, root = schema): boolean {

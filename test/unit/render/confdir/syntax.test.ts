@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { instantiate } from '../../../../src/render/confdir/for-each.js';
-import { needsServiceForSyntax, syntaxOf } from '../../../../src/render/confdir/syntax.js';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import { loadResource, problems, template, useDirectory } from './temporary-confdir.js';
+import { instantiate } from '../../../../src/render/confdir/for-each.ts';
+import { needsServiceForSyntax, syntaxOf } from '../../../../src/render/confdir/syntax.ts';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import { loadResource, problems, template, useDirectory } from './temporary-confdir.ts';
 
 useDirectory();
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isPrinted, resourcesFromArguments } from '../../../../src/render/confdir/template-argument.js';
-import { OUTPUT_IS_TEMPLATE } from '../../../support/messages.js';
+import { isPrinted, resourcesFromArguments } from '../../../../src/render/confdir/template-argument.ts';
+import { OUTPUT_IS_TEMPLATE } from '../../../support/messages.ts';
 
 const OPTIONS = { cwd: '/srv', stdinPath: '/srv/<stdin>.hbs', umask: 0o22, includesOf: async () => [] };
 const make = (...args: readonly string[]) => resourcesFromArguments(args, OPTIONS);

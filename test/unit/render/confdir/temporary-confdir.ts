@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect } from 'vitest';
-import { type LoadOptions, load } from '../../../../src/render/confdir/load.js';
+import { type LoadOptions, load } from '../../../../src/render/confdir/load.ts';
 
 /** See {@link useDirectory}. */
 export let root: string;

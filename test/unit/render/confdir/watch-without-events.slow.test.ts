@@ -1,11 +1,11 @@
 import { linkSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { PathVersions } from '../../../../src/lib/fs/index.js';
-import { watchPaths } from '../../../../src/render/confdir/watch.js';
-import { QuickClock } from '../../../support/clocks.js';
-import { directoryWith, removeScratch } from '../../../support/daemon.js';
-import { failWatches } from '../../../support/failing-watches.js';
+import { PathVersions } from '../../../../src/lib/fs/index.ts';
+import { watchPaths } from '../../../../src/render/confdir/watch.ts';
+import { QuickClock } from '../../../support/clocks.ts';
+import { directoryWith, removeScratch } from '../../../support/daemon.ts';
+import { failWatches } from '../../../support/failing-watches.ts';
 
 afterEach(removeScratch);
 

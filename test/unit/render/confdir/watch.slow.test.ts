@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { QUIET_PERIOD_MS } from '../../../../src/lib/fs/debouncer.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { type PathWatcher, watchConfdir } from '../../../../src/render/confdir/watch.js';
-import { QuickClock } from '../../../support/clocks.js';
+import { QUIET_PERIOD_MS } from '../../../../src/lib/fs/debouncer.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { type PathWatcher, watchConfdir } from '../../../../src/render/confdir/watch.ts';
+import { QuickClock } from '../../../support/clocks.ts';
 
 let root: string;
 let watching: PathWatcher | undefined;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { storeOrigin } from '../../../../src/lib/index.js';
+import { storeOrigin } from '../../../../src/lib/index.ts';
 import {
   modified,
   paused,
@@ -7,8 +7,8 @@ import {
   sourceBehind,
   tooFewKeys,
   unfitOutput,
-} from '../../../../src/render/desired/guards.js';
-import { parsedResource } from '../../../support/definitions.js';
+} from '../../../../src/render/desired/guards.ts';
+import { parsedResource } from '../../../support/definitions.ts';
 
 describe('paused', () => {
   test.each([

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { environmentOf } from '../../../../src/render/desired/index.js';
+import { environmentOf } from '../../../../src/render/desired/index.ts';
 
 const item = { key: '/sites/a', name: 'a' } as Parameters<typeof environmentOf>[0]['item'];
 

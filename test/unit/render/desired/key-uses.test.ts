@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { KeyUses } from '../../../../src/render/desired/keys/key-uses.js';
-import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.js';
-import { compile, createMirror, readOnlyDisk, renderContext } from '../../templates/support.js';
+import { KeyUses } from '../../../../src/render/desired/keys/key-uses.ts';
+import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.ts';
+import { compile, createMirror, readOnlyDisk, renderContext } from '../../templates/support.ts';
 
 type Keys = Readonly<Record<string, string>>;
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { logTo } from '../../../../src/lib/io/log.js';
-import { Pauses } from '../../../../src/render/desired/pauses.js';
-import type { StateDirectory } from '../../../../src/render/disk/state-directory.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { logTo } from '../../../../src/lib/io/log.ts';
+import { Pauses } from '../../../../src/render/desired/pauses.ts';
+import type { StateDirectory } from '../../../../src/render/disk/state-directory.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 async function load(text: string) {
   const warnings: string[] = [];

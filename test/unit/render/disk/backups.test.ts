@@ -3,12 +3,12 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { Backups } from '../../../../src/render/disk/backups.js';
-import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
-import { reasonText } from '../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { Backups } from '../../../../src/render/disk/backups.ts';
+import { NodeRenderFiles } from '../../../../src/render/disk/node-files.ts';
+import { reasonText } from '../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const files = new NodeRenderFiles(new NodeClock(), silentLog);
 const file = (text: string, mode = 0o644) => ({

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeCopy, encodeCopy } from '../../../../src/render/disk/commented-copy.js';
+import { decodeCopy, encodeCopy } from '../../../../src/render/disk/commented-copy.ts';
 
 test('encodes any content as short comment lines, and decodes it', async () => {
   await fc.assert(

@@ -3,9 +3,9 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRenderFiles } from '../../../../src/render/disk/node-files.ts';
 
 const files = new NodeRenderFiles(new NodeClock(), silentLog);
 const isInstalled = (program: string): boolean => spawnSync(program, ['--version']).status === 0;

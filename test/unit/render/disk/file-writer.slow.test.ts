@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import { renderOnce } from '../../../../src/render/once.js';
-import { MemoryFiles, type Survivors, systemError } from '../scenarios/support/memory-files.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import { renderOnce } from '../../../../src/render/once.ts';
+import { MemoryFiles, type Survivors, systemError } from '../scenarios/support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const SETTINGS = { verifyCmd: 'verify', reloadCmd: 'reload' };
 

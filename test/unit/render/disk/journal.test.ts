@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { MemoryFiles } from '../scenarios/support/memory-files.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import type { MemoryFiles } from '../scenarios/support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const SETTINGS = { verifyCmd: 'verify', reloadCmd: 'reload' };
 const journals = (files: MemoryFiles): string[] =>

@@ -1,9 +1,9 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { HostLocks } from '../../../../src/render/disk/locks.js';
-import { type OnceSettings, renderOnce } from '../../../../src/render/once.js';
-import { DIRECTORY_LOCKED } from '../../../support/messages.js';
-import type { MemoryFiles } from '../scenarios/support/memory-files.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { HostLocks } from '../../../../src/render/disk/locks.ts';
+import { type OnceSettings, renderOnce } from '../../../../src/render/once.ts';
+import { DIRECTORY_LOCKED } from '../../../support/messages.ts';
+import type { MemoryFiles } from '../scenarios/support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const OTHER = 4711;
 const SELF = 1;

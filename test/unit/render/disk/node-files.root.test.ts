@@ -17,10 +17,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { threadsForFiles } from '../../../../src/lib/thread-pool.js';
-import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { threadsForFiles } from '../../../../src/lib/thread-pool.ts';
+import { NodeRenderFiles } from '../../../../src/render/disk/node-files.ts';
 
 const clock = new NodeClock();
 const files = new NodeRenderFiles(clock, silentLog);

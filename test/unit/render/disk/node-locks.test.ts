@@ -11,8 +11,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { IDENTIFY, NodeLocks } from '../../../../src/render/disk/node-locks.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { IDENTIFY, NodeLocks } from '../../../../src/render/disk/node-locks.ts';
 
 // Conflicts need several processes: see test/e2e/services/other-processes.test.ts.
 

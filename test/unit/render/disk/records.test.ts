@@ -2,12 +2,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Log } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
-import { Records } from '../../../../src/render/disk/records.js';
-import { nameOf, StateDirectory } from '../../../../src/render/disk/state-directory.js';
-import { OUTDATED } from '../../../../src/render/model/loaded.js';
+import type { Log } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRenderFiles } from '../../../../src/render/disk/node-files.ts';
+import { Records } from '../../../../src/render/disk/records.ts';
+import { nameOf, StateDirectory } from '../../../../src/render/disk/state-directory.ts';
+import { OUTDATED } from '../../../../src/render/model/loaded.ts';
 
 const warnings: string[] = [];
 const quiet = (): void => {};

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { StaleFiles } from '../../../../src/render/disk/stale-files.js';
-import { MemoryFiles } from '../scenarios/support/memory-files.js';
-import { Rig, resource } from '../scenarios/support/rig.js';
+import { StaleFiles } from '../../../../src/render/disk/stale-files.ts';
+import { MemoryFiles } from '../scenarios/support/memory-files.ts';
+import { Rig, resource } from '../scenarios/support/rig.ts';
 
 const A = { directory: '/out', beginning: '.a.' };
 

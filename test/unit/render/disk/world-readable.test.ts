@@ -1,7 +1,7 @@
 import { chmodSync, symlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { isWorldReadable } from '../../../../src/render/disk/world-readable.js';
-import { scratch, writeFiles } from '../../../support/daemon.js';
+import { isWorldReadable } from '../../../../src/render/disk/world-readable.ts';
+import { scratch, writeFiles } from '../../../support/daemon.ts';
 
 test('every directory on the real path counts, except the workspace and those above it', async () => {
   const top = scratch();

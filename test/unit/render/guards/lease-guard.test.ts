@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { Mirror } from '../../../../src/backends/mirror.js';
-import type { KeyUpdate, Pair } from '../../../../src/backends/source.js';
-import { MirrorView } from '../../../../src/render/desired/keys/view.js';
-import { type KeyReader, LeaseGuard } from '../../../../src/render/guards/lease-guard.js';
+import { Mirror } from '../../../../src/backends/mirror.ts';
+import type { KeyUpdate, Pair } from '../../../../src/backends/source.ts';
+import { MirrorView } from '../../../../src/render/desired/keys/view.ts';
+import { type KeyReader, LeaseGuard } from '../../../../src/render/guards/lease-guard.ts';
 
 /** `expire` and `delete` come from a source that reports the author, `vanish` from one that doesn't. */
 type Step = readonly [action: 'expire' | 'delete' | 'vanish' | 'put', atSeconds: number, ...keys: string[]];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Hook } from '../../../../src/render/confdir/index.js';
-import { fleetStore } from '../../fleet/support.js';
-import { HistorySource, Host, hook } from './rig.js';
+import type { Hook } from '../../../../src/render/confdir/index.ts';
+import { fleetStore } from '../../fleet/support.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const HOUR_MS = 3_600_000;
 const failsOnFirst = (run: string): boolean => run.includes('/a/1');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import { fleetStore } from '../../fleet/support.js';
-import { HistorySource, Host, hook } from './rig.js';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import { fleetStore } from '../../fleet/support.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const keysOf = (host: Host): string[] => host.succeeded.flatMap((run) => run.split(' ').slice(1));
 const numbered = (count: number): string[] => Array.from({ length: count }, (_, index) => `/a/${index}`);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { HttpResponse } from '../../../../src/lib/io/http.js';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import { fleetStore } from '../../fleet/support.js';
-import { HistorySource, Host, hook } from './rig.js';
+import type { HttpResponse } from '../../../../src/lib/io/http.ts';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import { fleetStore } from '../../fleet/support.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 interface Posted {
   readonly id: string;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import { fleetStore } from '../../fleet/support.js';
-import { HistorySource, Host, hook } from './rig.js';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import { fleetStore } from '../../fleet/support.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const A = hook('a', ['/a'], { minEntries: 3 });
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import { withHooks } from '../../../../src/render/status/hooks.js';
-import { fleetStore } from '../../fleet/support.js';
-import { HistorySource, Host, hook } from './rig.js';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import { RenderStatusResponse } from '../../../../src/proto/generated/render.ts';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import { withHooks } from '../../../../src/render/status/hooks.ts';
+import { fleetStore } from '../../fleet/support.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const A = hook('a', ['/a']);
 const EACH = { ...A, batch: false };

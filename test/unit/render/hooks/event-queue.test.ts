@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { EventQueue } from '../../../../src/render/hooks/event-queue.js';
-import { put } from './events.js';
+import { EventQueue } from '../../../../src/render/hooks/event-queue.ts';
+import { put } from './events.ts';
 
 describe('EventQueue', () => {
   const limits = { maxEvents: 4, maxBytes: 10_000, maxKeys: 6 };

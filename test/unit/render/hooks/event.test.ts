@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { byteText } from '../../../../src/lib/text/byte-text.js';
-import { coalesceEvents, eventJson, type HookEvent } from '../../../../src/render/hooks/event.js';
-import { hookEnvironment } from '../../../../src/render/hooks/input.js';
-import { put } from './events.js';
+import { byteText } from '../../../../src/lib/text/byte-text.ts';
+import { coalesceEvents, eventJson, type HookEvent } from '../../../../src/render/hooks/event.ts';
+import { hookEnvironment } from '../../../../src/render/hooks/input.ts';
+import { put } from './events.ts';
 
 test("bytes that aren't UTF-8 are base64 in JSON, and are left out of the environment", () => {
   const text = byteText(Buffer.from('caf\xe9', 'latin1'));

@@ -1,4 +1,4 @@
-import type { HookEvent } from '../../../../src/render/hooks/event.js';
+import type { HookEvent } from '../../../../src/render/hooks/event.ts';
 
 export const put = (key: string, modRevision = 1, value = 'v'): HookEvent => ({
   type: 'put',

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { ChangeBatch, Pair, Snapshot } from '../../../../src/backends/source.js';
-import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
-import { HookFeed } from '../../../../src/render/hooks/feed.js';
-import type { HookBatch } from '../../../../src/render/hooks/input.js';
-import { isHookKey } from '../../../../src/render/hooks/keys.js';
+import type { ChangeBatch, Pair, Snapshot } from '../../../../src/backends/source.ts';
+import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.ts';
+import { HookFeed } from '../../../../src/render/hooks/feed.ts';
+import type { HookBatch } from '../../../../src/render/hooks/input.ts';
+import { isHookKey } from '../../../../src/render/hooks/keys.ts';
 
 const pair = (key: string, value: string, modRevision: number): Pair => ({ key, value, modRevision });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Hook } from '../../../../src/render/confdir/index.js';
-import { parsedHook } from '../../../support/definitions.js';
-import { HistorySource, Host, hook } from './rig.js';
+import type { Hook } from '../../../../src/render/confdir/index.ts';
+import { parsedHook } from '../../../support/definitions.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const single = (onGap: Hook['onGap']) => hook('a', ['/a'], { batch: false, onGap });
 const warningOf = (host: Host) => host.hooks.reports()[0]?.skippedGap?.cause;

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { LayerStack } from '../../../../src/backends/layered/stack.js';
-import type { ChangeBatch, DeletionCause, KeyUpdate, Pair } from '../../../../src/backends/source.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
-import { GuardedFeed } from '../../../../src/render/hooks/guarded-feed.js';
-import { hook } from './rig.js';
+import { LayerStack } from '../../../../src/backends/layered/stack.ts';
+import type { ChangeBatch, DeletionCause, KeyUpdate, Pair } from '../../../../src/backends/source.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.ts';
+import { GuardedFeed } from '../../../../src/render/hooks/guarded-feed.ts';
+import { hook } from './rig.ts';
 
 const pair = (name: string, value = 'v'): Pair => ({ key: `/a/${name}`, value, modRevision: 1 });
 const leased = (name: string): Pair => ({ ...pair(name), lease: { id: name, ttlMs: 9_000 } });

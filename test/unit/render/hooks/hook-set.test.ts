@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import { HistorySource, Host, hook } from './rig.js';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const A = hook('a', ['/a']);
 

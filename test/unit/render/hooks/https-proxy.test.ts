@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { proxyFor } from '../../../../src/render/hooks/https-proxy.js';
+import { proxyFor } from '../../../../src/render/hooks/https-proxy.ts';
 
 const FAR = new URL('https://a.test');
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { type HookInput, hookEnvironment, toJsonLines } from '../../../../src/render/hooks/input.js';
-import { put } from './events.js';
+import { type HookInput, hookEnvironment, toJsonLines } from '../../../../src/render/hooks/input.ts';
+import { put } from './events.ts';
 
 describe('the environment of a run', () => {
   const input = (value: string, key = '/k'): HookInput => ({

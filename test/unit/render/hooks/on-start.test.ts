@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Hook } from '../../../../src/render/confdir/types.js';
-import { DEFAULT_LIMITS, EventQueue } from '../../../../src/render/hooks/event-queue.js';
-import { HistorySource, Host, hook } from './rig.js';
+import type { Hook } from '../../../../src/render/confdir/types.ts';
+import { DEFAULT_LIMITS, EventQueue } from '../../../../src/render/hooks/event-queue.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const routes = (more: Partial<Hook> = {}, subtrees = ['/a']): Hook =>
   hook('h', subtrees, { onStart: 'run', batch: false, ...more });

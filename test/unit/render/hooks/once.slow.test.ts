@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { sharedId } from '../../../../src/render/hooks/shared-hook.js';
-import { fleetStore } from '../../fleet/support.js';
-import { put } from '../../store/member/single-member.js';
-import { HistorySource, Host, hook } from './rig.js';
+import { sharedId } from '../../../../src/render/hooks/shared-hook.ts';
+import { fleetStore } from '../../fleet/support.ts';
+import { put } from '../../store/member/single-member.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const ONCE = hook('a', ['/a'], { once: 'cluster' });
 const POSITION_KEY = `/_confetd/hooks/positions/${sharedId(ONCE)}`;

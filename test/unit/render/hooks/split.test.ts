@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { coalesceEvents, type HookEvent } from '../../../../src/render/hooks/event.js';
-import { splitDelivery } from '../../../../src/render/hooks/split.js';
+import { coalesceEvents, type HookEvent } from '../../../../src/render/hooks/event.ts';
+import { splitDelivery } from '../../../../src/render/hooks/split.ts';
 
 function created(key: string, modRevision: number): HookEvent {
   return { type: 'put', change: 'created', key, value: 'v', modRevision };

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { HttpRequest } from '../../../../src/lib/io/http.js';
-import { burstClient } from '../../../../src/lib/net/http.js';
-import type { Hook, Webhook } from '../../../../src/render/confdir/types.js';
-import { BAD_HEADER } from '../../../support/messages.js';
-import { HistorySource, Host, hook } from './rig.js';
+import type { HttpRequest } from '../../../../src/lib/io/http.ts';
+import { burstClient } from '../../../../src/lib/net/http.ts';
+import type { Hook, Webhook } from '../../../../src/render/confdir/types.ts';
+import { BAD_HEADER } from '../../../support/messages.ts';
+import { HistorySource, Host, hook } from './rig.ts';
 
 const TARGET: Webhook = {
   url: 'https://ann:password1@example.com/path-token?t=query-token',

@@ -6,7 +6,7 @@ import {
   isReloadDue,
   type Loaded,
   OUTDATED,
-} from '../../../../src/render/model/loaded.js';
+} from '../../../../src/render/model/loaded.ts';
 
 const applied = { sha256: 'ours' };
 const KNOWN: Loaded = { is: 'Known', stat: '1', generation: 'g1' };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { ServiceRecord } from '../../../../src/render/model/record.js';
-import { hasMissedFile } from '../../../../src/render/model/service-reasons.js';
-import type { Health, NotInEffect } from '../../../../src/services/types.js';
+import type { ServiceRecord } from '../../../../src/render/model/record.ts';
+import { hasMissedFile } from '../../../../src/render/model/service-reasons.ts';
+import type { Health, NotInEffect } from '../../../../src/services/types.ts';
 
 const service: ServiceRecord = {
   ...{ name: 'nginx', status: 'active', reason: '', output: '', steps: [], revision: 1, restored: undefined },

@@ -7,7 +7,7 @@ import {
   newWarnings,
   remainingWarnings,
   type ShownWarning,
-} from '../../../../src/render/model/service-warnings.js';
+} from '../../../../src/render/model/service-warnings.ts';
 
 const warning = (id: string, more: Partial<FoundWarning> = {}): FoundWarning => ({
   id,

@@ -1,15 +1,15 @@
 import { expect, test, vi } from 'vitest';
-import { LayeredSource } from '../../../../src/backends/layered/source.js';
+import { LayeredSource } from '../../../../src/backends/layered/source.ts';
 import {
   PreviewedFile_Effect as Effect,
   FileCheck_Result as Result,
-} from '../../../../src/proto/generated/render.js';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
-import { DryRun } from '../../../../src/render/preview/dry-run.js';
-import { Previewer } from '../../../../src/render/preview/previewer.js';
-import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+} from '../../../../src/proto/generated/render.ts';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.ts';
+import { DryRun } from '../../../../src/render/preview/dry-run.ts';
+import { Previewer } from '../../../../src/render/preview/previewer.ts';
+import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 /** Each command fails, quoting all files, if its first file contains `bad`. Without `showsDisk`, the sandbox copies all files. */
 function setUp(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Difference } from '../../../../src/render/preview/compare.js';
-import { formatDifferences } from '../../../../src/render/preview/format.js';
+import type { Difference } from '../../../../src/render/preview/compare.ts';
+import { formatDifferences } from '../../../../src/render/preview/format.ts';
 
 test('equal diffs are grouped on a terminal, but not in a patch', () => {
   const differences = Array.from(

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import type { History, Snapshot } from '../../../../src/backends/source.js';
+import type { History, Snapshot } from '../../../../src/backends/source.ts';
 import {
   changedKeys,
   requireHistory,
   withDeletionRevisions,
-} from '../../../../src/render/preview/key-changes.js';
-import { NEEDS_REVISIONS } from '../../../support/messages.js';
-import { sourceOf } from '../scenarios/support/rig.js';
+} from '../../../../src/render/preview/key-changes.ts';
+import { NEEDS_REVISIONS } from '../../../support/messages.ts';
+import { sourceOf } from '../scenarios/support/rig.ts';
 
 const snapshot = (revision: number, pairs: Readonly<Record<string, number>>): Snapshot => ({
   origin: 'c',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { locateError } from '../../../../src/render/preview/locate-error.js';
+import { locateError } from '../../../../src/render/preview/locate-error.ts';
 
 const resource = {
   position: { file: '/c/conf.d/a.toml', line: 3, column: 1 },

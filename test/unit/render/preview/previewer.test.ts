@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { Activity } from '../../../../src/render/model/events.js';
-import { describeReason } from '../../../../src/render/model/index.js';
-import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.js';
-import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.js';
-import { readOnly } from '../../../../src/render/preview/read-only-files.js';
-import { reasonText } from '../../../support/reasons.js';
-import { MemoryFiles } from '../scenarios/support/memory-files.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import type { Activity } from '../../../../src/render/model/events.ts';
+import { describeReason } from '../../../../src/render/model/index.ts';
+import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.ts';
+import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.ts';
+import { readOnly } from '../../../../src/render/preview/read-only-files.ts';
+import { reasonText } from '../../../support/reasons.ts';
+import { MemoryFiles } from '../scenarios/support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 interface Setup {
   readonly stateDirectory?: string;

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { PreviewedFile_Effect as Effect } from '../../../../src/proto/generated/render.js';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import { Previewer } from '../../../../src/render/preview/previewer.js';
-import { type ProposedKey, previewProposedKeys } from '../../../../src/render/preview/proposal.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import { PreviewedFile_Effect as Effect } from '../../../../src/proto/generated/render.ts';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import { Previewer } from '../../../../src/render/preview/previewer.ts';
+import { type ProposedKey, previewProposedKeys } from '../../../../src/render/preview/proposal.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { goReferences } from '../../../../src/render/preview/go-references.js';
-import { handlebarsReferences } from '../../../../src/render/preview/handlebars-references.js';
-import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.js';
-import { ADD_SLASH, NEVER_MATCHES, OUTSIDE_KEYS } from '../../../support/messages.js';
+import { goReferences } from '../../../../src/render/preview/go-references.ts';
+import { handlebarsReferences } from '../../../../src/render/preview/handlebars-references.ts';
+import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.ts';
+import { ADD_SLASH, NEVER_MATCHES, OUTSIDE_KEYS } from '../../../support/messages.ts';
 
 describe('literal keys of a template', () => {
   test('.tmpl: as an argument of a function, or piped into it, at any depth', () => {

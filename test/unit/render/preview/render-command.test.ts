@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { History } from '../../../../src/backends/index.js';
-import { Previewer } from '../../../../src/render/preview/previewer.js';
-import { changedDests, renderBetweenRevisions } from '../../../../src/render/preview/render-command.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { History } from '../../../../src/backends/index.ts';
+import { Previewer } from '../../../../src/render/preview/previewer.ts';
+import { changedDests, renderBetweenRevisions } from '../../../../src/render/preview/render-command.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const SITES = { glob: '/web/*', root: '/web', subtrees: ['/web/{{name}}'], prune: true };
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { selectResources } from '../../../../src/render/preview/selection.js';
-import { NO_RESOURCES, UNKNOWN_SELECTOR } from '../../../support/messages.js';
-import { resource } from '../scenarios/support/rig.js';
+import { selectResources } from '../../../../src/render/preview/selection.ts';
+import { NO_RESOURCES, UNKNOWN_SELECTOR } from '../../../support/messages.ts';
+import { resource } from '../scenarios/support/rig.ts';
 
 const item = resource('sites[/a]', {
   dest: '/out/a',

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { REASONS } from '../../../../src/render/model/reasons/table.js';
-import { Previewer } from '../../../../src/render/preview/previewer.js';
-import type { Sandbox } from '../../../../src/render/preview/sandbox/types.js';
-import { abridgeItems, checkOutput } from '../../../../src/render/preview/validate-command.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import { REASONS } from '../../../../src/render/model/reasons/table.ts';
+import { Previewer } from '../../../../src/render/preview/previewer.ts';
+import type { Sandbox } from '../../../../src/render/preview/sandbox/types.ts';
+import { abridgeItems, checkOutput } from '../../../../src/render/preview/validate-command.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 /** Validates 300 sites, whose verify command finds an error in one of them. */
 async function validate(template: string) {

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Activator } from '../../../../src/render/reconcile/commands/activator.js';
-import { Checker } from '../../../../src/render/reconcile/commands/checker.js';
-import { FileTransaction } from '../../../../src/render/reconcile/file-transaction.js';
-import type { Rig } from '../scenarios/support/rig.js';
-import { started } from '../scenarios/support/service-pair.js';
+import { Activator } from '../../../../src/render/reconcile/commands/activator.ts';
+import { Checker } from '../../../../src/render/reconcile/commands/checker.ts';
+import { FileTransaction } from '../../../../src/render/reconcile/file-transaction.ts';
+import type { Rig } from '../scenarios/support/rig.ts';
+import { started } from '../scenarios/support/service-pair.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const COUNT = 1_000;
 

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import type { ManagedFile } from '../../../../src/render/desired/index.js';
-import { sha256 } from '../../../../src/render/disk/index.js';
-import { findUnused, type KnownRoles } from '../../../../src/render/reconcile/file-uses.js';
-import type { ConfigurationInspector } from '../../../../src/services/service.js';
+import type { ManagedFile } from '../../../../src/render/desired/index.ts';
+import { sha256 } from '../../../../src/render/disk/index.ts';
+import { findUnused, type KnownRoles } from '../../../../src/render/reconcile/file-uses.ts';
+import type { ConfigurationInspector } from '../../../../src/services/service.ts';
 
 const PEM = Buffer.from('-----BEGIN CERTIFICATE-----');
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 /** Five items, each of which has been reloaded. Every file reads all keys of its own item. */
 async function start(more: Partial<Resource> = {}, ...others: readonly Resource[]): Promise<Rig> {

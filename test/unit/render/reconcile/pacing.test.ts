@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { Reload } from '../../../../src/render/model/reload.js';
-import { Pacing } from '../../../../src/render/reconcile/pacing.js';
-import type { ServiceResult } from '../../../../src/services/types.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { change, SETTINGS } from './rules/fixtures.js';
+import type { Reload } from '../../../../src/render/model/reload.ts';
+import { Pacing } from '../../../../src/render/reconcile/pacing.ts';
+import type { ServiceResult } from '../../../../src/services/types.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { change, SETTINGS } from './rules/fixtures.ts';
 
 const RESULTS = {
   accepted: { status: 'active' },

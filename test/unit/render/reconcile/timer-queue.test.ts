@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { TimerQueue } from '../../../../src/render/reconcile/timer-queue.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { TimerQueue } from '../../../../src/render/reconcile/timer-queue.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 function queueOf(onDue: (tasks: readonly string[]) => void) {
   const clock = new ManualClock();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { SLICE } from '../../../../src/render/reconcile/work-queue.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import { SLICE } from '../../../../src/render/reconcile/work-queue.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const FILES = 1_000;
 /** The slice that is being evaluated when a change arrives, and the one that joins its reconcile. */

@@ -1,10 +1,10 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import { keysMeantForUnloadable } from '../../../../src/success/index.js';
-import type { Template } from '../../../../src/templates/types.js';
-import { systemError } from '../scenarios/support/memory-files.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
-import { started } from '../scenarios/support/service-pair.js';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import { keysMeantForUnloadable } from '../../../../src/success/index.ts';
+import type { Template } from '../../../../src/templates/types.ts';
+import { systemError } from '../scenarios/support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
+import { started } from '../scenarios/support/service-pair.ts';
 
 /** Reads the key that `/mode` names. */
 const SWITCH: Template = {

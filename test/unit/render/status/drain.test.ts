@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Mutex } from '../../../../src/lib/index.js';
-import { combine, observeService } from '../../../../src/render/status/drain.js';
-import type { DrainObservation, DrainRequest, DrainState } from '../../../../src/services/index.js';
+import { Mutex } from '../../../../src/lib/index.ts';
+import { combine, observeService } from '../../../../src/render/status/drain.ts';
+import type { DrainObservation, DrainRequest, DrainState } from '../../../../src/services/index.ts';
 
 const STOPPED = { state: 'drained', reason: "haproxy isn't running" } as const;
 

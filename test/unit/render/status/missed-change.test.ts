@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Mirror } from '../../../../src/backends/mirror.js';
-import { parseRecord } from '../../../../src/render/disk/record.js';
-import { missedChange } from '../../../../src/render/status/missed-change.js';
-import { resource } from '../scenarios/support/rig.js';
+import { Mirror } from '../../../../src/backends/mirror.ts';
+import { parseRecord } from '../../../../src/render/disk/record.ts';
+import { missedChange } from '../../../../src/render/status/missed-change.ts';
+import { resource } from '../scenarios/support/rig.ts';
 
 test('blames no key if there are too many to look at, also with several subtrees', () => {
   const record = parseRecord({ applied: { revision: 1 } });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { type DeepPartial, RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import type { Reason, Warning } from '../../../../src/render/model/index.js';
-import { encodeStatus } from '../../../../src/render/status/encode.js';
-import { listProblems } from '../../../../src/render/status/problem-list.js';
+import { type DeepPartial, RenderStatusResponse } from '../../../../src/proto/generated/render.ts';
+import type { Reason, Warning } from '../../../../src/render/model/index.ts';
+import { encodeStatus } from '../../../../src/render/status/encode.ts';
+import { listProblems } from '../../../../src/render/status/problem-list.ts';
 
 function file(reason: Reason | undefined, ...warnings: Warning[]) {
   return { dest: '/a', status: encodeStatus({ reason, warnings, appliedRevision: 1 }, { dest: '/a' }) };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RawProblem } from '../../../../src/render/status/encode.js';
-import { listNotices } from '../../../../src/render/status/sum-up.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import type { RawProblem } from '../../../../src/render/status/encode.ts';
+import { listNotices } from '../../../../src/render/status/sum-up.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const failed = (subject: string, detail: string): RawProblem => ({
   subject,

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { inSubtree } from '../../../../src/backends/subtree.js';
-import { RecentChanges } from '../../../../src/render/status/recent-changes.js';
+import { inSubtree } from '../../../../src/backends/subtree.ts';
+import { RecentChanges } from '../../../../src/render/status/recent-changes.ts';
 
 const changeOf = (keys: readonly string[]) => new RecentChanges().changeOf({ from: 1, to: 1 }, keys);
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { checkFailed, reloadFailed } from '../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import { checkFailed, reloadFailed } from '../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const changedAt = Date.UTC(2026, 11, 23, 3, 12, 7);
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.js';
-import { encodeProblem, type RawProblem } from '../../../../src/render/status/encode.js';
-import { listNotices } from '../../../../src/render/status/sum-up.js';
-import { judgeChange } from '../../../support/judged-wait.js';
+import { RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.ts';
+import { encodeProblem, type RawProblem } from '../../../../src/render/status/encode.ts';
+import { listNotices } from '../../../../src/render/status/sum-up.ts';
+import { judgeChange } from '../../../support/judged-wait.ts';
 
 const NOTHING = RenderWaitResponse.fromPartial({});
 

@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/fs/disk.js';
-import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
-import { Previewer } from '../../../../src/render/preview/previewer.js';
-import { findingOfProposal } from '../../../../src/success/proposal.js';
-import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.js';
-import { scratch } from '../../../support/daemon.js';
-import { judgeChange, judgeRevision } from '../../../support/judged-wait.js';
-import { MemoryFiles } from '../scenarios/support/memory-files.js';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.ts';
+import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.ts';
+import { Previewer } from '../../../../src/render/preview/previewer.ts';
+import { findingOfProposal } from '../../../../src/success/proposal.ts';
+import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.ts';
+import { scratch } from '../../../support/daemon.ts';
+import { judgeChange, judgeRevision } from '../../../support/judged-wait.ts';
+import { MemoryFiles } from '../scenarios/support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 /** The comparison is one of texts, so a number is a mistake which doesn't change the file. `off` only gives a note. */
 const TEMPLATE = '{{getv "/name"}}{{if lt (getv "/debug") "9"}} low{{end}}{{if getv "/debug"}} debug{{end}}';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { RenderEvent } from '../../../../src/render/model/events.js';
-import { terminal } from '../../../../src/render/status/terminal.js';
+import type { RenderEvent } from '../../../../src/render/model/events.ts';
+import { terminal } from '../../../../src/render/status/terminal.ts';
 
 function shown(event: RenderEvent, color = false): string {
   let text = '';

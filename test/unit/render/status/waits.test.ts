@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { FileSet } from '../../../../src/render/desired/file/file-set.js';
-import { type WaitedFiles, Waits } from '../../../../src/render/status/waits.js';
-import { createMirror } from '../../templates/support.js';
-import { Rig } from '../scenarios/support/rig.js';
+import { FileSet } from '../../../../src/render/desired/file/file-set.ts';
+import { type WaitedFiles, Waits } from '../../../../src/render/status/waits.ts';
+import { createMirror } from '../../templates/support.ts';
+import { Rig } from '../scenarios/support/rig.ts';
 
 const NO_FILES: WaitedFiles = {
   files: new FileSet(),

@@ -1,8 +1,8 @@
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { AdminGroup, type AdminGroupDeps } from '../../../../src/server/authorization/admin-group.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { AdminGroup, type AdminGroupDeps } from '../../../../src/server/authorization/admin-group.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 function setUp(deps: Partial<AdminGroupDeps>) {
   const clock = new ManualClock();

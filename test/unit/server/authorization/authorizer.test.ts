@@ -6,9 +6,9 @@ import {
   KVService,
   LeaseService,
   MaintenanceService,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put, Rpc, range } from '../../../compat/etcd/rpc.js';
-import { Harness } from '../harness.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put, Rpc, range } from '../../../compat/etcd/rpc.ts';
+import { Harness } from '../harness.ts';
 
 let harness: Harness;
 let rpc: Rpc;

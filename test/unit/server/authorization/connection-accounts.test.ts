@@ -4,8 +4,8 @@ import { expect, test, vi } from 'vitest';
 import {
   accountNameOf,
   ConnectionAccounts,
-} from '../../../../src/server/authorization/connection-accounts.js';
-import { ManualClock } from '../../../support/clocks.js';
+} from '../../../../src/server/authorization/connection-accounts.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 function setUp(accountName: () => Promise<string>) {
   const clock = new ManualClock();

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { Agent, request as httpRequest } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { AdminGroup } from '../../../../src/server/authorization/admin-group.js';
-import { MemberGate } from '../../../../src/server/methods/method.js';
-import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
-import { FakeMember } from '../fake-member.js';
-import { Harness } from '../harness.js';
-import { ProxyHarness } from '../proxy/harness.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { AdminGroup } from '../../../../src/server/authorization/admin-group.ts';
+import { MemberGate } from '../../../../src/server/methods/method.ts';
+import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.ts';
+import { FakeMember } from '../fake-member.ts';
+import { Harness } from '../harness.ts';
+import { ProxyHarness } from '../proxy/harness.ts';
 
 test('a request that is waiting when authentication is disabled is rejected for a restricted caller', async () => {
   const member = new FakeMember();

@@ -3,10 +3,10 @@ import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KVService } from '../../../../src/proto/generated/etcd_rpc.js';
-import { framed } from '../../../../src/proto/grpc-framing.js';
-import { RequestBudget } from '../../../../src/server/connection/request-budget.js';
-import { Harness } from '../harness.js';
+import { KVService } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { framed } from '../../../../src/proto/grpc-framing.ts';
+import { RequestBudget } from '../../../../src/server/connection/request-budget.ts';
+import { Harness } from '../harness.ts';
 
 test('evicts the oldest requests, as many as needed, and never the one that grows', () => {
   const budget = new RequestBudget(100);

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { clientAddress } from '../../../../src/server/connection/unix-socket.js';
-import { Listener } from '../../../../src/server/listener/listener.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { clientAddress } from '../../../../src/server/connection/unix-socket.ts';
+import { Listener } from '../../../../src/server/listener/listener.ts';
 
 describe('a listener on a Unix socket', () => {
   let directory: string;

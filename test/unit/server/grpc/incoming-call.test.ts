@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { describe, expect, test, vi } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { framed } from '../../../../src/proto/grpc-framing.js';
-import type { GrpcService, OpenStream, UnaryHandler } from '../../../../src/server/grpc/call.js';
-import type { CallDeps } from '../../../../src/server/grpc/incoming-call.js';
-import { grpcServer } from '../../../../src/server/grpc/server.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { post, resetCode, roundTrips, startServer } from '../http2/rig.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { framed } from '../../../../src/proto/grpc-framing.ts';
+import type { GrpcService, OpenStream, UnaryHandler } from '../../../../src/server/grpc/call.ts';
+import type { CallDeps } from '../../../../src/server/grpc/incoming-call.ts';
+import { grpcServer } from '../../../../src/server/grpc/server.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { post, resetCode, roundTrips, startServer } from '../http2/rig.ts';
 
 const identity = (bytes: Buffer) => bytes;
 const CODEC = {

@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
-import type { ConfetdError } from '../../../../src/lib/errors.js';
-import { etcdError } from '../../../../src/lib/etcd-errors.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { serverStream } from '../../../../src/server/grpc/server-stream.js';
-import { type GrpcStatus, Status } from '../../../../src/server/grpc/status.js';
-import type { ServerStreamHandler, StreamMethod } from '../../../../src/server/methods/method.js';
-import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import type { ConfetdError } from '../../../../src/lib/errors.ts';
+import { etcdError } from '../../../../src/lib/etcd-errors.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { serverStream } from '../../../../src/server/grpc/server-stream.ts';
+import { type GrpcStatus, Status } from '../../../../src/server/grpc/status.ts';
+import type { ServerStreamHandler, StreamMethod } from '../../../../src/server/methods/method.ts';
+import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 
 test('a message is not sent if its permission was revoked while it was produced', async () => {
   let denial: ConfetdError | undefined;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Clock } from '../../../../src/lib/io/clock.js';
-import { Batcher, type Flushable } from '../../../../src/server/http/batcher.js';
+import type { Clock } from '../../../../src/lib/io/clock.ts';
+import { Batcher, type Flushable } from '../../../../src/server/http/batcher.ts';
 
 test('flushes each item once over several iterations of the event loop, including items that are added meanwhile', async () => {
   let nowMs = 0;

@@ -4,11 +4,11 @@ import http from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { enforceBrowserPolicy, listedHosts, ownHosts } from '../../../../src/server/http/browser-policy.js';
-import type { HttpHandler } from '../../../../src/server/http/messages.js';
-import { Certificates } from '../certificates.js';
-import { Harness } from '../harness.js';
-import { ProxyHarness } from '../proxy/harness.js';
+import { enforceBrowserPolicy, listedHosts, ownHosts } from '../../../../src/server/http/browser-policy.ts';
+import type { HttpHandler } from '../../../../src/server/http/messages.ts';
+import { Certificates } from '../certificates.ts';
+import { Harness } from '../harness.ts';
+import { ProxyHarness } from '../proxy/harness.ts';
 
 const browsers = { hosts: listedHosts(['good.example', '127.0.0.1', '::1']) };
 

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { PATH_FORMATTERS, pathRoutes } from '../../../../src/server/http/path-routes.js';
-import { httpRouter } from '../../../../src/server/http/router.js';
-import { peerPaths } from '../../../../src/server/methods/http-paths.js';
-import { FakeMember } from '../fake-member.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { PATH_FORMATTERS, pathRoutes } from '../../../../src/server/http/path-routes.ts';
+import { httpRouter } from '../../../../src/server/http/router.ts';
+import { peerPaths } from '../../../../src/server/methods/http-paths.ts';
+import { FakeMember } from '../fake-member.ts';
 
 const member = new FakeMember();
 const paths = peerPaths({ server: '3.4.23', cluster: '3.4.0' }, () => member);

@@ -4,11 +4,11 @@ import {
   AlarmType,
   KVService,
   PutRequest,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import { registerMetrics } from '../../../../src/server/metrics/member.js';
-import { Registry } from '../../../../src/server/metrics-registry/registry.js';
-import type { FakeMember } from '../fake-member.js';
-import { Harness } from '../harness.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import { registerMetrics } from '../../../../src/server/metrics/member.ts';
+import { Registry } from '../../../../src/server/metrics-registry/registry.ts';
+import type { FakeMember } from '../fake-member.ts';
+import { Harness } from '../harness.ts';
 
 let harness: Harness;
 const get = async (path: string, init?: RequestInit) => {

@@ -4,14 +4,14 @@ import {
   RenderStatusResponse,
   ResourceStatus,
   type Status,
-} from '../../../../src/proto/generated/render.js';
-import type { FileSelection } from '../../../../src/proto/index.js';
-import { formatRenderReadiness } from '../../../../src/server/http/render-readiness.js';
-import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { briefOf } from '../../../support/brief-status.js';
-import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
-import { KEYS_NOT_LOADED, UNKNOWN_DEST } from '../../../support/messages.js';
+} from '../../../../src/proto/generated/render.ts';
+import type { FileSelection } from '../../../../src/proto/index.ts';
+import { formatRenderReadiness } from '../../../../src/server/http/render-readiness.ts';
+import { renderReadiness } from '../../../../src/server/methods/http-paths.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { briefOf } from '../../../support/brief-status.ts';
+import { blocked, failed, pending, upToDate } from '../../../support/file-status.ts';
+import { KEYS_NOT_LOADED, UNKNOWN_DEST } from '../../../support/messages.ts';
 
 const file = (dest: string, status: Status, more: Partial<ResourceStatus> = {}) =>
   ResourceStatus.fromPartial({ dest, status, ...more });

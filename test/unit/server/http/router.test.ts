@@ -2,10 +2,10 @@ import { EventEmitter, once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { enforceBrowserPolicy } from '../../../../src/server/http/browser-policy.js';
-import { text } from '../../../../src/server/http/response.js';
-import { type HttpRequest, httpRouter, type Route } from '../../../../src/server/http/router.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { enforceBrowserPolicy } from '../../../../src/server/http/browser-policy.ts';
+import { text } from '../../../../src/server/http/response.ts';
+import { type HttpRequest, httpRouter, type Route } from '../../../../src/server/http/router.ts';
 
 const echo = async ({ verb, path, query, body }: HttpRequest) =>
   text(200, [verb, path, query, (await body()).toString('latin1')].join('|'));

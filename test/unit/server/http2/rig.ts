@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import http2, { type ClientHttp2Session, type ClientHttp2Stream, type OutgoingHttpHeaders } from 'node:http2';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { DEFAULT_HTTP2_LIMITS, type Http2Limits } from '../../../../src/server/http2/limits.js';
-import { Http2Server } from '../../../../src/server/http2/server.js';
-import type { ServeStream } from '../../../../src/server/http2/stream.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { DEFAULT_HTTP2_LIMITS, type Http2Limits } from '../../../../src/server/http2/limits.ts';
+import { Http2Server } from '../../../../src/server/http2/server.ts';
+import type { ServeStream } from '../../../../src/server/http2/stream.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 /** Starts an HTTP/2 server on a free port, until the end of the test. */
 export async function startServer(

@@ -4,11 +4,11 @@ import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { MAX_UNSENT_BYTES } from '../../../../src/server/http2/backlog.js';
-import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
-import type { Http2Stream } from '../../../../src/server/http2/stream.js';
-import { frame, frames, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, settings } from '../http2-wire.js';
-import { post, resetCode, roundTrips, startServer } from './rig.js';
+import { MAX_UNSENT_BYTES } from '../../../../src/server/http2/backlog.ts';
+import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.ts';
+import type { Http2Stream } from '../../../../src/server/http2/stream.ts';
+import { frame, frames, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, settings } from '../http2-wire.ts';
+import { post, resetCode, roundTrips, startServer } from './rig.ts';
 
 const { NGHTTP2_CANCEL, NGHTTP2_ENHANCE_YOUR_CALM, NGHTTP2_INTERNAL_ERROR, NGHTTP2_NO_ERROR } = constants;
 const OK = { ':status': 200 };

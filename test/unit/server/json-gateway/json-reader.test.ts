@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Json, JsonNumber, JsonReader } from '../../../../src/server/json-gateway/json-reader.js';
+import { type Json, JsonNumber, JsonReader } from '../../../../src/server/json-gateway/json-reader.ts';
 
 /** The value as JSON.parse returns it. */
 function plain(value: Json | undefined): unknown {

@@ -2,16 +2,16 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import type { OpenStream } from '../../../../src/server/grpc/call.js';
-import { Status } from '../../../../src/server/grpc/status.js';
-import { Batcher } from '../../../../src/server/http/batcher.js';
-import { GatewayErrors } from '../../../../src/server/json-gateway/errors.js';
-import { JsonStream } from '../../../../src/server/json-gateway/json-stream.js';
-import { apiVersions } from '../../../../src/server/methods/versions.js';
-import { ANONYMOUS_CALLER } from '../../../../src/store/auth/index.js';
-import { postForChunks } from '../../../support/http-chunks.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import type { OpenStream } from '../../../../src/server/grpc/call.ts';
+import { Status } from '../../../../src/server/grpc/status.ts';
+import { Batcher } from '../../../../src/server/http/batcher.ts';
+import { GatewayErrors } from '../../../../src/server/json-gateway/errors.ts';
+import { JsonStream } from '../../../../src/server/json-gateway/json-stream.ts';
+import { apiVersions } from '../../../../src/server/methods/versions.ts';
+import { ANONYMOUS_CALLER } from '../../../../src/store/auth/index.ts';
+import { postForChunks } from '../../../support/http-chunks.ts';
 
 const FAILURE = { code: Status.UNAVAILABLE, details: 'no leader' };
 

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { Registry } from '../../../../src/server/metrics-registry/registry.js';
-import { BODY_TOO_LONG } from '../../../support/messages.js';
-import { until } from '../../../support/until.js';
-import { Harness } from '../harness.js';
+import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { Registry } from '../../../../src/server/metrics-registry/registry.ts';
+import { BODY_TOO_LONG } from '../../../support/messages.ts';
+import { until } from '../../../support/until.ts';
+import { Harness } from '../harness.ts';
 
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 

@@ -8,11 +8,11 @@ import {
   StatusResponse,
   TxnRequest,
   WatchRequest,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import { JsonReader } from '../../../../src/server/json-gateway/json-reader.js';
-import { jsonToProtobuf } from '../../../../src/server/json-gateway/json-to-protobuf.js';
-import { protobufToJson } from '../../../../src/server/json-gateway/protobuf-to-json.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import { RenderStatusResponse } from '../../../../src/proto/generated/render.ts';
+import { JsonReader } from '../../../../src/server/json-gateway/json-reader.ts';
+import { jsonToProtobuf } from '../../../../src/server/json-gateway/json-to-protobuf.ts';
+import { protobufToJson } from '../../../../src/server/json-gateway/protobuf-to-json.ts';
 
 const encode = (type: string, json: string) =>
   jsonToProtobuf(`etcdserverpb.${type}`, new JsonReader(json).next() ?? null);

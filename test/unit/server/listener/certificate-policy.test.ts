@@ -1,8 +1,8 @@
 import { createPublicKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { createCertificate } from '../../../../src/lib/net/x509.js';
-import { certificateRejection } from '../../../../src/server/listener/certificate-policy.js';
-import { MISNAMED } from '../../../support/fixtures/misnamed-certificate.js';
+import { createCertificate } from '../../../../src/lib/net/x509.ts';
+import { certificateRejection } from '../../../../src/server/listener/certificate-policy.ts';
+import { MISNAMED } from '../../../support/fixtures/misnamed-certificate.ts';
 
 const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
 const certificate = new X509Certificate(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../../src/config/config.js';
-import { createExposure } from '../../../../src/main/daemon/listeners.js';
-import { EXPOSED_PORT } from '../../../support/messages.js';
+import { readConfig } from '../../../../src/config/config.ts';
+import { createExposure } from '../../../../src/main/daemon/listeners.ts';
+import { EXPOSED_PORT } from '../../../support/messages.ts';
 
 /** The warnings about a daemon with these flags that listens for clients on these URLs. */
 function warnings(urls: readonly string[], flags: readonly string[] = [], hasUsers = false): string[] {

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { Harness } from '../harness.js';
+import { Harness } from '../harness.ts';
 
 test('a client that is still sending receives the rejection of its request', async () => {
   const harness = await Harness.start({ limits: { maxRequestBytes: 100_000 } });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { parseListenUrl } from '../../../../src/server/listener/listen-url.js';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { parseListenUrl } from '../../../../src/server/listener/listen-url.ts';
 
 describe('listen URLs', () => {
   test.each([

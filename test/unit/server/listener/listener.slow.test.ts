@@ -4,12 +4,12 @@ import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { status as Status } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { KVService, LeaseService, PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { Listener } from '../../../../src/server/listener/listener.js';
-import { Harness } from '../harness.js';
-import { exchange } from '../raw-client.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { KVService, LeaseService, PutRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { Listener } from '../../../../src/server/listener/listener.ts';
+import { Harness } from '../harness.ts';
+import { exchange } from '../raw-client.ts';
 
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);

@@ -2,15 +2,15 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import type { IncomingRequest, OutgoingResponse } from '../../../../src/server/http/messages.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import type { IncomingRequest, OutgoingResponse } from '../../../../src/server/http/messages.ts';
 import {
   MAX_ACCEPT_ITERATIONS,
   MAX_BATCH,
   queueHttp,
   RequestQueue,
-} from '../../../../src/server/listener/request-queue.js';
-import { Harness } from '../harness.js';
+} from '../../../../src/server/listener/request-queue.ts';
+import { Harness } from '../harness.ts';
 
 const clock = new NodeClock();
 

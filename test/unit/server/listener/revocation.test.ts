@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { parseRevocationList } from '../../../../src/server/listener/revocation.js';
-import { REVOKES_4, REVOKES_NONE } from '../../../support/fixtures/revocation-lists.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { parseRevocationList } from '../../../../src/server/listener/revocation.ts';
+import { REVOKES_4, REVOKES_NONE } from '../../../support/fixtures/revocation-lists.ts';
 
 const clock = new NodeClock();
 const DER = Buffer.from(REVOKES_4.replace(/-----.*-----/g, ''), 'base64');

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import net, { type AddressInfo, type Socket } from 'node:net';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { detectProtocol, type Protocol, sniff } from '../../../../src/server/listener/sniff.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { PREFACE, settings } from '../http2-wire.js';
+import { detectProtocol, type Protocol, sniff } from '../../../../src/server/listener/sniff.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { PREFACE, settings } from '../http2-wire.ts';
 
 const head = (text: string) => Buffer.from(text, 'latin1');
 

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { NO_TLS } from '../../../support/messages.js';
-import { Certificates } from '../certificates.js';
-import { Harness } from '../harness.js';
-import { LogLines } from '../proxy/harness.js';
+import { NO_TLS } from '../../../support/messages.ts';
+import { Certificates } from '../certificates.ts';
+import { Harness } from '../harness.ts';
+import { LogLines } from '../proxy/harness.ts';
 
 test('a client that cancels its connection attempt is no reason for a warning, but one without TLS is', async () => {
   const certificates = await Certificates.create();

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { type Config, readConfig } from '../../../../src/config/config.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { listenAddresses } from '../../../../src/main/daemon/listeners.js';
-import { probeAddress, waitForAddresses } from '../../../../src/server/listener/wait-for-addresses.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { type Config, readConfig } from '../../../../src/config/config.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { listenAddresses } from '../../../../src/main/daemon/listeners.ts';
+import { probeAddress, waitForAddresses } from '../../../../src/server/listener/wait-for-addresses.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 
 /** Waits for a peer address that fails with `code` until `readyMs`. */
 function waiting(code: string, readyMs: number) {

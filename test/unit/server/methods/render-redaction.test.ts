@@ -6,12 +6,12 @@ import {
   ServiceStatus_Result,
   Status,
   Status_State,
-} from '../../../../src/proto/generated/render.js';
-import type { Warning } from '../../../../src/render/model/index.js';
-import { encodeReason } from '../../../../src/render/status/encode.js';
-import { listProblems } from '../../../../src/render/status/problem-list.js';
-import { Redactor, redactPreview, redactStatus } from '../../../../src/server/methods/render-redaction.js';
-import { judgeRevision } from '../../../support/judged-wait.js';
+} from '../../../../src/proto/generated/render.ts';
+import type { Warning } from '../../../../src/render/model/index.ts';
+import { encodeReason } from '../../../../src/render/status/encode.ts';
+import { listProblems } from '../../../../src/render/status/problem-list.ts';
+import { Redactor, redactPreview, redactStatus } from '../../../../src/server/methods/render-redaction.ts';
+import { judgeRevision } from '../../../support/judged-wait.ts';
 
 test('a public status keeps its state and codes, but no text of a reason or a warning', () => {
   const cause = { code: 'CheckFailed', message: 'secret', output: 'secret', exit: { program: 'secret' } };

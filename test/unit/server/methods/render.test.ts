@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { DeleteRangeRequest, PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { DeleteRangeRequest, PutRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
 import {
   FileCheck_Result,
   RenderPreviewResponse,
@@ -10,20 +10,20 @@ import {
   RenderWaitResponse,
   RenderWhyResponse,
   ResourceStatus,
-} from '../../../../src/proto/generated/render.js';
-import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
-import { MemberGate } from '../../../../src/server/methods/method.js';
-import { type RenderMethods, renderMethods } from '../../../../src/server/methods/render.js';
+} from '../../../../src/proto/generated/render.ts';
+import { renderReadiness } from '../../../../src/server/methods/http-paths.ts';
+import { MemberGate } from '../../../../src/server/methods/method.ts';
+import { type RenderMethods, renderMethods } from '../../../../src/server/methods/render.ts';
 import {
   localRenderAuthorizer,
   memberRenderAuthorizer,
-} from '../../../../src/server/methods/render-authorizer.js';
-import type { RenderControl } from '../../../../src/server/methods/render-control.js';
-import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.js';
-import { briefOf } from '../../../support/brief-status.js';
-import { failed } from '../../../support/file-status.js';
-import { HIDDEN_FROM_USER, ROOT_ONLY } from '../../../support/messages.js';
-import { FakeMember } from '../fake-member.js';
+} from '../../../../src/server/methods/render-authorizer.ts';
+import type { RenderControl } from '../../../../src/server/methods/render-control.ts';
+import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.ts';
+import { briefOf } from '../../../support/brief-status.ts';
+import { failed } from '../../../support/file-status.ts';
+import { HIDDEN_FROM_USER, ROOT_ONLY } from '../../../support/messages.ts';
+import { FakeMember } from '../fake-member.ts';
 
 const FILES = { '/etc/web': ['/web'], '/etc/db': ['/db'], '/etc/all': [''], '/etc/none': [] };
 let paused: (string | undefined)[];

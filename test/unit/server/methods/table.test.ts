@@ -1,21 +1,21 @@
 import { Client, credentials, type ServiceDefinition, type ServiceError } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { ClusterViewService } from '../../../../src/proto/generated/cluster_view.js';
-import { ElectionService } from '../../../../src/proto/generated/etcd_election.js';
-import { LockService } from '../../../../src/proto/generated/etcd_lock.js';
-import * as etcd from '../../../../src/proto/generated/etcd_rpc.js';
-import { HealthService } from '../../../../src/proto/generated/grpc_health.js';
-import { HistoryService } from '../../../../src/proto/generated/history.js';
-import { RenderService } from '../../../../src/proto/generated/render.js';
-import { ClientApi } from '../../../../src/server/client-api.js';
-import { PATHS, PREFIXES } from '../../../../src/server/json-gateway/paths.js';
-import { createMethodTable, type MethodTable } from '../../../../src/server/methods/table.js';
-import { Registry } from '../../../../src/server/metrics-registry/registry.js';
-import { v2Routes } from '../../../../src/server/v2-http/routes.js';
-import { FakeMember } from '../fake-member.js';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { ClusterViewService } from '../../../../src/proto/generated/cluster_view.ts';
+import { ElectionService } from '../../../../src/proto/generated/etcd_election.ts';
+import { LockService } from '../../../../src/proto/generated/etcd_lock.ts';
+import * as etcd from '../../../../src/proto/generated/etcd_rpc.ts';
+import { HealthService } from '../../../../src/proto/generated/grpc_health.ts';
+import { HistoryService } from '../../../../src/proto/generated/history.ts';
+import { RenderService } from '../../../../src/proto/generated/render.ts';
+import { ClientApi } from '../../../../src/server/client-api.ts';
+import { PATHS, PREFIXES } from '../../../../src/server/json-gateway/paths.ts';
+import { createMethodTable, type MethodTable } from '../../../../src/server/methods/table.ts';
+import { Registry } from '../../../../src/server/metrics-registry/registry.ts';
+import { v2Routes } from '../../../../src/server/v2-http/routes.ts';
+import { FakeMember } from '../fake-member.ts';
 
 /** The methods of the table that were called, such as `KV.range` or `/health`. */
 let called: string[];

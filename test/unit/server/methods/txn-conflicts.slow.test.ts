@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../../src/proto/generated/etcd_rpc.js';
-import { checkWriteConflicts } from '../../../../src/server/methods/txn-conflicts.js';
+import { DeleteRangeRequest, PutRequest, type RequestOp } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { checkWriteConflicts } from '../../../../src/server/methods/txn-conflicts.ts';
 
 const KEYS = ['a', 'b', 'c', 'd'];
 

@@ -3,8 +3,8 @@ import {
   RangeRequest,
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import { checkRangeStream } from '../../../../src/server/methods/validation.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import { checkRangeStream } from '../../../../src/server/methods/validation.ts';
 
 test('a range stream refuses each sort but the ascending one by key', () => {
   const check = (sortTarget: SortTarget, sortOrder: SortOrder) => () =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Registry } from '../../../../src/server/metrics-registry/registry.js';
+import { Registry } from '../../../../src/server/metrics-registry/registry.ts';
 
 const valueIn = (body: string, name: string) => Number(new RegExp(`^${name} (.*)$`, 'm').exec(body)?.[1]);
 

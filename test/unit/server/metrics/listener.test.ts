@@ -1,16 +1,16 @@
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
-import type { RenderControl } from '../../../../src/server/methods/render-control.js';
-import { parseMetricsAddress } from '../../../../src/server/metrics/addresses.js';
-import { type MetricsListener, openMetricsListeners } from '../../../../src/server/metrics/listener.js';
-import { Registry } from '../../../../src/server/metrics-registry/registry.js';
-import { briefOf } from '../../../support/brief-status.js';
-import { failed, pending, upToDate } from '../../../support/file-status.js';
-import { KEYS_NOT_LOADED, PORT_IN_USE } from '../../../support/messages.js';
-import { FakeMember } from '../../server/fake-member.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.ts';
+import type { RenderControl } from '../../../../src/server/methods/render-control.ts';
+import { parseMetricsAddress } from '../../../../src/server/metrics/addresses.ts';
+import { type MetricsListener, openMetricsListeners } from '../../../../src/server/metrics/listener.ts';
+import { Registry } from '../../../../src/server/metrics-registry/registry.ts';
+import { briefOf } from '../../../support/brief-status.ts';
+import { failed, pending, upToDate } from '../../../support/file-status.ts';
+import { KEYS_NOT_LOADED, PORT_IN_USE } from '../../../support/messages.ts';
+import { FakeMember } from '../../server/fake-member.ts';
 
 const clock = new NodeClock();
 let listener: MetricsListener | undefined;

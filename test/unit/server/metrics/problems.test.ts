@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { Problem, RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import type { BriefStatus } from '../../../../src/proto/index.js';
-import { StatusPoller } from '../../../../src/server/methods/render-status.js';
-import { registerProblemMetric } from '../../../../src/server/metrics/problems.js';
-import { Registry } from '../../../../src/server/metrics-registry/registry.js';
-import { problemOf } from '../../../../src/server/problems/reasons.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { Problem, RenderStatusResponse } from '../../../../src/proto/generated/render.ts';
+import type { BriefStatus } from '../../../../src/proto/index.ts';
+import { StatusPoller } from '../../../../src/server/methods/render-status.ts';
+import { registerProblemMetric } from '../../../../src/server/metrics/problems.ts';
+import { Registry } from '../../../../src/server/metrics-registry/registry.ts';
+import { problemOf } from '../../../../src/server/problems/reasons.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 
 function statusOf(failing: number): BriefStatus {
   const problems = Array.from({ length: failing }, (_, index) =>

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
-import { registerRenderMetrics } from '../../../../src/server/metrics/render.js';
-import { Registry } from '../../../../src/server/metrics-registry/registry.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { blocked, upToDate } from '../../../support/file-status.js';
+import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.ts';
+import { registerRenderMetrics } from '../../../../src/server/metrics/render.ts';
+import { Registry } from '../../../../src/server/metrics-registry/registry.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { blocked, upToDate } from '../../../support/file-status.ts';
 
 /** `unlisted`: the number of files that the renderer only counts. */
 function setup(unlisted = 0) {

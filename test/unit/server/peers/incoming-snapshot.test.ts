@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
-import type { Timer } from '../../../../src/lib/io/clock.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
+import type { Timer } from '../../../../src/lib/io/clock.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
 import {
   HandshakeResult,
   SnapshotChunk,
   type SnapshotResponse,
-} from '../../../../src/proto/generated/peer.js';
-import type { StreamCall } from '../../../../src/server/grpc/call.js';
-import { IncomingSnapshot } from '../../../../src/server/peers/incoming-snapshot.js';
-import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
-import { DEFAULT_PEER_LIMITS } from '../../../../src/store/transport/limits.js';
-import { PeerTraffic } from '../../../../src/store/transport/peer-traffic.js';
+} from '../../../../src/proto/generated/peer.ts';
+import type { StreamCall } from '../../../../src/server/grpc/call.ts';
+import { IncomingSnapshot } from '../../../../src/server/peers/incoming-snapshot.ts';
+import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.ts';
+import { DEFAULT_PEER_LIMITS } from '../../../../src/store/transport/limits.ts';
+import { PeerTraffic } from '../../../../src/store/transport/peer-traffic.ts';
 
 test('a rejected snapshot leaves no timer behind, which would delay the exit of the process', async () => {
   const timers = new Set<Timer>();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ListenerTls } from '../../../../src/server/listener/tls-files.js';
-import { peerListenerAccess } from '../../../../src/server/peers/peer-identity.js';
+import type { ListenerTls } from '../../../../src/server/listener/tls-files.ts';
+import { peerListenerAccess } from '../../../../src/server/peers/peer-identity.ts';
 
 const [HTTP, HTTPS] = ['http://127.0.0.1:2380', 'https://10.0.0.1:2380'];
 const NO_CA: ListenerTls = { cert: Buffer.alloc(0), key: Buffer.alloc(0), clientCertAuth: false };

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { DAY_MS } from '../../../../src/lib/net/index.js';
-import { AlarmType, Member } from '../../../../src/proto/generated/etcd_rpc.js';
-import { type CertificateLook, certificateProblems } from '../../../../src/server/problems/certificates.js';
-import { watchMemberProblems } from '../../../../src/server/problems/member.js';
-import { publicProblems } from '../../../../src/server/problems/reasons.js';
-import type { MemberService } from '../../../../src/store/index.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { DAY_MS } from '../../../../src/lib/net/index.ts';
+import { AlarmType, Member } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { type CertificateLook, certificateProblems } from '../../../../src/server/problems/certificates.ts';
+import { watchMemberProblems } from '../../../../src/server/problems/member.ts';
+import { publicProblems } from '../../../../src/server/problems/reasons.ts';
+import type { MemberService } from '../../../../src/store/index.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 
 interface Facts extends Partial<Pick<MemberService, 'stallCause' | 'fullDisk' | 'claimedBy'>> {
   /** Each letter is a member. Capitals are connected, `l` is a learner, and `x` has never started. */

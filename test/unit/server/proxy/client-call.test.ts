@@ -1,8 +1,8 @@
 import { constants } from 'node:http2';
 import { expect, test } from 'vitest';
-import type { Http2Stream } from '../../../../src/server/http2/stream.js';
-import { ClientCall } from '../../../../src/server/proxy/client-call.js';
-import { post, resetCode, startServer } from '../http2/rig.js';
+import type { Http2Stream } from '../../../../src/server/http2/stream.ts';
+import { ClientCall } from '../../../../src/server/proxy/client-call.ts';
+import { post, resetCode, startServer } from '../http2/rig.ts';
 
 test('a request that no member reads counts as memory of the server', async () => {
   let hasEnded = false;

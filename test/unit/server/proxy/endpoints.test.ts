@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { LogLines } from './harness.js';
+import { Endpoints } from '../../../../src/server/proxy/endpoints.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { LogLines } from './harness.ts';
 
 function endpoints(urls: readonly string[], seed = 1) {
   const deps = { clock: new ManualClock(), random: new Prng(seed), log: new LogLines() };

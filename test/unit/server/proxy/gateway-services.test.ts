@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
-import { READ_ONLY } from '../../../../src/server/proxy/read-only.js';
-import { postForChunks } from '../../../support/http-chunks.js';
-import { Harness } from '../harness.js';
-import { ProxyHarness } from './harness.js';
+import type { ProxyOptions } from '../../../../src/server/proxy/proxy.ts';
+import { READ_ONLY } from '../../../../src/server/proxy/read-only.ts';
+import { postForChunks } from '../../../support/http-chunks.ts';
+import { Harness } from '../harness.ts';
+import { ProxyHarness } from './harness.ts';
 
 const key = btoa('a');
 

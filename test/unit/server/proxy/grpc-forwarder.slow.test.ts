@@ -3,10 +3,10 @@ import http2, { type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { status as Status } from '@grpc/grpc-js';
 import { afterEach, expect, test } from 'vitest';
-import { Client } from '../../../../src/client/client.js';
-import { toBytes } from '../../../../src/lib/bytes.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
+import { Client } from '../../../../src/client/client.ts';
+import { toBytes } from '../../../../src/lib/bytes.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
 import {
   AlarmRequest,
   KVService,
@@ -15,12 +15,12 @@ import {
   TxnRequest,
   WatchRequest,
   WatchService,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
-import { PROXY_CUT_OFF } from '../../../support/messages.js';
-import { Harness } from '../harness.js';
-import { post, roundTrips } from '../http2/rig.js';
-import { ProxyHarness, TcpRelay } from './harness.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import type { ProxyOptions } from '../../../../src/server/proxy/proxy.ts';
+import { PROXY_CUT_OFF } from '../../../support/messages.ts';
+import { Harness } from '../harness.ts';
+import { post, roundTrips } from '../http2/rig.ts';
+import { ProxyHarness, TcpRelay } from './harness.ts';
 
 const running: { stop(): Promise<void> }[] = [];
 afterEach(async () => {

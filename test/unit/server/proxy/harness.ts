@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import http, { type RequestListener, type Server } from 'node:http';
 import { type AddressInfo, connect, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { credentials, Client as GrpcClient } from '@grpc/grpc-js';
-import { Client } from '../../../../src/client/client.js';
-import type { HttpRequest, SendHttp } from '../../../../src/lib/io/http.js';
-import type { Log } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { apiVersions } from '../../../../src/server/methods/versions.js';
-import { ClusterProxy, type ProxyOptions } from '../../../../src/server/proxy/proxy.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { Client } from '../../../../src/client/client.ts';
+import type { HttpRequest, SendHttp } from '../../../../src/lib/io/http.ts';
+import type { Log } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
+import { apiVersions } from '../../../../src/server/methods/versions.ts';
+import { ClusterProxy, type ProxyOptions } from '../../../../src/server/proxy/proxy.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 /** Collects warnings and messages. */
 export class LogLines implements Log {

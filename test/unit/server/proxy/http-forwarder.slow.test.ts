@@ -8,13 +8,13 @@ import {
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
-import type { ConfetdError } from '../../../../src/lib/errors.js';
-import { httpClient } from '../../../../src/lib/net/http.js';
-import { responseHeaders } from '../../../../src/server/proxy/headers.js';
-import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
-import { READ_ONLY } from '../../../../src/server/proxy/read-only.js';
-import { PROXY_CUT_OFF } from '../../../support/messages.js';
-import { FakeHttpMember, ProxyHarness } from './harness.js';
+import type { ConfetdError } from '../../../../src/lib/errors.ts';
+import { httpClient } from '../../../../src/lib/net/http.ts';
+import { responseHeaders } from '../../../../src/server/proxy/headers.ts';
+import type { ProxyOptions } from '../../../../src/server/proxy/proxy.ts';
+import { READ_ONLY } from '../../../../src/server/proxy/read-only.ts';
+import { PROXY_CUT_OFF } from '../../../support/messages.ts';
+import { FakeHttpMember, ProxyHarness } from './harness.ts';
 
 const running: { stop(): Promise<void> }[] = [];
 afterEach(async () => {

@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { connect, createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { etcdMessage } from '../../../../src/lib/etcd-errors.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { framed } from '../../../../src/proto/grpc-framing.js';
-import { MemberCalls, type MemberCallsDeps } from '../../../../src/server/proxy/member-calls.js';
-import { MemberConnection } from '../../../../src/server/proxy/member-connections.js';
-import type { Caller } from '../../../../src/store/auth/index.js';
+import { etcdMessage } from '../../../../src/lib/etcd-errors.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { framed } from '../../../../src/proto/grpc-framing.ts';
+import { MemberCalls, type MemberCallsDeps } from '../../../../src/server/proxy/member-calls.ts';
+import { MemberConnection } from '../../../../src/server/proxy/member-connections.ts';
+import type { Caller } from '../../../../src/store/auth/index.ts';
 
 const METHOD = {
   path: '/a/b',

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import type { ClientHttp2Session } from 'node:http2';
 import { expect, test, vi } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { MemberConnection } from '../../../../src/server/proxy/member-connections.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { MemberConnection } from '../../../../src/server/proxy/member-connections.ts';
 
 test.each([
   [false, '', undefined],

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { HttpResponse, SendHttp } from '../../../../src/lib/io/http.js';
-import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
-import { MembershipTracker } from '../../../../src/server/proxy/membership.js';
-import type { SavedCluster } from '../../../../src/server/proxy/saved-peers.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { LogLines } from './harness.js';
+import type { HttpResponse, SendHttp } from '../../../../src/lib/io/http.ts';
+import { Endpoints } from '../../../../src/server/proxy/endpoints.ts';
+import { MembershipTracker } from '../../../../src/server/proxy/membership.ts';
+import type { SavedCluster } from '../../../../src/server/proxy/saved-peers.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { LogLines } from './harness.ts';
 
 type StubResponse = HttpResponse | Error | 'timeout';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { KVService, MaintenanceService, TxnRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { ServerReflectionService } from '../../../../src/proto/generated/grpc_reflection.js';
-import { HistoryService } from '../../../../src/proto/generated/history.js';
-import { RenderService } from '../../../../src/proto/generated/render.js';
-import { methodEffect } from '../../../../src/server/proxy/read-only.js';
+import { KVService, MaintenanceService, TxnRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { ServerReflectionService } from '../../../../src/proto/generated/grpc_reflection.ts';
+import { HistoryService } from '../../../../src/proto/generated/history.ts';
+import { RenderService } from '../../../../src/proto/generated/render.ts';
+import { methodEffect } from '../../../../src/server/proxy/read-only.ts';
 
 test("a method that isn't known to only read counts as a write", () => {
   expect(methodEffect(KVService.range.path)).toBe('read');

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { etcdError } from '../../../../src/lib/index.js';
-import { AuthService } from '../../../../src/proto/generated/etcd_rpc.js';
-import { proxyRenderAuthorizer } from '../../../../src/server/proxy/render-authorizer.js';
-import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.js';
-import { ManualClock } from '../../../support/clocks.js';
+import { etcdError } from '../../../../src/lib/index.ts';
+import { AuthService } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { proxyRenderAuthorizer } from '../../../../src/server/proxy/render-authorizer.ts';
+import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.ts';
+import { ManualClock } from '../../../support/clocks.ts';
 
 /** Returns a request that needs the permissions to pause all files and to run checks. With users, every token is root's. */
 function control({ hasUsers = false, restrictsRender = false }) {

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/fs/disk.js';
-import { SavedPeers } from '../../../../src/server/proxy/saved-peers.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.ts';
+import { SavedPeers } from '../../../../src/server/proxy/saved-peers.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'confetd-proxy-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

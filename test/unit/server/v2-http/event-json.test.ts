@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { eventJson } from '../../../../src/server/v2-http/event-json.js';
-import type { V2Event, V2Node } from '../../../../src/store/v2/types.js';
+import { eventJson } from '../../../../src/server/v2-http/event-json.ts';
+import type { V2Event, V2Node } from '../../../../src/store/v2/types.ts';
 
 const file = (path: string, value: string | Buffer, more: Partial<V2Node> = {}): V2Node => ({
   path,

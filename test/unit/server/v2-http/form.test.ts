@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { HttpRequest } from '../../../../src/server/http/router.js';
-import { readForm } from '../../../../src/server/v2-http/form.js';
+import type { HttpRequest } from '../../../../src/server/http/router.ts';
+import { readForm } from '../../../../src/server/v2-http/form.ts';
 
 const URL_ENCODED = 'application/x-www-form-urlencoded';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Verb } from '../../../../src/server/http/router.js';
-import { parseKeyRequest } from '../../../../src/server/v2-http/key-request.js';
+import type { Verb } from '../../../../src/server/http/router.ts';
+import { parseKeyRequest } from '../../../../src/server/v2-http/key-request.ts';
 
 const NOW = 1_000_000.4;
 

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { Watcher } from '../../../../src/store/mvcc/types.js';
-import type { V2Event, V2WatchSink, V2WatchSpec } from '../../../../src/store/v2/types.js';
-import { until } from '../../../support/until.js';
-import { Harness } from '../harness.js';
+import type { Watcher } from '../../../../src/store/mvcc/types.ts';
+import type { V2Event, V2WatchSink, V2WatchSpec } from '../../../../src/store/v2/types.ts';
+import { until } from '../../../support/until.ts';
+import { Harness } from '../harness.ts';
 
 /** A watcher on the member's side. */
 class Watch implements Watcher {

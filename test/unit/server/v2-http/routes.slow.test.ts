@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { etcdError } from '../../../../src/lib/etcd-errors.js';
-import type { V2Request } from '../../../../src/proto/generated/member.js';
-import { V2Error } from '../../../../src/store/v2/errors.js';
-import type { V2Event } from '../../../../src/store/v2/types.js';
-import { BODY_TOO_LONG } from '../../../support/messages.js';
-import { Harness } from '../harness.js';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { etcdError } from '../../../../src/lib/etcd-errors.ts';
+import type { V2Request } from '../../../../src/proto/generated/member.ts';
+import { V2Error } from '../../../../src/store/v2/errors.ts';
+import type { V2Event } from '../../../../src/store/v2/types.ts';
+import { BODY_TOO_LONG } from '../../../support/messages.ts';
+import { Harness } from '../harness.ts';
 
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 const SELF = {

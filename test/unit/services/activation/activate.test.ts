@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { redactNotInEffect } from '../../../../src/services/report/quotes.js';
-import type { Preparation } from '../../../../src/services/service.js';
-import type { FileChange, Loading, NotInEffect, ServiceResult } from '../../../../src/services/types.js';
-import { activate, type TestChange } from '../../../support/activate.js';
-import { CONFIG, webSpec } from '../fake-web-server.js';
-import { forgetServices, host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
+import { redactNotInEffect } from '../../../../src/services/report/quotes.ts';
+import type { Preparation } from '../../../../src/services/service.ts';
+import type { FileChange, Loading, NotInEffect, ServiceResult } from '../../../../src/services/types.ts';
+import { activate, type TestChange } from '../../../support/activate.ts';
+import { CONFIG, webSpec } from '../fake-web-server.ts';
+import { forgetServices, host, newHost, services, setSpec, spec, web } from '../service-fixture.ts';
 
 const { signal } = new AbortController();
 /** What the engine keeps on disk. */

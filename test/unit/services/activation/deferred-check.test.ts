@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { sleep } from '../../../../src/lib/io/index.js';
-import type { Analysis } from '../../../../src/services/drivers/driver.js';
-import { recipeDriver } from '../../../../src/services/drivers/recipe/driver.js';
-import { createServices } from '../../../../src/services/services.js';
-import { activate } from '../../../support/activate.js';
-import { CONFIG } from '../fake-web-server.js';
-import { filesWith, host, newHost, setSpec, spec, web } from '../service-fixture.js';
+import { sleep } from '../../../../src/lib/io/index.ts';
+import type { Analysis } from '../../../../src/services/drivers/driver.ts';
+import { recipeDriver } from '../../../../src/services/drivers/recipe/driver.ts';
+import { createServices } from '../../../../src/services/services.ts';
+import { activate } from '../../../support/activate.ts';
+import { CONFIG } from '../fake-web-server.ts';
+import { filesWith, host, newHost, setSpec, spec, web } from '../service-fixture.ts';
 
 beforeEach(newHost);
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { selectArguments } from '../../../../src/services/check/arguments.js';
+import { selectArguments } from '../../../../src/services/check/arguments.ts';
 
 const FILES = ['-f /etc/lb/lb.cfg'];
 

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test, vi } from 'vitest';
-import type { ServiceSpec } from '../../../../src/services/types.js';
-import { apply, host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
+import type { ServiceSpec } from '../../../../src/services/types.ts';
+import { apply, host, newHost, services, setSpec, spec, web } from '../service-fixture.ts';
 
 const WWW = { name: 'www', uid: 33, gid: 33, groups: [33], home: '/var/www' };
 const COMMANDS: Partial<ServiceSpec> = {

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import type { ProcessStart } from '../../../../src/services/os/operating-system.js';
-import { host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
+import type { ProcessStart } from '../../../../src/services/os/operating-system.ts';
+import { host, newHost, services, setSpec, spec, web } from '../service-fixture.ts';
 
 const WWW = { name: 'www', uid: 33, gid: 33, groups: [33, 110], home: '/var/www' };
 const ROOT_LOGIN = { HOME: '/root', USER: 'root', LOGNAME: 'root' };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseEnvironmentFile } from '../../../../src/services/check/environment-file.js';
+import { parseEnvironmentFile } from '../../../../src/services/check/environment-file.ts';
 
 test.each([
   ['A=1\n# B=2\n; C=3\n\n  D = two words  \nA=4', { A: '4', D: 'two words' }],

@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 import { expect, test } from 'vitest';
-import { hideSecrets } from '../../../../src/services/check/secrets.js';
+import { hideSecrets } from '../../../../src/services/check/secrets.ts';
 
 const SECRETS = {
   PIN: '1234',

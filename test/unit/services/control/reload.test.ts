@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { CommandOptions, CommandResult } from '../../../../src/lib/subprocess/index.js';
-import { webSpec } from '../fake-web-server.js';
-import { apply, host, newHost, setSpec, steps, web } from '../service-fixture.js';
+import type { CommandOptions, CommandResult } from '../../../../src/lib/subprocess/index.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { apply, host, newHost, setSpec, steps, web } from '../service-fixture.ts';
 
 beforeEach(newHost);
 

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { systemError } from '../../../../src/lib/errors.js';
-import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.js';
-import { activate } from '../../../support/activate.js';
-import { NO_PID_FILE, STOPPED_AT_CHANGE } from '../../../support/messages.js';
-import { CONFIG, webSpec } from '../fake-web-server.js';
+import { systemError } from '../../../../src/lib/errors.ts';
+import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.ts';
+import { activate } from '../../../support/activate.ts';
+import { NO_PID_FILE, STOPPED_AT_CHANGE } from '../../../support/messages.ts';
+import { CONFIG, webSpec } from '../fake-web-server.ts';
 import {
   apply,
   filesWith,
@@ -15,7 +15,7 @@ import {
   spec,
   steps,
   web,
-} from '../service-fixture.js';
+} from '../service-fixture.ts';
 
 beforeEach(newHost);
 

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
-import { SETTINGS_PROPERTIES } from '../../../../src/services/check/unit-settings.js';
-import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.js';
-import { webSpec } from '../fake-web-server.js';
-import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.js';
+import { SETTINGS_PROPERTIES } from '../../../../src/services/check/unit-settings.ts';
+import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.ts';
 
 const RELOAD = 'systemctl reload --job-mode=ignore-dependencies -- web.service';
 const PACKAGED = '/usr/lib/systemd/system/web.service';

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { sleep } from '../../../../src/lib/io/index.js';
-import { AcceptedRequests } from '../../../../src/services/drain/accepted.js';
-import { Resolver, Targets } from '../../../../src/services/drain/targets.js';
-import type { FileChange, NewContent } from '../../../../src/services/types.js';
-import { SimulatedHost, systemError } from '../simulated-host.js';
+import { sleep } from '../../../../src/lib/io/index.ts';
+import { AcceptedRequests } from '../../../../src/services/drain/accepted.ts';
+import { Resolver, Targets } from '../../../../src/services/drain/targets.ts';
+import type { FileChange, NewContent } from '../../../../src/services/types.ts';
+import { SimulatedHost, systemError } from '../simulated-host.ts';
 
 const { signal } = new AbortController();
 const WAITING = { state: 'pending', connections: 1 };

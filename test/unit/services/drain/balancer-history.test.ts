@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { BalancerHistory } from '../../../../src/services/drain/balancer-history.js';
+import { BalancerHistory } from '../../../../src/services/drain/balancer-history.ts';
 
 function add(changes: BalancerHistory, revision: number, before: Buffer, role = 'main'): void {
   const files = [{ dest: `/${role}`, role, before, after: Buffer.alloc(0) }];

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { formatServerAddress } from '../../../../src/lib/address.js';
-import { identify } from '../../../../src/services/drain/identify.js';
-import { Resolver } from '../../../../src/services/drain/targets.js';
-import type { ListedServer } from '../../../../src/services/drain/types.js';
-import { SimulatedHost } from '../simulated-host.js';
+import { formatServerAddress } from '../../../../src/lib/address.ts';
+import { identify } from '../../../../src/services/drain/identify.ts';
+import { Resolver } from '../../../../src/services/drain/targets.ts';
+import type { ListedServer } from '../../../../src/services/drain/types.ts';
+import { SimulatedHost } from '../simulated-host.ts';
 
 /** This host resolves only `web1`, to 10.0.0.2. */
 async function identified(

@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { DrainObserver } from '../../../../src/services/drain/observer.js';
-import type { Routing, WorkerReports } from '../../../../src/services/drain/types.js';
-import type { ProcessLookup } from '../../../../src/services/process/find.js';
-import { SocketHolders } from '../../../../src/services/process/holders.js';
-import type { ServiceSpec } from '../../../../src/services/types.js';
-import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
+import { DrainObserver } from '../../../../src/services/drain/observer.ts';
+import type { Routing, WorkerReports } from '../../../../src/services/drain/types.ts';
+import type { ProcessLookup } from '../../../../src/services/process/find.ts';
+import { SocketHolders } from '../../../../src/services/process/holders.ts';
+import type { ServiceSpec } from '../../../../src/services/types.ts';
+import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.ts';
 
 const SERVER = { host: '127.0.0.1', port: 80 };
 const SPEC = {

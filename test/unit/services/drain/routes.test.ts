@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { Resolver, Targets } from '../../../../src/services/drain/targets.js';
-import { parseCommandLine } from '../../../../src/services/drivers/haproxy/configuration/command-line.js';
-import { ConfigurationReader } from '../../../../src/services/drivers/haproxy/configuration/configuration.js';
-import { Connector } from '../../../../src/services/drivers/haproxy/runtime/connection.js';
-import { readRouting } from '../../../../src/services/drivers/haproxy/runtime/routing.js';
-import { readConfiguration } from '../../../../src/services/drivers/nginx/configuration.js';
-import { FileCache, Snapshot } from '../../../../src/services/drivers/nginx/files.js';
-import { findRoutes, ROUTING } from '../../../../src/services/drivers/nginx/routing.js';
-import type { ServiceSpec } from '../../../../src/services/types.js';
-import { SimulatedHost } from '../simulated-host.js';
+import { Resolver, Targets } from '../../../../src/services/drain/targets.ts';
+import { parseCommandLine } from '../../../../src/services/drivers/haproxy/configuration/command-line.ts';
+import { ConfigurationReader } from '../../../../src/services/drivers/haproxy/configuration/configuration.ts';
+import { Connector } from '../../../../src/services/drivers/haproxy/runtime/connection.ts';
+import { readRouting } from '../../../../src/services/drivers/haproxy/runtime/routing.ts';
+import { readConfiguration } from '../../../../src/services/drivers/nginx/configuration.ts';
+import { FileCache, Snapshot } from '../../../../src/services/drivers/nginx/files.ts';
+import { findRoutes, ROUTING } from '../../../../src/services/drivers/nginx/routing.ts';
+import type { ServiceSpec } from '../../../../src/services/types.ts';
+import { SimulatedHost } from '../simulated-host.ts';
 
 const { signal } = new AbortController();
 const targetsOn = (host: SimulatedHost) => new Targets([{ host: '127.0.0.1', port: 80 }], new Resolver(host));

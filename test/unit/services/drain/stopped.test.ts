@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { whyNotStopped } from '../../../../src/services/drain/stopped.js';
-import type { ProcessLookup } from '../../../../src/services/process/find.js';
-import type { Unit } from '../../../../src/services/process/systemd.js';
-import type { ServiceSpec } from '../../../../src/services/types.js';
-import { SimulatedHost } from '../simulated-host.js';
+import { whyNotStopped } from '../../../../src/services/drain/stopped.ts';
+import type { ProcessLookup } from '../../../../src/services/process/find.ts';
+import type { Unit } from '../../../../src/services/process/systemd.ts';
+import type { ServiceSpec } from '../../../../src/services/types.ts';
+import { SimulatedHost } from '../simulated-host.ts';
 
 const SPEC = {
   name: 'web',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { findUnidentified } from '../../../../src/services/drain/unidentified.js';
-import type { ServiceSpec } from '../../../../src/services/types.js';
-import { SimulatedHost } from '../simulated-host.js';
+import { findUnidentified } from '../../../../src/services/drain/unidentified.ts';
+import type { ServiceSpec } from '../../../../src/services/types.ts';
+import { SimulatedHost } from '../simulated-host.ts';
 
 const SPEC = {
   name: 'web',

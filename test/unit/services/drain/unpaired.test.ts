@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { countUnpaired } from '../../../../src/services/drain/unpaired.js';
-import type { Traffic } from '../../../../src/services/os/operating-system.js';
+import { countUnpaired } from '../../../../src/services/drain/unpaired.ts';
+import type { Traffic } from '../../../../src/services/os/operating-system.ts';
 
 const [REPLACED, NOW] = [50_000, 60_000];
 

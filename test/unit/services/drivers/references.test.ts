@@ -1,9 +1,9 @@
 // Whether nginx and HAProxy are seen to use a file whose instance is only assumed.
 import { expect, test } from 'vitest';
-import { StartInspector } from '../../../../src/services/check/inspector.js';
-import { nginxDriver } from '../../../../src/services/drivers/nginx/driver.js';
-import { SimulatedHost } from '../simulated-host.js';
-import { DriverRig, haproxySpec } from './haproxy/driver-rig.js';
+import { StartInspector } from '../../../../src/services/check/inspector.ts';
+import { nginxDriver } from '../../../../src/services/drivers/nginx/driver.ts';
+import { SimulatedHost } from '../simulated-host.ts';
+import { DriverRig, haproxySpec } from './haproxy/driver-rig.ts';
 
 const { signal } = new AbortController();
 

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import type { Driver } from '../../../../src/services/drivers/driver.js';
-import { recipeDriver } from '../../../../src/services/drivers/recipe/driver.js';
-import type { Service } from '../../../../src/services/service.js';
-import { createServices } from '../../../../src/services/services.js';
-import type { ServiceResult } from '../../../../src/services/types.js';
-import { activate } from '../../../support/activate.js';
-import { CONFIG, webSpec } from '../fake-web-server.js';
-import { filesWith, host, newHost, setSpec, spec, steps, web } from '../service-fixture.js';
-import { type SimulatedProcess, systemError } from '../simulated-host.js';
+import type { Driver } from '../../../../src/services/drivers/driver.ts';
+import { recipeDriver } from '../../../../src/services/drivers/recipe/driver.ts';
+import type { Service } from '../../../../src/services/service.ts';
+import { createServices } from '../../../../src/services/services.ts';
+import type { ServiceResult } from '../../../../src/services/types.ts';
+import { activate } from '../../../support/activate.ts';
+import { CONFIG, webSpec } from '../fake-web-server.ts';
+import { filesWith, host, newHost, setSpec, spec, steps, web } from '../service-fixture.ts';
+import { type SimulatedProcess, systemError } from '../simulated-host.ts';
 
 const forever = new AbortController().signal;
 let service: Service;

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.js';
-import { webSpec } from '../fake-web-server.js';
-import { apply, host, newHost, services, setSpec, spec, steps, web } from '../service-fixture.js';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { apply, host, newHost, services, setSpec, spec, steps, web } from '../service-fixture.ts';
 
 beforeEach(newHost);
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
-import { OldWorkers } from '../../../../src/services/observation/old-workers.js';
-import { webSpec } from '../fake-web-server.js';
-import { apply, host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
+import { OldWorkers } from '../../../../src/services/observation/old-workers.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { apply, host, newHost, services, setSpec, spec, web } from '../service-fixture.ts';
 
 beforeEach(newHost);
 

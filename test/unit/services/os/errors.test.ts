@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { prerequisitesIn, reportsHostError } from '../../../../src/services/os/errors.js';
+import { prerequisitesIn, reportsHostError } from '../../../../src/services/os/errors.ts';
 
 test.each([
   'nginx: [emerg] bind() to 127.0.0.1:80 failed (98: Address already in use)',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { markLogEnd } from '../../../../src/services/os/log-tail.js';
-import { webSpec } from '../fake-web-server.js';
-import { SimulatedHost } from '../simulated-host.js';
+import { markLogEnd } from '../../../../src/services/os/log-tail.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { SimulatedHost } from '../simulated-host.ts';
 
 test('a line that a service repeats is shown once, with its last time', async () => {
   const host = new SimulatedHost();

@@ -1,8 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 import { beforeEach, describe, expect, test } from 'vitest';
-import { shownConflicts } from '../../../support/activate.js';
-import { portUsedBy } from '../../../support/messages.js';
-import { filesWith, host, newHost, services, setSpec, spec, web } from '../service-fixture.js';
+import { shownConflicts } from '../../../support/activate.ts';
+import { portUsedBy } from '../../../support/messages.ts';
+import { filesWith, host, newHost, services, setSpec, spec, web } from '../service-fixture.ts';
 
 const conflictsOf = async (text: string) => [
   ...shownConflicts(await host.finish(services(spec).prepare(filesWith(text)))).values(),

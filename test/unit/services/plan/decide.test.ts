@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decide, type ServiceFacts, timeOfCheck } from '../../../../src/services/plan/decide.js';
+import { decide, type ServiceFacts, timeOfCheck } from '../../../../src/services/plan/decide.ts';
 
 const main = { pid: 7, parent: 1, group: 7, program: 'web', started: 1 };
 const update = { needsCheck: false, isLikelyToFail: false, run: async () => ({ ok: true, text: '' }) };

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { Analysis } from '../../../../src/services/drivers/driver.js';
-import { recipeDriver } from '../../../../src/services/drivers/recipe/driver.js';
-import { createServices } from '../../../../src/services/services.js';
-import { activate, type TestChange } from '../../../support/activate.js';
-import { CONFIG } from '../fake-web-server.js';
-import { filesWith, host, newHost, setSpec, spec, steps, web } from '../service-fixture.js';
+import type { Analysis } from '../../../../src/services/drivers/driver.ts';
+import { recipeDriver } from '../../../../src/services/drivers/recipe/driver.ts';
+import { createServices } from '../../../../src/services/services.ts';
+import { activate, type TestChange } from '../../../support/activate.ts';
+import { CONFIG } from '../fake-web-server.ts';
+import { filesWith, host, newHost, setSpec, spec, steps, web } from '../service-fixture.ts';
 
 beforeEach(newHost);
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { findCredentials, findStaleMounts } from '../../../../src/services/process/copies.js';
-import { webSpec } from '../fake-web-server.js';
-import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
+import { findCredentials, findStaleMounts } from '../../../../src/services/process/copies.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.ts';
 
 const DEST = '/srv/my site/web.conf';
 let host: SimulatedHost;

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { findMainProcess } from '../../../../src/services/process/find.js';
-import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.js';
-import type { ServiceSpec } from '../../../../src/services/types.js';
-import { NO_PID_FILE } from '../../../support/messages.js';
-import { webSpec } from '../fake-web-server.js';
-import { SimulatedHost, systemError } from '../simulated-host.js';
+import { findMainProcess } from '../../../../src/services/process/find.ts';
+import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.ts';
+import type { ServiceSpec } from '../../../../src/services/types.ts';
+import { NO_PID_FILE } from '../../../support/messages.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { SimulatedHost, systemError } from '../simulated-host.ts';
 
 const PID_FILE = '/run/web.pid';
 let host: SimulatedHost;

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.js';
-import { ADD_POLKIT_RULE } from '../../../support/messages.js';
-import { webSpec } from '../fake-web-server.js';
-import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.js';
+import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.ts';
+import { ADD_POLKIT_RULE } from '../../../support/messages.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.ts';
 
 const SHOW = `systemctl show --property=${UNIT_PROPERTIES} -- web.service`;
 const RESET = 'systemctl reset-failed -- web.service';

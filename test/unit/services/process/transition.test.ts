@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.js';
-import { CONFIG, webSpec } from '../fake-web-server.js';
-import { apply, host, newHost, services, setSpec, spec, steps, web } from '../service-fixture.js';
+import { UNIT_PROPERTIES } from '../../../../src/services/process/systemd.ts';
+import { CONFIG, webSpec } from '../fake-web-server.ts';
+import { apply, host, newHost, services, setSpec, spec, steps, web } from '../service-fixture.ts';
 
 beforeEach(newHost);
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { probe } from '../../../../src/services/proof/probe.js';
-import type { Probe } from '../../../../src/services/types.js';
-import { SimulatedHost } from '../simulated-host.js';
+import { probe } from '../../../../src/services/proof/probe.ts';
+import type { Probe } from '../../../../src/services/types.ts';
+import { SimulatedHost } from '../simulated-host.ts';
 
 const nothing: Probe = { http: undefined, tcp: undefined, command: undefined, timeoutMs: 5_000 };
 const run = (host: SimulatedHost, parts: Partial<Probe>, signal = new AbortController().signal) =>

@@ -2,12 +2,12 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { StartInspector } from '../../../../src/services/check/inspector.js';
-import { linuxFiles } from '../../../../src/services/os/linux/files.js';
-import { createProofStrategy } from '../../../../src/services/proof/select.js';
-import type { Proof, ProofQuery } from '../../../../src/services/types.js';
-import { webSpec } from '../fake-web-server.js';
-import { SimulatedHost, type SimulatedProcess } from '../simulated-host.js';
+import { StartInspector } from '../../../../src/services/check/inspector.ts';
+import { linuxFiles } from '../../../../src/services/os/linux/files.ts';
+import { createProofStrategy } from '../../../../src/services/proof/select.ts';
+import type { Proof, ProofQuery } from '../../../../src/services/types.ts';
+import { webSpec } from '../fake-web-server.ts';
+import { SimulatedHost, type SimulatedProcess } from '../simulated-host.ts';
 
 const forever = new AbortController().signal;
 let host: SimulatedHost;

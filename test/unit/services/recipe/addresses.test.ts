@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { addedAddresses, conflicts, listenAddresses } from '../../../../src/services/recipe/addresses.js';
-import { webSpec } from '../fake-web-server.js';
+import { addedAddresses, conflicts, listenAddresses } from '../../../../src/services/recipe/addresses.ts';
+import { webSpec } from '../fake-web-server.ts';
 
 const spec = { ...webSpec, listen: ['^\\s*listen\\s+([^\\s;]+)', 'bind (\\S+)'] };
 

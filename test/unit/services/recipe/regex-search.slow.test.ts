@@ -1,10 +1,10 @@
 import { Script } from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { compareStartupSettings } from '../../../../src/services/drivers/recipe/startup-settings.js';
-import { listenAddresses } from '../../../../src/services/recipe/addresses.js';
-import { findMatches, findMatchesInEach } from '../../../../src/services/recipe/regex-search.js';
-import type { ServiceSpec } from '../../../../src/services/types.js';
-import { webSpec } from '../fake-web-server.js';
+import { compareStartupSettings } from '../../../../src/services/drivers/recipe/startup-settings.ts';
+import { listenAddresses } from '../../../../src/services/recipe/addresses.ts';
+import { findMatches, findMatchesInEach } from '../../../../src/services/recipe/regex-search.ts';
+import type { ServiceSpec } from '../../../../src/services/types.ts';
+import { webSpec } from '../fake-web-server.ts';
 
 const parseAddresses = (after: Buffer, spec: ServiceSpec) =>
   listenAddresses(spec, [{ dest: 'a', before: undefined, after }], 'after').map(({ host, port }) => ({

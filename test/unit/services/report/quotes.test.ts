@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { quoted, redactQuotes } from '../../../../src/services/report/quotes.js';
+import { quoted, redactQuotes } from '../../../../src/services/report/quotes.ts';
 
 const hide = (): string => '[redacted]';
 

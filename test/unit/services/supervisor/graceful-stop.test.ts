@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import type { Child, ChildExit } from '../../../../src/lib/subprocess/index.js';
-import { stopGracefully } from '../../../../src/services/supervisor/graceful-stop.js';
-import { EXEC_DEFAULTS } from '../../../../src/services/supervisor/settings.js';
-import { Supervisor } from '../../../../src/services/supervisor/supervisor.js';
-import { SimulatedHost, systemError } from '../simulated-host.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import type { Child, ChildExit } from '../../../../src/lib/subprocess/index.ts';
+import { stopGracefully } from '../../../../src/services/supervisor/graceful-stop.ts';
+import { EXEC_DEFAULTS } from '../../../../src/services/supervisor/settings.ts';
+import { Supervisor } from '../../../../src/services/supervisor/supervisor.ts';
+import { SimulatedHost, systemError } from '../simulated-host.ts';
 
 interface Scenario {
   /** The worker that has no handler at the first repetition, and exits before the second. */

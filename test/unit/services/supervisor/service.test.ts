@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { withSupervisedCommand } from '../../../../src/render/confdir/exec.js';
-import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { OperatingSystem } from '../../../../src/services/os/operating-system.js';
-import type { ProgramState } from '../../../../src/services/os/supervised-program.js';
-import { createServices } from '../../../../src/services/services.js';
-import { EXEC_DEFAULTS, type ExecSettings } from '../../../../src/services/supervisor/settings.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { PROBE_STILL_FAILS } from '../../../support/messages.js';
-import { ANY, lastLineOf, rejectedBy } from '../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../../render/scenarios/support/rig.js';
+import { withSupervisedCommand } from '../../../../src/render/confdir/exec.ts';
+import type { Resource } from '../../../../src/render/confdir/types.ts';
+import type { OperatingSystem } from '../../../../src/services/os/operating-system.ts';
+import type { ProgramState } from '../../../../src/services/os/supervised-program.ts';
+import { createServices } from '../../../../src/services/services.ts';
+import { EXEC_DEFAULTS, type ExecSettings } from '../../../../src/services/supervisor/settings.ts';
+import { ManualClock } from '../../../support/clocks.ts';
+import { PROBE_STILL_FAILS } from '../../../support/messages.ts';
+import { ANY, lastLineOf, rejectedBy } from '../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../../render/scenarios/support/rig.ts';
 
 const DEFAULTS = { minReloadIntervalMs: undefined };
 const probe = { tcp: 'a:1', http: undefined, command: undefined, timeoutMs: 500 };

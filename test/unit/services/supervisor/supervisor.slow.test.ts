@@ -10,13 +10,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { loadChildStarter, shellExitCode } from '../../../../src/lib/subprocess/child.js';
-import { type GracefulStop, linuxOs, stopServices } from '../../../../src/services/index.js';
-import { EXEC_DEFAULTS, type ExecSettings } from '../../../../src/services/supervisor/settings.js';
-import { Supervisor } from '../../../../src/services/supervisor/supervisor.js';
-import { eventually } from '../../../support/daemon.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { loadChildStarter, shellExitCode } from '../../../../src/lib/subprocess/child.ts';
+import { type GracefulStop, linuxOs, stopServices } from '../../../../src/services/index.ts';
+import { EXEC_DEFAULTS, type ExecSettings } from '../../../../src/services/supervisor/settings.ts';
+import { Supervisor } from '../../../../src/services/supervisor/supervisor.ts';
+import { eventually } from '../../../support/daemon.ts';
 
 let directory: string;
 let supervisor: Supervisor | undefined;

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
-import { RangeRequest, type RequestOp, TxnRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { V2Request } from '../../../../src/proto/generated/member.js';
-import { Accesses } from '../../../../src/store/auth/accesses.js';
-import { KeyPermissions } from '../../../../src/store/auth/permissions.js';
-import type { LeaseAccess } from '../../../../src/store/auth/types.js';
-import { changeAccesses } from '../../../../src/store/v2/accesses.js';
-import { bytes, put, range } from '../../../compat/etcd/rpc.js';
+import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.ts';
+import { RangeRequest, type RequestOp, TxnRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { V2Request } from '../../../../src/proto/generated/member.ts';
+import { Accesses } from '../../../../src/store/auth/accesses.ts';
+import { KeyPermissions } from '../../../../src/store/auth/permissions.ts';
+import type { LeaseAccess } from '../../../../src/store/auth/types.ts';
+import { changeAccesses } from '../../../../src/store/v2/accesses.ts';
+import { bytes, put, range } from '../../../compat/etcd/rpc.ts';
 
 const accesses = new Accesses((lease, from) => ['/x', '/y'].find((key) => lease === 7n && key >= from));
 const read = (key: string, end = '') => ({ key, end, access: 'read' });

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { logTo } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { MemberAuthenticator } from '../../../../src/store/auth/authenticator.js';
-import type { TokenReplicator } from '../../../../src/store/auth/tokens.js';
-import { ANONYMOUS, type Credentials, NO_CREDENTIALS } from '../../../../src/store/auth/types.js';
-import { quickAuthProviders } from '../../../support/auth-providers.js';
-import { Cluster } from './harness.js';
+import { logTo } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
+import { MemberAuthenticator } from '../../../../src/store/auth/authenticator.ts';
+import type { TokenReplicator } from '../../../../src/store/auth/tokens.ts';
+import { ANONYMOUS, type Credentials, NO_CREDENTIALS } from '../../../../src/store/auth/types.ts';
+import { quickAuthProviders } from '../../../support/auth-providers.ts';
+import { Cluster } from './harness.ts';
 
 /** A cluster with authentication, and a member that may lag behind it. */
 function setUp() {

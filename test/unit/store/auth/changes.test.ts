@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ConfetdError, messageOf } from '../../../../src/lib/errors.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
-import { applyUserChange, type UserChange } from '../../../../src/store/auth/changes.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { openStore, slicedEntry } from '../mvcc/harness.js';
+import { ConfetdError, messageOf } from '../../../../src/lib/errors.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.ts';
+import { applyUserChange, type UserChange } from '../../../../src/store/auth/changes.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { openStore, slicedEntry } from '../mvcc/harness.ts';
 
 const name = fc.constantFrom('', 'root', 'u', 'v');
 const key = fc.constantFrom('', '\0', 'a', 'b').map((text) => Buffer.from(text));

@@ -1,13 +1,13 @@
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { runToCompletion } from '../../../../src/lib/sliced.js';
-import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
-import type { AuthChange } from '../../../../src/proto/generated/member.js';
-import { AuthState } from '../../../../src/store/auth/state.js';
-import type { AuthProviders } from '../../../../src/store/auth/tokens.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import { quickAuthProviders, quickHash } from '../../../support/auth-providers.js';
-import { entry, openStore } from '../mvcc/harness.js';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
+import { runToCompletion } from '../../../../src/lib/sliced.ts';
+import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.ts';
+import type { AuthChange } from '../../../../src/proto/generated/member.ts';
+import { AuthState } from '../../../../src/store/auth/state.ts';
+import type { AuthProviders } from '../../../../src/store/auth/tokens.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import { quickAuthProviders, quickHash } from '../../../support/auth-providers.ts';
+import { entry, openStore } from '../mvcc/harness.ts';
 
 type Change = NonNullable<AuthChange['change']>;
 

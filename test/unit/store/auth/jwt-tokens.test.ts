@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { Clock } from '../../../../src/lib/io/clock.js';
-import { JwtTokens } from '../../../../src/store/auth/jwt-tokens.js';
+import type { Clock } from '../../../../src/lib/io/clock.ts';
+import { JwtTokens } from '../../../../src/store/auth/jwt-tokens.ts';
 
 const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const algorithm = 'ES256';

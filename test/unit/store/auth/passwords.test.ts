@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { Passwords } from '../../../../src/store/auth/passwords.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { QuickBcrypt, quickHash } from '../../../support/auth-providers.js';
+import { type Clock, sleep } from '../../../../src/lib/io/clock.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
+import { Passwords } from '../../../../src/store/auth/passwords.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { QuickBcrypt, quickHash } from '../../../support/auth-providers.ts';
 
 const HASH = Buffer.from(quickHash('secret'));
 

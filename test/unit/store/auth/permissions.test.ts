@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Permission, Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
-import { KeyPermissions } from '../../../../src/store/auth/permissions.js';
+import { type Permission, Permission_Type } from '../../../../src/proto/generated/etcd_auth.ts';
+import { KeyPermissions } from '../../../../src/store/auth/permissions.ts';
 
 const { Read, Write, Readwrite } = Permission_Type;
 

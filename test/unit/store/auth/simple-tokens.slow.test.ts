@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { Clock } from '../../../../src/lib/io/clock.js';
-import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { SimpleTokens } from '../../../../src/store/auth/simple-tokens.js';
-import type { TokenReplicator } from '../../../../src/store/auth/tokens.js';
+import type { Clock } from '../../../../src/lib/io/clock.ts';
+import { NodeRandom } from '../../../../src/lib/node/random.ts';
+import { SimpleTokens } from '../../../../src/store/auth/simple-tokens.ts';
+import type { TokenReplicator } from '../../../../src/store/auth/tokens.ts';
 
 function setUp() {
   let nowMs = 0;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
-import { AuthState } from '../../../../src/store/auth/state.js';
-import type { KeyAccess } from '../../../../src/store/auth/types.js';
-import { Cluster } from './harness.js';
+import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.ts';
+import { AuthState } from '../../../../src/store/auth/state.ts';
+import type { KeyAccess } from '../../../../src/store/auth/types.ts';
+import { Cluster } from './harness.ts';
 
 const read = (key: string, end = ''): KeyAccess => ({ key, end, access: 'read' });
 const write = (key: string, end = ''): KeyAccess => ({ key, end, access: 'write' });

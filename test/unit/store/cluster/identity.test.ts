@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clusterId, formatId, memberId } from '../../../../src/store/cluster/identity.js';
+import { clusterId, formatId, memberId } from '../../../../src/store/cluster/identity.ts';
 
 test('the default flags give the IDs that etcd gives', () => {
   const member = memberId(['http://localhost:2380'], 'etcd-cluster');

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { MemberChange, MemberChange_Kind } from '../../../../src/proto/generated/member.js';
-import { ConfChange } from '../../../../src/proto/generated/raft.js';
-import { formatId } from '../../../../src/store/cluster/identity.js';
-import { bootstrapEntries, parseInitialCluster } from '../../../../src/store/cluster/initial-cluster.js';
-import { BAD_INITIAL_CLUSTER } from '../../../support/messages.js';
+import { MemberChange, MemberChange_Kind } from '../../../../src/proto/generated/member.ts';
+import { ConfChange } from '../../../../src/proto/generated/raft.ts';
+import { formatId } from '../../../../src/store/cluster/identity.ts';
+import { bootstrapEntries, parseInitialCluster } from '../../../../src/store/cluster/initial-cluster.ts';
+import { BAD_INITIAL_CLUSTER } from '../../../support/messages.ts';
 
 const three = 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380';
 

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MemberChange_Kind as Kind } from '../../../../src/proto/generated/member.js';
-import { memberChangeError } from '../../../../src/store/cluster/member-change.js';
-import type { Member } from '../../../../src/store/cluster/members.js';
+import { MemberChange_Kind as Kind } from '../../../../src/proto/generated/member.ts';
+import { memberChangeError } from '../../../../src/store/cluster/member-change.ts';
+import type { Member } from '../../../../src/store/cluster/members.ts';
 
 const member = (id: bigint, url = `http://10.0.0.${id}:2380`, isLearner = false): Member => ({
   id,

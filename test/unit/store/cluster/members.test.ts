@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RaftCluster } from '../../../../src/store/cluster/members.js';
+import { RaftCluster } from '../../../../src/store/cluster/members.ts';
 
 test("a peer is named by its ID while the state can't be read, as during a shutdown", () => {
   const table = (): never => {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { DeadlineHeap } from '../../../../src/store/lease/deadline-heap.js';
+import { DeadlineHeap } from '../../../../src/store/lease/deadline-heap.ts';
 
 test('pops items in the order of their deadlines', async () => {
   await fc.assert(

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { runToCompletion } from '../../../../src/lib/sliced.js';
-import { Lessor, MAX_TTL_SECONDS } from '../../../../src/store/lease/lessor.js';
-import { Store } from '../../../../src/store/mvcc/store.js';
-import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { runToCompletion } from '../../../../src/lib/sliced.ts';
+import { Lessor, MAX_TTL_SECONDS } from '../../../../src/store/lease/lessor.ts';
+import { Store } from '../../../../src/store/mvcc/store.ts';
+import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
 
 function setUp(backend = new MemoryBackend(), sliceRows?: number) {
   const clock = new VirtualClock();

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { PutRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import type { Member } from '../../../../src/store/member/member.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimHost } from '../../../sim/host.js';
+import { PutRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import type { Member } from '../../../../src/store/member/member.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimHost } from '../../../sim/host.ts';
 
 const none = Buffer.alloc(0);
 

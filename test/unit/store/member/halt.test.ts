@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { toFatalError } from '../../../../src/store/member/halt.js';
-import { BackendFullError } from '../../../../src/store/mvcc/backend/backend.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimHost } from '../../../sim/host.js';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { toFatalError } from '../../../../src/store/member/halt.ts';
+import { BackendFullError } from '../../../../src/store/mvcc/backend/backend.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimHost } from '../../../sim/host.ts';
 
 test('a disk error at any step of the start is reported as one', async () => {
   let failed = 0;

@@ -3,9 +3,9 @@ import {
   AlarmRequest_AlarmAction,
   AlarmType,
   MemberAddRequest,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import type { VirtualClock } from '../../../sim/clock.js';
-import { get, put, started, textAt } from './single-member.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import type { VirtualClock } from '../../../sim/clock.ts';
+import { get, put, started, textAt } from './single-member.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 const MINUTE_MS = 60_000;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { PutRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimHost } from '../../../sim/host.js';
-import { repeats } from '../../../support/nightly.js';
+import { PutRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimHost } from '../../../sim/host.ts';
+import { repeats } from '../../../support/nightly.ts';
 
 const none = Buffer.alloc(0);
 const key = Buffer.from('/k');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { sleep } from '../../../../src/lib/io/clock.js';
-import type { Thenable } from '../../../../src/lib/thenable.js';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import type { Thenable } from '../../../../src/lib/thenable.ts';
 import {
   DeleteRangeRequest,
   LeaseGrantRequest,
@@ -9,10 +9,10 @@ import {
   RangeRequest,
   type RequestOp,
   TxnRequest,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import type { Member } from '../../../../src/store/member/member.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimHost } from '../../../sim/host.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import type { Member } from '../../../../src/store/member/member.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimHost } from '../../../sim/host.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const put = (key: string, value: string, lease = 0n) =>

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { writeFile } from '../../../../src/lib/io/disk.js';
+import { writeFile } from '../../../../src/lib/io/disk.ts';
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
@@ -9,15 +9,15 @@ import {
   LeaseTimeToLiveRequest,
   RangeRequest,
   TxnRequest,
-} from '../../../../src/proto/generated/etcd_rpc.js';
-import { FROZEN_ALARM, putOp } from '../../../../src/proto/index.js';
-import { ANONYMOUS } from '../../../../src/store/auth/types.js';
-import { Proposer } from '../../../../src/store/member/consensus/proposer.js';
-import type { RequestKind } from '../../../../src/store/member/log/entry-codec.js';
-import type { WatchBatch } from '../../../../src/store/mvcc/types.js';
-import { wrap } from '../../../sim/wrap.js';
-import { STORE_FROZEN } from '../../../support/messages.js';
-import { bytes, get, put, started, textAt } from './single-member.js';
+} from '../../../../src/proto/generated/etcd_rpc.ts';
+import { FROZEN_ALARM, putOp } from '../../../../src/proto/index.ts';
+import { ANONYMOUS } from '../../../../src/store/auth/types.ts';
+import { Proposer } from '../../../../src/store/member/consensus/proposer.ts';
+import type { RequestKind } from '../../../../src/store/member/log/entry-codec.ts';
+import type { WatchBatch } from '../../../../src/store/mvcc/types.ts';
+import { wrap } from '../../../sim/wrap.ts';
+import { STORE_FROZEN } from '../../../support/messages.ts';
+import { bytes, get, put, started, textAt } from './single-member.ts';
 
 describe('a new cluster of one', () => {
   test('is at revision 1 and raft index 4, as etcd is after its start', async () => {
@@ -50,7 +50,7 @@ describe('a new cluster of one', () => {
   test('keeps its identity even if the flags for a new cluster have changed', async () => {
     const { clock, host, member } = await started();
     await clock.until(member.stop());
-    const { parseInitialCluster } = await import('../../../../src/store/cluster/initial-cluster.js');
+    const { parseInitialCluster } = await import('../../../../src/store/cluster/initial-cluster.ts');
     const cluster = parseInitialCluster({
       initialCluster: 'default=http://localhost:2380,other=http://localhost:2390',
       token: 'another',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Hello } from '../../../../src/proto/generated/peer.js';
-import { MemberPeerHandler, type MemberPeerHandlerDeps } from '../../../../src/store/member/peer-handler.js';
-import { stateClosedError } from '../../../../src/store/mvcc/backend/backend.js';
+import { Hello } from '../../../../src/proto/generated/peer.ts';
+import { MemberPeerHandler, type MemberPeerHandlerDeps } from '../../../../src/store/member/peer-handler.ts';
+import { stateClosedError } from '../../../../src/store/mvcc/backend/backend.ts';
 
 test('a peer that calls after the state was closed does not crash the stopping member', () => {
   const foreignClaims: MemberPeerHandlerDeps['foreignClaims'] = {

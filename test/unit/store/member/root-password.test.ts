@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { etcdError } from '../../../../src/lib/etcd-errors.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { ANONYMOUS, type Authenticator } from '../../../../src/store/auth/types.js';
-import { setRootPassword } from '../../../../src/store/member/root-password.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { FakeMember } from '../../server/fake-member.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { ANONYMOUS, type Authenticator } from '../../../../src/store/auth/types.ts';
+import { setRootPassword } from '../../../../src/store/member/root-password.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { FakeMember } from '../../server/fake-member.ts';
 
 /** Returns how often the password is set if a login with it behaves like `identify`. */
 async function timesSet(identify: Authenticator['identify']): Promise<number> {

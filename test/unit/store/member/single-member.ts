@@ -1,8 +1,8 @@
-import type { Log } from '../../../../src/lib/io/log.js';
-import { PutRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
-import type { Member } from '../../../../src/store/member/member.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimHost } from '../../../sim/host.js';
+import type { Log } from '../../../../src/lib/io/log.ts';
+import { PutRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.ts';
+import type { Member } from '../../../../src/store/member/member.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimHost } from '../../../sim/host.ts';
 
 export const bytes = (text: string): Buffer => Buffer.from(text);
 export const put = (key: string, value: string, lease = 0n) =>

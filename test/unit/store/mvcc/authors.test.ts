@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import type { Origin } from '../../../../src/store/mvcc/types.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { openStore, Recorder } from './harness.js';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import type { Origin } from '../../../../src/store/mvcc/types.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { openStore, Recorder } from './harness.ts';
 
 const ALICE: Origin = {
   timeMs: 1_700_000_000_000,

@@ -1,17 +1,17 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { assert } from '../../../../src/lib/assert.js';
-import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
+import { assert } from '../../../../src/lib/assert.ts';
+import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.ts';
 import {
   type ChangePosition,
   type ChangesQuery,
   hasVersions,
   readChanges,
   type StoredChange,
-} from '../../../../src/store/mvcc/changes.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import type { Origin, StoreEvent } from '../../../../src/store/mvcc/types.js';
-import { entry, openStore, put, Recorder, remove } from './harness.js';
+} from '../../../../src/store/mvcc/changes.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import type { Origin, StoreEvent } from '../../../../src/store/mvcc/types.ts';
+import { entry, openStore, put, Recorder, remove } from './harness.ts';
 
 const ORIGIN: Origin = {
   timeMs: 1_700_000_000_000,

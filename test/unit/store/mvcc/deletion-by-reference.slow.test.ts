@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
-import { TABLES, type Write } from '../../../../src/store/mvcc/backend/backend.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { entry, openStore, put, query, Recorder, show, slicedEntry } from './harness.js';
+import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.ts';
+import { TABLES, type Write } from '../../../../src/store/mvcc/backend/backend.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { entry, openStore, put, query, Recorder, show, slicedEntry } from './harness.ts';
 
 const ALL = { key: '', end: '\0', startRevision: 0, noPut: false, noDelete: false };
 /** An entry that has deleted this value keeps no further one. */

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { runToCompletion } from '../../../../src/lib/sliced.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import type { RangeResult } from '../../../../src/store/mvcc/types.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { entry, openStore, put, query, Recorder, remove, show } from './harness.js';
+import { runToCompletion } from '../../../../src/lib/sliced.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import type { RangeResult } from '../../../../src/store/mvcc/types.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { entry, openStore, put, query, Recorder, remove, show } from './harness.ts';
 
 // One test for each bug that etcd's store once had; the number is that of etcd's issue.
 

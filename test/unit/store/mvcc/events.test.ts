@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { toBytes } from '../../../../src/lib/bytes.js';
+import { toBytes } from '../../../../src/lib/bytes.ts';
 import {
   StoredEvent_Previous as Previous,
   StoredEvent,
   StoredEvent_Kind,
-} from '../../../../src/proto/generated/store.js';
-import { decodeEvent, encodeEvent } from '../../../../src/store/mvcc/events.js';
+} from '../../../../src/proto/generated/store.ts';
+import { decodeEvent, encodeEvent } from '../../../../src/store/mvcc/events.ts';
 
 test('the hand-written encoder produces the same bytes as the generated one', async () => {
   const event = fc.record({

@@ -1,18 +1,18 @@
-import type { Clock } from '../../../../src/lib/io/clock.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
-import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
-import { rangeQuery } from '../../../../src/store/mvcc/read/range-scan.js';
-import { Store } from '../../../../src/store/mvcc/store.js';
+import type { Clock } from '../../../../src/lib/io/clock.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.ts';
+import type { Backend } from '../../../../src/store/mvcc/backend/backend.ts';
+import { rangeQuery } from '../../../../src/store/mvcc/read/range-scan.ts';
+import { Store } from '../../../../src/store/mvcc/store.ts';
 import type {
   KeyValue,
   RangeQuery,
   StoreEvent,
   WatchBatch,
   WatchSink,
-} from '../../../../src/store/mvcc/types.js';
-import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
+} from '../../../../src/store/mvcc/types.ts';
+import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
 
 export function query(key: string, end = '', options: Partial<RangeQuery> = {}): RangeQuery {
   return rangeQuery({ key, end }, options);

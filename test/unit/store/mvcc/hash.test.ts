@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { runToCompletion } from '../../../../src/lib/sliced.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { entry, openStore, put, remove } from './harness.js';
+import { runToCompletion } from '../../../../src/lib/sliced.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { entry, openStore, put, remove } from './harness.ts';
 
 /** A store with these changes: `key=value` puts a key, and `key` deletes it. */
 function storeWith(changes: readonly string[]) {

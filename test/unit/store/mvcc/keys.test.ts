@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { toByteString } from '../../../../src/lib/bytes.js';
+import { toByteString } from '../../../../src/lib/bytes.ts';
 import {
   endOfRun,
   eventKey,
@@ -13,7 +13,7 @@ import {
   revisionOfEvent,
   runBounds,
   runKey,
-} from '../../../../src/store/mvcc/keys.js';
+} from '../../../../src/store/mvcc/keys.ts';
 
 const key = fc.oneof(
   fc.uint8Array({ minLength: 1, maxLength: 6 }).map((bytes) => toByteString(Buffer.from(bytes))),

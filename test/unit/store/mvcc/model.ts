@@ -1,4 +1,4 @@
-import type { KeyValue, RangeQuery, RangeResult } from '../../../../src/store/mvcc/types.js';
+import type { KeyValue, RangeQuery, RangeResult } from '../../../../src/store/mvcc/types.ts';
 
 export interface ModelEvent {
   readonly revision: number;

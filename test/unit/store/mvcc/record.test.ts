@@ -6,7 +6,7 @@ import {
   encodeRecord,
   modRevisionOf,
   valueEndOf,
-} from '../../../../src/store/mvcc/record.js';
+} from '../../../../src/store/mvcc/record.ts';
 
 const MAX = 2 ** 48 - 1;
 

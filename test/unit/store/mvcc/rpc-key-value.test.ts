@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { toRpcKeyValue } from '../../../../src/store/mvcc/rpc-key-value.js';
-import { ttlLease } from '../../../../src/store/mvcc/ttl-leases.js';
+import { toRpcKeyValue } from '../../../../src/store/mvcc/rpc-key-value.ts';
+import { ttlLease } from '../../../../src/store/mvcc/ttl-leases.ts';
 
 test("hides the lease behind a TTL of etcd's v2 API", () => {
   const kv = { key: 'k', value: Buffer.from('v'), createRevision: 1, modRevision: 1, version: 1 };

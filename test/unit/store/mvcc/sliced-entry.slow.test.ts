@@ -1,19 +1,19 @@
 import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
+import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.ts';
 import {
   type Row,
   type RowRange,
   TABLES,
   type TableName,
-} from '../../../../src/store/mvcc/backend/backend.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import type { RangeResult, WatchSpec } from '../../../../src/store/mvcc/types.js';
-import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
-import { currentPair } from '../../../support/current-pair.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { entry, openStore, put, query, Recorder, remove, show, slicedEntry } from './harness.js';
+} from '../../../../src/store/mvcc/backend/backend.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import type { RangeResult, WatchSpec } from '../../../../src/store/mvcc/types.ts';
+import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.ts';
+import { currentPair } from '../../../support/current-pair.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { entry, openStore, put, query, Recorder, remove, show, slicedEntry } from './harness.ts';
 
 const all = query('', '\0');
 const watchAll: WatchSpec = { key: '', end: '\0', startRevision: 0, noPut: false, noDelete: false };

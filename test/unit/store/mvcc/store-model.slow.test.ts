@@ -1,15 +1,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { messageOf } from '../../../../src/lib/errors.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
-import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import type { RangeQuery, RangeResult, StoreEvent, Watcher } from '../../../../src/store/mvcc/types.js';
-import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';
-import { BACKENDS, createTempDir, removeTempDir } from './backends.js';
-import { entry, openStore, query, Recorder, slicedEntry } from './harness.js';
-import { Model, type ModelEvent } from './model.js';
+import { messageOf } from '../../../../src/lib/errors.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.ts';
+import type { Backend } from '../../../../src/store/mvcc/backend/backend.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import type { RangeQuery, RangeResult, StoreEvent, Watcher } from '../../../../src/store/mvcc/types.ts';
+import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.ts';
+import { BACKENDS, createTempDir, removeTempDir } from './backends.ts';
+import { entry, openStore, query, Recorder, slicedEntry } from './harness.ts';
+import { Model, type ModelEvent } from './model.ts';
 
 // Few keys, so that versions, deletes and ranges overlap. The bytes are edge cases for escaping and prefixes.
 const KEYS = ['a', 'a\0', 'a\0\u00ff', 'ab', 'b', 'ba', '\0', '\u00ff', '\u00ff\u00ff', 'c'];

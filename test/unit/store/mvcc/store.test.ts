@@ -1,14 +1,14 @@
 import { describe, expect, test, vi } from 'vitest';
-import { ConfetdError } from '../../../../src/lib/errors.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { runToCompletion } from '../../../../src/lib/sliced.js';
-import { V2Record } from '../../../../src/proto/generated/store.js';
-import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
-import { MAX_ENCODED_KEY_BYTES } from '../../../../src/store/mvcc/keys.js';
-import { Store } from '../../../../src/store/mvcc/store.js';
-import { currentPair } from '../../../support/current-pair.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { entry, openStore, put, query, Recorder, remove, show } from './harness.js';
+import { ConfetdError } from '../../../../src/lib/errors.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { runToCompletion } from '../../../../src/lib/sliced.ts';
+import { V2Record } from '../../../../src/proto/generated/store.ts';
+import type { Backend } from '../../../../src/store/mvcc/backend/backend.ts';
+import { MAX_ENCODED_KEY_BYTES } from '../../../../src/store/mvcc/keys.ts';
+import { Store } from '../../../../src/store/mvcc/store.ts';
+import { currentPair } from '../../../support/current-pair.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { entry, openStore, put, query, Recorder, remove, show } from './harness.ts';
 
 const name = (at: number): string => `k${String(at).padStart(5, '0')}`;
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { ConfetdError } from '../../../../src/lib/errors.js';
-import { BackendFullError } from '../../../../src/store/mvcc/backend/backend.js';
-import { Tables } from '../../../../src/store/mvcc/tables.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
+import type { ConfetdError } from '../../../../src/lib/errors.ts';
+import { BackendFullError } from '../../../../src/store/mvcc/backend/backend.ts';
+import { Tables } from '../../../../src/store/mvcc/tables.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
 
 function setUp(writeMs = 10) {
   const clock = new VirtualClock();

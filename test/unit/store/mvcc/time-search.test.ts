@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { searchTime } from '../../../../src/store/mvcc/time-search.js';
-import { openStore } from './harness.js';
+import { searchTime } from '../../../../src/store/mvcc/time-search.ts';
+import { openStore } from './harness.ts';
 
 /** `times` are those of the revisions from 2 on; 0 stands for a revision without a time. */
 async function search(times: readonly number[], wantedMs: number, compacted = 0) {

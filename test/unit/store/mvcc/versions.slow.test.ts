@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.js';
-import { readChanges } from '../../../../src/store/mvcc/changes.js';
-import { decodeRecord } from '../../../../src/store/mvcc/record.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import { recordAt, versionsBefore } from '../../../../src/store/mvcc/versions.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { entry, openStore, put, query, Recorder, show } from './harness.js';
-import { Model } from './model.js';
+import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.ts';
+import { readChanges } from '../../../../src/store/mvcc/changes.ts';
+import { decodeRecord } from '../../../../src/store/mvcc/record.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import { recordAt, versionsBefore } from '../../../../src/store/mvcc/versions.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { entry, openStore, put, query, Recorder, show } from './harness.ts';
+import { Model } from './model.ts';
 
 const ALL_ROWS = { start: '', end: undefined, limit: 10_000 };
 

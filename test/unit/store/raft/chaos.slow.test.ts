@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { messageOf } from '../../../../src/lib/errors.js';
-import { repeats } from '../../../support/nightly.js';
-import { Chaos, type Faults } from './chaos.js';
+import { messageOf } from '../../../../src/lib/errors.ts';
+import { repeats } from '../../../support/nightly.ts';
+import { Chaos, type Faults } from './chaos.ts';
 
 const NETWORK: Faults = {
   loss: 0.05,

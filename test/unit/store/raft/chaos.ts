@@ -3,11 +3,11 @@ import {
   type ConfState,
   type Message,
   MessageType,
-} from '../../../../src/proto/generated/raft.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { bytes, confChange, confState } from './harness.js';
-import { Invariants } from './invariants.js';
-import { SimMember } from './sim-member.js';
+} from '../../../../src/proto/generated/raft.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { bytes, confChange, confState } from './harness.ts';
+import { Invariants } from './invariants.ts';
+import { SimMember } from './sim-member.ts';
 
 export interface Faults {
   /** Probabilities per message. */

@@ -1,9 +1,9 @@
-import { type ConfState, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import type { RaftConfig } from '../../../../src/store/raft/types.js';
-import { bytes, confState } from './harness.js';
-import { Invariants } from './invariants.js';
-import { SimMember } from './sim-member.js';
+import { type ConfState, type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import type { RaftConfig } from '../../../../src/store/raft/types.ts';
+import { bytes, confState } from './harness.ts';
+import { Invariants } from './invariants.ts';
+import { SimMember } from './sim-member.ts';
 
 /** Members in memory on a network that delivers everything in order, unless a test partitions it. */
 export class Cluster {

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ConfChange, ConfChangeType, EntryType, MessageType } from '../../../../src/proto/generated/raft.js';
-import { nextConfState } from '../../../../src/store/raft/confchange.js';
-import { majority } from '../../../../src/store/raft/quorum.js';
-import { Cluster } from './cluster.js';
+import { ConfChange, ConfChangeType, EntryType, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { nextConfState } from '../../../../src/store/raft/confchange.ts';
+import { majority } from '../../../../src/store/raft/quorum.ts';
+import { Cluster } from './cluster.ts';
 import {
   ADD,
   ADD_LEARNER,
@@ -14,7 +14,7 @@ import {
   message,
   REMOVE,
   SingleNode,
-} from './harness.js';
+} from './harness.ts';
 
 describe('nextConfState', () => {
   test('adds, promotes, demotes and removes one member', () => {

@@ -5,10 +5,10 @@ import {
   type Entry,
   EntryType,
   MessageType,
-} from '../../../../src/proto/generated/raft.js';
-import type { LogAppend } from '../../../../src/store/raft/types.js';
-import { Cluster } from './cluster.js';
-import { ADD, bytes, confChange, confState, entries, entry, message, REMOVE, SingleNode } from './harness.js';
+} from '../../../../src/proto/generated/raft.ts';
+import type { LogAppend } from '../../../../src/store/raft/types.ts';
+import { Cluster } from './cluster.ts';
+import { ADD, bytes, confChange, confState, entries, entry, message, REMOVE, SingleNode } from './harness.ts';
 
 const three = { confState: confState(3) };
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { MessageType } from '../../../../src/proto/generated/raft.js';
-import { Cluster } from './cluster.js';
-import { bytes, confChange, confState, REMOVE, SingleNode } from './harness.js';
+import { MessageType } from '../../../../src/proto/generated/raft.ts';
+import { Cluster } from './cluster.ts';
+import { bytes, confChange, confState, REMOVE, SingleNode } from './harness.ts';
 
 const three = { confState: confState(3) };
 

@@ -7,12 +7,12 @@ import {
   type HardState,
   type Message,
   MessageType,
-} from '../../../../src/proto/generated/raft.js';
-import { createMessage } from '../../../../src/store/raft/message.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { RawNode } from '../../../../src/store/raft/rawnode.js';
-import type { RaftConfig, Ready } from '../../../../src/store/raft/types.js';
-import { TestStorage } from './storage.js';
+} from '../../../../src/proto/generated/raft.ts';
+import { createMessage } from '../../../../src/store/raft/message.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { RawNode } from '../../../../src/store/raft/rawnode.ts';
+import type { RaftConfig, Ready } from '../../../../src/store/raft/types.ts';
+import { TestStorage } from './storage.ts';
 
 export const bytes = (text: string): Buffer => Buffer.from(text);
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Inflights } from '../../../../src/store/raft/inflights.js';
+import { Inflights } from '../../../../src/store/raft/inflights.ts';
 
 describe('Inflights', () => {
   test('is full at its message limit, or at its byte limit once a message is in flight', () => {

@@ -1,6 +1,6 @@
-import type { Entry } from '../../../../src/proto/generated/raft.js';
-import type { RaftStatus } from '../../../../src/store/raft/rawnode.js';
-import type { TestStorage } from './storage.js';
+import type { Entry } from '../../../../src/proto/generated/raft.ts';
+import type { RaftStatus } from '../../../../src/store/raft/rawnode.ts';
+import type { TestStorage } from './storage.ts';
 
 /** The safety properties of the Raft paper's figure 3, checked while a cluster runs. */
 export class Invariants {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { RaftLog } from '../../../../src/store/raft/log.js';
-import { confState, entries, entry } from './harness.js';
-import { TestStorage } from './storage.js';
+import { RaftLog } from '../../../../src/store/raft/log.ts';
+import { confState, entries, entry } from './harness.ts';
+import { TestStorage } from './storage.ts';
 
 function createLog(durable: number[], waiting: number[] = [], committed = 0, applied = 0) {
   const storage = new TestStorage();

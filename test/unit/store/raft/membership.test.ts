@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Membership, nextConfState } from '../../../../src/store/raft/confchange.js';
-import { Progress } from '../../../../src/store/raft/progress.js';
-import { ADD, ADD_LEARNER, confChange, REMOVE } from './harness.js';
+import { Membership, nextConfState } from '../../../../src/store/raft/confchange.ts';
+import { Progress } from '../../../../src/store/raft/progress.ts';
+import { ADD, ADD_LEARNER, confChange, REMOVE } from './harness.ts';
 
 const LIMITS = { maxInflightMessages: 4, maxInflightBytes: 100 };
 

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Entry } from '../../../../src/proto/generated/raft.js';
-import { ENTRY_OVERHEAD_BYTES, MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
-import { entries, entry } from './harness.js';
+import type { Entry } from '../../../../src/proto/generated/raft.ts';
+import { ENTRY_OVERHEAD_BYTES, MemoryStorage } from '../../../../src/store/raft/memory-storage.ts';
+import { entries, entry } from './harness.ts';
 
 describe('MemoryStorage', () => {
   test('knows the entry before the first by its term only', () => {

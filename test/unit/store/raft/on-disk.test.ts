@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { RawNode } from '../../../../src/store/raft/rawnode.js';
-import { Cluster } from './cluster.js';
-import { bytes, config, confState, entries, message } from './harness.js';
-import { PagedStorage } from './paged-storage.js';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { RawNode } from '../../../../src/store/raft/rawnode.ts';
+import { Cluster } from './cluster.ts';
+import { bytes, config, confState, entries, message } from './harness.ts';
+import { PagedStorage } from './paged-storage.ts';
 
 /** A leader of three in term 2 whose first eight entries are on disk, and that hasn't heard from follower 2 yet. */
 function leader(): { raft: RawNode; storage: PagedStorage; run: () => Message[] } {

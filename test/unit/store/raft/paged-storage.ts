@@ -1,6 +1,6 @@
-import type { Entry } from '../../../../src/proto/generated/raft.js';
-import type { EntriesUnavailable } from '../../../../src/store/raft/types.js';
-import { TestStorage } from './storage.js';
+import type { Entry } from '../../../../src/proto/generated/raft.ts';
+import type { EntriesUnavailable } from '../../../../src/store/raft/types.ts';
+import { TestStorage } from './storage.ts';
 
 const PAGE_ENTRIES = 5;
 

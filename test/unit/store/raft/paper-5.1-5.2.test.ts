@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { MessageType } from '../../../../src/proto/generated/raft.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { Cluster } from './cluster.js';
-import { confState, entry, message, SingleNode } from './harness.js';
+import { MessageType } from '../../../../src/proto/generated/raft.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { Cluster } from './cluster.ts';
+import { confState, entry, message, SingleNode } from './harness.ts';
 
 const three = { confState: confState(3) };
 const five = { confState: confState(5) };

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { MessageType } from '../../../../src/proto/generated/raft.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { Cluster } from './cluster.js';
-import { confState, entries, entry, SingleNode } from './harness.js';
+import { MessageType } from '../../../../src/proto/generated/raft.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { Cluster } from './cluster.ts';
+import { confState, entries, entry, SingleNode } from './harness.ts';
 
 const three = { confState: confState(3) };
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { Cluster } from './cluster.js';
-import { confState, entries, entry, SingleNode } from './harness.js';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { Cluster } from './cluster.ts';
+import { confState, entries, entry, SingleNode } from './harness.ts';
 
 const three = { confState: confState(3) };
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type ConfChangeType, MessageType } from '../../../../src/proto/generated/raft.js';
-import { Cluster } from './cluster.js';
-import { ADD, ADD_LEARNER, bytes, confChange, confState, entries, REMOVE, SingleNode } from './harness.js';
+import { type ConfChangeType, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { Cluster } from './cluster.ts';
+import { ADD, ADD_LEARNER, bytes, confChange, confState, entries, REMOVE, SingleNode } from './harness.ts';
 
 const three = { confState: confState(3) };
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Progress } from '../../../../src/store/raft/progress.js';
+import { Progress } from '../../../../src/store/raft/progress.ts';
 
 const LIMITS = { maxInflightMessages: 3, maxInflightBytes: 1000 };
 const progress = (next = 6) => new Progress(2n, next, false, LIMITS);

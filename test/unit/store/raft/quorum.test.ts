@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { hasQuorum, majority, quorumIndex, voteResult } from '../../../../src/store/raft/quorum.js';
+import { hasQuorum, majority, quorumIndex, voteResult } from '../../../../src/store/raft/quorum.ts';
 
 const ids = fc.uniqueArray(fc.bigInt(1n, 12n), { maxLength: 9 });
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type Entry, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { RawNode } from '../../../../src/store/raft/rawnode.js';
-import type { LogAppend } from '../../../../src/store/raft/types.js';
-import { bytes, config, confState, entries, entry, message, SingleNode } from './harness.js';
-import { TestStorage } from './storage.js';
+import { type Entry, type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { RawNode } from '../../../../src/store/raft/rawnode.ts';
+import type { LogAppend } from '../../../../src/store/raft/types.ts';
+import { bytes, config, confState, entries, entry, message, SingleNode } from './harness.ts';
+import { TestStorage } from './storage.ts';
 
 describe('RawNode, a single voter', () => {
   test('leads once its vote is durable, and opens its term with an empty entry', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { MessageType } from '../../../../src/proto/generated/raft.js';
-import { ReadRounds } from '../../../../src/store/raft/readonly.js';
-import { bytes, confState, SingleNode } from './harness.js';
+import { MessageType } from '../../../../src/proto/generated/raft.ts';
+import { ReadRounds } from '../../../../src/store/raft/readonly.ts';
+import { bytes, confState, SingleNode } from './harness.ts';
 
 const VOTERS = new Set([1n, 2n, 3n]);
 const request = (name: string, from = 1n) => ({ context: bytes(name), from });

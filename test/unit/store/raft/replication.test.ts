@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import type { RaftConfig } from '../../../../src/store/raft/types.js';
-import { Cluster } from './cluster.js';
-import { bytes, confState, entries, message, SingleNode } from './harness.js';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import type { RaftConfig } from '../../../../src/store/raft/types.ts';
+import { Cluster } from './cluster.ts';
+import { bytes, confState, entries, message, SingleNode } from './harness.ts';
 
 /** A leader of three whose followers have its whole log. */
 function leader(overrides: Partial<RaftConfig> = {}): SingleNode {

@@ -4,12 +4,12 @@ import {
   EntryType,
   type HardState,
   Message,
-} from '../../../../src/proto/generated/raft.js';
-import { RawNode } from '../../../../src/store/raft/rawnode.js';
-import type { ConfState, LogAppend, RaftConfig, Snapshot } from '../../../../src/store/raft/types.js';
-import { config, NO_HARD_STATE } from './harness.js';
-import type { Invariants } from './invariants.js';
-import { PagedStorage } from './paged-storage.js';
+} from '../../../../src/proto/generated/raft.ts';
+import { RawNode } from '../../../../src/store/raft/rawnode.ts';
+import type { ConfState, LogAppend, RaftConfig, Snapshot } from '../../../../src/store/raft/types.ts';
+import { config, NO_HARD_STATE } from './harness.ts';
+import type { Invariants } from './invariants.ts';
+import { PagedStorage } from './paged-storage.ts';
 
 /** How much of the write in progress survives a crash. */
 export type Torn = 'nothing' | 'everything' | { entries: number };

@@ -1,8 +1,8 @@
-import { assert } from '../../../../src/lib/assert.js';
-import type { Entry, Snapshot } from '../../../../src/proto/generated/raft.js';
-import { snapshotMetadata } from '../../../../src/store/raft/log.js';
-import { MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
-import type { EntriesUnavailable, LogStorage } from '../../../../src/store/raft/types.js';
+import { assert } from '../../../../src/lib/assert.ts';
+import type { Entry, Snapshot } from '../../../../src/proto/generated/raft.ts';
+import { snapshotMetadata } from '../../../../src/store/raft/log.ts';
+import { MemoryStorage } from '../../../../src/store/raft/memory-storage.ts';
+import type { EntriesUnavailable, LogStorage } from '../../../../src/store/raft/types.ts';
 
 /** A log that is all in memory, with the snapshot for followers that are too far behind. */
 export class TestStorage implements LogStorage {

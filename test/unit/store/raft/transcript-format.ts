@@ -1,4 +1,4 @@
-import { enumName } from '../../../../src/proto/enum-name.js';
+import { enumName } from '../../../../src/proto/enum-name.ts';
 import {
   ConfChange,
   ConfChangeType,
@@ -7,9 +7,9 @@ import {
   EntryType,
   type Message,
   MessageType,
-} from '../../../../src/proto/generated/raft.js';
-import type { RaftStatus } from '../../../../src/store/raft/rawnode.js';
-import type { SimMember } from './sim-member.js';
+} from '../../../../src/proto/generated/raft.ts';
+import type { RaftStatus } from '../../../../src/store/raft/rawnode.ts';
+import type { SimMember } from './sim-member.ts';
 
 /** The data of an entry that fills a message by itself. Transcripts don't show it. */
 export const LARGE = 'large entry';

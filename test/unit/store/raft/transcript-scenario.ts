@@ -1,5 +1,5 @@
-import { AssertionError } from '../../../../src/lib/assert.js';
-import { messageOf } from '../../../../src/lib/errors.js';
+import { AssertionError } from '../../../../src/lib/assert.ts';
+import { messageOf } from '../../../../src/lib/errors.ts';
 import {
   ConfChange,
   ConfChangeType,
@@ -9,13 +9,13 @@ import {
   type HardState,
   type Message,
   MessageType,
-} from '../../../../src/proto/generated/raft.js';
-import { LogLostError } from '../../../../src/store/raft/log.js';
-import type { RaftStatus } from '../../../../src/store/raft/rawnode.js';
-import { confChange, confState } from './harness.js';
-import { Invariants } from './invariants.js';
-import { SimMember } from './sim-member.js';
-import { LARGE, messageText, roleText } from './transcript-format.js';
+} from '../../../../src/proto/generated/raft.ts';
+import { LogLostError } from '../../../../src/store/raft/log.ts';
+import type { RaftStatus } from '../../../../src/store/raft/rawnode.ts';
+import { confChange, confState } from './harness.ts';
+import { Invariants } from './invariants.ts';
+import { SimMember } from './sim-member.ts';
+import { LARGE, messageText, roleText } from './transcript-format.ts';
 
 const MAX_ROUNDS = 500;
 /** Selects the longest election timeout of the range from 10 to 19 ticks. */

@@ -1,7 +1,7 @@
-import { ADD, ADD_LEARNER, bytes, confChange, confState, REMOVE } from './harness.js';
-import type { SimMember } from './sim-member.js';
-import { messageText, statusText } from './transcript-format.js';
-import { Scenario } from './transcript-scenario.js';
+import { ADD, ADD_LEARNER, bytes, confChange, confState, REMOVE } from './harness.ts';
+import type { SimMember } from './sim-member.ts';
+import { messageText, statusText } from './transcript-format.ts';
+import { Scenario } from './transcript-scenario.ts';
 
 type Command = (scenario: Scenario, words: string[]) => void;
 

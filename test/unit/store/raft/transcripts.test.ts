@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { replay } from './transcript.js';
+import { replay } from './transcript.ts';
 
 const DIRECTORY = new URL('transcripts/', import.meta.url);
 const { UPDATE_TRANSCRIPTS } = process.env;

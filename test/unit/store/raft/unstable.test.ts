@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Unstable } from '../../../../src/store/raft/unstable.js';
-import { entries, entry } from './harness.js';
+import { Unstable } from '../../../../src/store/raft/unstable.ts';
+import { entries, entry } from './harness.ts';
 
 function createUnstable(first: number, ...terms: number[]): Unstable {
   const unstable = new Unstable(first);

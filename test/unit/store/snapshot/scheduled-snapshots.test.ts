@@ -3,14 +3,14 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/fs/disk.js';
-import { AlarmResponse, MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import { BoltWriter } from '../../../../src/store/snapshot/bbolt/writer.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.ts';
+import { AlarmResponse, MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { BoltWriter } from '../../../../src/store/snapshot/bbolt/writer.ts';
 import {
   ScheduledSnapshots,
   type ScheduledSnapshotsDeps,
-} from '../../../../src/store/snapshot/scheduled-snapshots.js';
-import { openSnapshot } from '../../../../src/store/snapshot/snapshot-file.js';
+} from '../../../../src/store/snapshot/scheduled-snapshots.ts';
+import { openSnapshot } from '../../../../src/store/snapshot/snapshot-file.ts';
 
 const HOUR = 3_600_000;
 const MINUTE = 60_000;

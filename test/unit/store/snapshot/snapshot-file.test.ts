@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { verifiedChunks } from '../../../../src/store/snapshot/snapshot-file.js';
-import { inChunks } from '../mvcc/backend/databases.js';
+import { verifiedChunks } from '../../../../src/store/snapshot/snapshot-file.ts';
+import { inChunks } from '../mvcc/backend/databases.ts';
 
 const DATABASE = Buffer.alloc(1_024, 'page');
 const SNAPSHOT = Buffer.concat([DATABASE, createHash('sha256').update(DATABASE).digest()]);

@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/fs/disk.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { type ExportTask, Snapshots, type StateSnapshot } from '../../../../src/store/snapshot/snapshots.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.ts';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { type ExportTask, Snapshots, type StateSnapshot } from '../../../../src/store/snapshot/snapshots.ts';
 
 let directory: string;
 let snapshots: Snapshots;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { connectError } from '../../../../src/store/transport/calls/connect-error.js';
+import { connectError } from '../../../../src/store/transport/calls/connect-error.ts';
 
 test.each([
   ['CERT_HAS_EXPIRED', 'certificate has expired', '--cert-file'],

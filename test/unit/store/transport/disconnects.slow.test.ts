@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { assert, expect, test, vi } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { MessageType } from '../../../../src/proto/generated/raft.js';
-import { isUrgent } from '../../../../src/store/transport/outbox.js';
-import { eventually } from '../../../support/daemon.js';
-import { append, message, PeerNode } from './harness.js';
-import { start } from './nodes.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { MessageType } from '../../../../src/proto/generated/raft.ts';
+import { isUrgent } from '../../../../src/store/transport/outbox.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { append, message, PeerNode } from './harness.ts';
+import { start } from './nodes.ts';
 
 type Step =
   { kind: 'send'; count: number; bytes: number } | { kind: 'cut' } | { kind: 'close' } | { kind: 'wait' };

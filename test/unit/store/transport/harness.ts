@@ -1,19 +1,19 @@
 import http from 'node:http';
 import net, { type AddressInfo, type Socket } from 'node:net';
-import { type Log, silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { type Log, silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
 import {
   HandshakeResult,
   type Hello,
   type PeerRequest,
   type PeerResponse,
-} from '../../../../src/proto/generated/peer.js';
-import { type Entry, EntryType, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { sniff } from '../../../../src/server/listener/sniff.js';
-import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.js';
-import { createMessage } from '../../../../src/store/raft/message.js';
-import type { PeerLimits } from '../../../../src/store/transport/limits.js';
-import type { OutgoingSnapshot, PeerHandler, Transport } from '../../../../src/store/transport/types.js';
+} from '../../../../src/proto/generated/peer.ts';
+import { type Entry, EntryType, type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { sniff } from '../../../../src/server/listener/sniff.ts';
+import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.ts';
+import { createMessage } from '../../../../src/store/raft/message.ts';
+import type { PeerLimits } from '../../../../src/store/transport/limits.ts';
+import type { OutgoingSnapshot, PeerHandler, Transport } from '../../../../src/store/transport/types.ts';
 
 /** Short timeouts, so that a lost connection is detected within a test. */
 export const QUICK: Partial<PeerLimits> = {

@@ -13,11 +13,11 @@ import {
   PeerService,
   SnapshotChunk,
   type Welcome,
-} from '../../../../src/proto/generated/peer.js';
-import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { framed } from '../../../../src/proto/grpc-framing.js';
-import { eventually } from '../../../support/daemon.js';
-import { append, createHello, entry, message, type NodeOptions, PeerNode } from './harness.js';
+} from '../../../../src/proto/generated/peer.ts';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { framed } from '../../../../src/proto/grpc-framing.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { append, createHello, entry, message, type NodeOptions, PeerNode } from './harness.ts';
 
 const closing: (() => Promise<void>)[] = [];
 afterEach(async () => {

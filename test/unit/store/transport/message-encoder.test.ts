@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { MessageBatch } from '../../../../src/proto/generated/peer.js';
-import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { MessageReader } from '../../../../src/proto/grpc-framing.js';
-import { MessageEncoder } from '../../../../src/store/transport/message-encoder.js';
+import { MessageBatch } from '../../../../src/proto/generated/peer.ts';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { MessageReader } from '../../../../src/proto/grpc-framing.ts';
+import { MessageEncoder } from '../../../../src/store/transport/message-encoder.ts';
 
 const count = fc.oneof(
   fc.integer({ min: 0, max: 300 }),

@@ -1,12 +1,12 @@
 import net, { type Socket } from 'node:net';
 import { assert, describe, expect, onTestFinished, test } from 'vitest';
-import { enumName } from '../../../../src/proto/enum-name.js';
-import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
-import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { eventually } from '../../../support/daemon.js';
-import { NO_RESPONSE } from '../../../support/messages.js';
-import { append, createHello, message, PeerNode, Port } from './harness.js';
-import { pair, start } from './nodes.js';
+import { enumName } from '../../../../src/proto/enum-name.ts';
+import { HandshakeResult } from '../../../../src/proto/generated/peer.ts';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { NO_RESPONSE } from '../../../support/messages.ts';
+import { append, createHello, message, PeerNode, Port } from './harness.ts';
+import { pair, start } from './nodes.ts';
 
 /** Summarizes messages, so that they can be compared without their payloads. */
 function indexes(messages: readonly Message[]): string[] {

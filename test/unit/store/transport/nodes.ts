@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { type NodeOptions, PeerNode } from './harness.js';
+import { type NodeOptions, PeerNode } from './harness.ts';
 
 /** A member's transport, which is closed after the test. */
 export async function start(id: bigint, options?: NodeOptions): Promise<PeerNode> {

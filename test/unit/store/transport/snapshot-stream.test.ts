@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { SnapshotChunk } from '../../../../src/proto/generated/peer.js';
-import { MessageType } from '../../../../src/proto/generated/raft.js';
-import { snapshotChunks, snapshotParts } from '../../../../src/store/transport/snapshots/snapshot-stream.js';
-import { createHello, message } from './harness.js';
+import type { SnapshotChunk } from '../../../../src/proto/generated/peer.ts';
+import { MessageType } from '../../../../src/proto/generated/raft.ts';
+import { snapshotChunks, snapshotParts } from '../../../../src/store/transport/snapshots/snapshot-stream.ts';
+import { createHello, message } from './harness.ts';
 
 const HEAD = { hello: createHello(1n), to: 2n, message: message(1n, 2n, { type: MessageType.SNAP }) };
 

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import net from 'node:net';
 import { afterEach, assert, describe, expect, test } from 'vitest';
-import type { Delay } from '../../../../src/lib/io/clock.js';
-import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
-import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import type { OutgoingSnapshot } from '../../../../src/store/transport/types.js';
-import { eventually } from '../../../support/daemon.js';
-import { message, type NodeOptions, PeerNode, Port } from './harness.js';
+import type { Delay } from '../../../../src/lib/io/clock.ts';
+import { HandshakeResult } from '../../../../src/proto/generated/peer.ts';
+import { type Message, MessageType } from '../../../../src/proto/generated/raft.ts';
+import type { OutgoingSnapshot } from '../../../../src/store/transport/types.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { message, type NodeOptions, PeerNode, Port } from './harness.ts';
 
 const closing: (() => Promise<void>)[] = [];
 afterEach(async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { currentPair } from '../../../support/current-pair.js';
-import { put as putKey, remove, show } from '../mvcc/harness.js';
-import { V2Store } from './harness.js';
+import { currentPair } from '../../../support/current-pair.ts';
+import { put as putKey, remove, show } from '../mvcc/harness.ts';
+import { V2Store } from './harness.ts';
 
 function showKey({ store }: V2Store, key: string): string {
   const kv = currentPair(store, key);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { StoredLease } from '../../../../src/proto/generated/store.js';
-import { leaseBytes } from '../../../../src/store/mvcc/keys.js';
-import { ttlLease } from '../../../../src/store/mvcc/ttl-leases.js';
-import { expireNode } from '../../../../src/store/v2/delete.js';
-import { entry } from '../mvcc/harness.js';
-import { V2Store } from './harness.js';
+import { StoredLease } from '../../../../src/proto/generated/store.ts';
+import { leaseBytes } from '../../../../src/store/mvcc/keys.ts';
+import { ttlLease } from '../../../../src/store/mvcc/ttl-leases.ts';
+import { expireNode } from '../../../../src/store/v2/delete.ts';
+import { entry } from '../mvcc/harness.ts';
+import { V2Store } from './harness.ts';
 
 test('a TTL still expires after etcd has dropped its path from the database', async () => {
   const v2 = new V2Store();

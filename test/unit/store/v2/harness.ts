@@ -1,16 +1,16 @@
-import { byteStringToUtf8, utf8ToByteString } from '../../../../src/lib/bytes.js';
-import type { Clock } from '../../../../src/lib/io/clock.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import type { Sliced } from '../../../../src/lib/sliced.js';
-import { V2Request, V2Request_Kind } from '../../../../src/proto/generated/member.js';
-import { Lessor } from '../../../../src/store/lease/lessor.js';
-import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
-import type { Store } from '../../../../src/store/mvcc/store.js';
-import { applyChange } from '../../../../src/store/v2/change.js';
-import { V2Error } from '../../../../src/store/v2/errors.js';
-import { readNode } from '../../../../src/store/v2/list.js';
-import type { V2Context, V2Event, V2Node } from '../../../../src/store/v2/types.js';
-import { openStore, slicedEntry } from '../mvcc/harness.js';
+import { byteStringToUtf8, utf8ToByteString } from '../../../../src/lib/bytes.ts';
+import type { Clock } from '../../../../src/lib/io/clock.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import type { Sliced } from '../../../../src/lib/sliced.ts';
+import { V2Request, V2Request_Kind } from '../../../../src/proto/generated/member.ts';
+import { Lessor } from '../../../../src/store/lease/lessor.ts';
+import type { Backend } from '../../../../src/store/mvcc/backend/backend.ts';
+import type { Store } from '../../../../src/store/mvcc/store.ts';
+import { applyChange } from '../../../../src/store/v2/change.ts';
+import { V2Error } from '../../../../src/store/v2/errors.ts';
+import { readNode } from '../../../../src/store/v2/list.ts';
+import type { V2Context, V2Event, V2Node } from '../../../../src/store/v2/types.ts';
+import { openStore, slicedEntry } from '../mvcc/harness.ts';
 
 /** The options of a change, as a client gives them. */
 export interface Options {

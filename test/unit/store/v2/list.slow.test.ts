@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { readNode } from '../../../../src/store/v2/list.js';
-import { entry, put as putKey } from '../mvcc/harness.js';
-import { V2Store } from './harness.js';
+import { readNode } from '../../../../src/store/v2/list.ts';
+import { entry, put as putKey } from '../mvcc/harness.ts';
+import { V2Store } from './harness.ts';
 
 test('a directory lists its children, or everything below it', async () => {
   const v2 = new V2Store();

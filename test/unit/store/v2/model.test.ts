@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { StoredLease } from '../../../../src/proto/generated/store.js';
-import { TABLES } from '../../../../src/store/mvcc/backend/backend.js';
-import { expireNode } from '../../../../src/store/v2/delete.js';
-import { MemoryBackend } from '../../../support/memory-backend.js';
-import { put, query, remove } from '../mvcc/harness.js';
-import { type Options, V2Store } from './harness.js';
-import { V2Model } from './model.js';
+import { StoredLease } from '../../../../src/proto/generated/store.ts';
+import { TABLES } from '../../../../src/store/mvcc/backend/backend.ts';
+import { expireNode } from '../../../../src/store/v2/delete.ts';
+import { MemoryBackend } from '../../../support/memory-backend.ts';
+import { put, query, remove } from '../mvcc/harness.ts';
+import { type Options, V2Store } from './harness.ts';
+import { V2Model } from './model.ts';
 
 const ALL = { start: '', end: undefined, limit: 1_000 };
 

@@ -1,4 +1,4 @@
-import type { Options } from './harness.js';
+import type { Options } from './harness.ts';
 
 interface Ttl {
   /** The revision that set it. */

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { Watcher } from '../../../../src/store/mvcc/types.js';
-import { EventTranslator } from '../../../../src/store/v2/events.js';
-import type { V2Event, V2WatchSink } from '../../../../src/store/v2/types.js';
-import { NodeWatcher } from '../../../../src/store/v2/watch.js';
-import { entry, put as putKey, remove } from '../mvcc/harness.js';
-import { showEvent, V2Store } from './harness.js';
+import type { Watcher } from '../../../../src/store/mvcc/types.ts';
+import { EventTranslator } from '../../../../src/store/v2/events.ts';
+import type { V2Event, V2WatchSink } from '../../../../src/store/v2/types.ts';
+import { NodeWatcher } from '../../../../src/store/v2/watch.ts';
+import { entry, put as putKey, remove } from '../mvcc/harness.ts';
+import { showEvent, V2Store } from './harness.ts';
 
 class Sink implements V2WatchSink {
   readonly seen: string[] = [];

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../sim/clock.js';
-import { withFiles } from '../../../sim/planted/disk-files.js';
-import { createLog, entries, entry, machine, openLog } from './harness.js';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { withFiles } from '../../../sim/planted/disk-files.ts';
+import { createLog, entries, entry, machine, openLog } from './harness.ts';
 
 /** A log on a disk whose writes take as long as the test says. */
 async function started() {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Entry, HardState, SnapshotMetadata } from '../../../../src/proto/generated/raft.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import type { WalContents } from '../../../../src/store/wal/types.js';
-import type { Wal } from '../../../../src/store/wal/wal.js';
-import type { SimDisk } from '../../../sim/disk.js';
-import { repeats } from '../../../support/nightly.js';
-import { createLog, entries, machine, openLog, state } from './harness.js';
+import type { Entry, HardState, SnapshotMetadata } from '../../../../src/proto/generated/raft.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import type { WalContents } from '../../../../src/store/wal/types.ts';
+import type { Wal } from '../../../../src/store/wal/wal.ts';
+import type { SimDisk } from '../../../sim/disk.ts';
+import { repeats } from '../../../support/nightly.ts';
+import { createLog, entries, machine, openLog, state } from './harness.ts';
 
 /** Possible contents of a log: the entries after a base (0, or an installed snapshot's index), and the hard state. */
 interface LogState {

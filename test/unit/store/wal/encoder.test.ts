@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { crc32c } from '../../../../src/lib/crc32c.js';
-import { Entry, HardState } from '../../../../src/proto/generated/raft.js';
-import { Record } from '../../../../src/proto/generated/wal.js';
-import { Encoder, FRAME_OVERHEAD } from '../../../../src/store/wal/encoder.js';
-import { RecordType, readRecord, readSnapshot } from '../../../../src/store/wal/record.js';
+import { crc32c } from '../../../../src/lib/crc32c.ts';
+import { Entry, HardState } from '../../../../src/proto/generated/raft.ts';
+import { Record } from '../../../../src/proto/generated/wal.ts';
+import { Encoder, FRAME_OVERHEAD } from '../../../../src/store/wal/encoder.ts';
+import { RecordType, readRecord, readSnapshot } from '../../../../src/store/wal/record.ts';
 
 const safe = fc.maxSafeNat();
 const u64 = fc.bigInt({ min: 0n, max: 0xffff_ffff_ffff_ffffn });

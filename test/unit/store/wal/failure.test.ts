@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { Wal } from '../../../../src/store/wal/wal.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { createLog, DIRECTORY, entries, entry, METADATA, machine, openLog, SEGMENT } from './harness.js';
+import { Wal } from '../../../../src/store/wal/wal.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { createLog, DIRECTORY, entries, entry, METADATA, machine, openLog, SEGMENT } from './harness.ts';
 
 const nextIteration = () => new Promise((resolve) => setImmediate(resolve));
 

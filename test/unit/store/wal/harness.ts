@@ -1,10 +1,10 @@
-import type { Clock } from '../../../../src/lib/io/clock.js';
-import type { Disk } from '../../../../src/lib/io/disk.js';
-import type { Entry, HardState } from '../../../../src/proto/generated/raft.js';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { Wal } from '../../../../src/store/wal/wal.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimDisk } from '../../../sim/disk.js';
+import type { Clock } from '../../../../src/lib/io/clock.ts';
+import type { Disk } from '../../../../src/lib/io/disk.ts';
+import type { Entry, HardState } from '../../../../src/proto/generated/raft.ts';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { Wal } from '../../../../src/store/wal/wal.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import { SimDisk } from '../../../sim/disk.ts';
 
 export const DIRECTORY = '/data/wal';
 export const METADATA = { nodeId: 0xfeed_0000_0000_0001n, clusterId: 0xbeef_0000_0000_0002n };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { readFile } from '../../../../src/lib/io/disk.js';
-import type { SimDisk } from '../../../sim/disk.js';
-import { createLog, DIRECTORY, entries, entry, machine, openLog } from './harness.js';
+import { readFile } from '../../../../src/lib/io/disk.ts';
+import type { SimDisk } from '../../../sim/disk.ts';
+import { createLog, DIRECTORY, entries, entry, machine, openLog } from './harness.ts';
 
 const SECTOR = 512;
 

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { readFile } from '../../../../src/lib/io/disk.js';
-import type { Entry } from '../../../../src/proto/generated/raft.js';
-import type { Wal } from '../../../../src/store/wal/wal.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import type { SimDisk } from '../../../sim/disk.js';
-import { createLog, DIRECTORY, entries, entry, machine, openLog, SEGMENT, state } from './harness.js';
+import { readFile } from '../../../../src/lib/io/disk.ts';
+import type { Entry } from '../../../../src/proto/generated/raft.ts';
+import type { Wal } from '../../../../src/store/wal/wal.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
+import type { SimDisk } from '../../../sim/disk.ts';
+import { createLog, DIRECTORY, entries, entry, machine, openLog, SEGMENT, state } from './harness.ts';
 
 const ALL = Number.MAX_SAFE_INTEGER;
 

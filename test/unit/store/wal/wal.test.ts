@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { AssertionError } from '../../../../src/lib/assert.js';
-import { readFile } from '../../../../src/lib/io/disk.js';
-import type { Entry, HardState } from '../../../../src/proto/generated/raft.js';
-import { Metadata } from '../../../../src/proto/generated/wal.js';
-import { Encoder } from '../../../../src/store/wal/encoder.js';
-import { segmentName } from '../../../../src/store/wal/segment.js';
-import { WAL_FORMAT } from '../../../../src/store/wal/types.js';
-import { Wal } from '../../../../src/store/wal/wal.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { AssertionError } from '../../../../src/lib/assert.ts';
+import { readFile } from '../../../../src/lib/io/disk.ts';
+import type { Entry, HardState } from '../../../../src/proto/generated/raft.ts';
+import { Metadata } from '../../../../src/proto/generated/wal.ts';
+import { Encoder } from '../../../../src/store/wal/encoder.ts';
+import { segmentName } from '../../../../src/store/wal/segment.ts';
+import { WAL_FORMAT } from '../../../../src/store/wal/types.ts';
+import { Wal } from '../../../../src/store/wal/wal.ts';
+import { VirtualClock } from '../../../sim/clock.ts';
 import {
   createLog,
   DIRECTORY,
@@ -20,7 +20,7 @@ import {
   openLog,
   SEGMENT,
   state,
-} from './harness.js';
+} from './harness.ts';
 
 /** Resolves after all pending microtasks have run. */
 const nextIteration = () => new Promise((resolve) => setImmediate(resolve));

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Prng } from '../../../../src/store/raft/prng.js';
-import { checkLinearizable } from '../../../support/linearizability/check.js';
+import { Prng } from '../../../../src/store/raft/prng.ts';
+import { checkLinearizable } from '../../../support/linearizability/check.ts';
 import {
   type Action,
   History,
   type Operation,
   type Output,
-} from '../../../support/linearizability/history.js';
-import { anyHistory, bruteForce, followedBy, KEY, registerHistory } from './histories.js';
+} from '../../../support/linearizability/history.ts';
+import { anyHistory, bruteForce, followedBy, KEY, registerHistory } from './histories.ts';
 
 const DONE: Output = { kind: 'done' };
 const GET: Action = { kind: 'get' };

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
-import type { Action, Operation, Output, Value } from '../../../support/linearizability/history.js';
-import { IMPOSSIBLE, step } from '../../../support/linearizability/register.js';
+import type { Action, Operation, Output, Value } from '../../../support/linearizability/history.ts';
+import { IMPOSSIBLE, step } from '../../../support/linearizability/register.ts';
 
 export const KEY = 'k';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../../src/templates/engines/handlebars/engine.js';
-import { readOnlyDisk, render, renderContext, renderError } from '../support.js';
+import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.ts';
+import { HandlebarsEngine } from '../../../../src/templates/engines/handlebars/engine.ts';
+import { readOnlyDisk, render, renderContext, renderError } from '../support.ts';
 
 const zero = { missingKey: 'zero', keys: { '/there': '1' } } as const;
 

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { peer } from '../../../support/peers.js';
-import { type RenderSetup, render } from '../support.js';
-import { render as renderGo } from './gotemplate/support.js';
+import { peer } from '../../../support/peers.ts';
+import { type RenderSetup, render } from '../support.ts';
+import { render as renderGo } from './gotemplate/support.ts';
 
 const run = promisify(execFile);
 const nginx = peer('nginx') ?? '';

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { formatFloat } from '../../../../src/lib/text/go-float.js';
-import { sprintf } from '../../../../src/templates/fmt/printf.js';
-import { Float64, KvPair, newMap, type Value } from '../../../../src/templates/values.js';
-import { callWith, contextFor, go } from '../functions/support.js';
-import { render } from '../support.js';
+import { formatFloat } from '../../../../src/lib/text/go-float.ts';
+import { sprintf } from '../../../../src/templates/fmt/printf.ts';
+import { Float64, KvPair, newMap, type Value } from '../../../../src/templates/values.ts';
+import { callWith, contextFor, go } from '../functions/support.ts';
+import { render } from '../support.ts';
 
 const float = (value: number): Float64 => new Float64(value);
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { MirrorView } from '../../../../src/render/desired/keys/view.js';
-import { Float64, KvPair, newMap, type Value } from '../../../../src/templates/values.js';
-import { EXPECTED_INTEGER } from '../../../support/messages.js';
-import { render as renderGo } from '../engines/gotemplate/support.js';
-import { render as renderHbs } from '../support.js';
-import { callWith, contextFor, go } from './support.js';
+import type { MirrorView } from '../../../../src/render/desired/keys/view.ts';
+import { Float64, KvPair, newMap, type Value } from '../../../../src/templates/values.ts';
+import { EXPECTED_INTEGER } from '../../../support/messages.ts';
+import { render as renderGo } from '../engines/gotemplate/support.ts';
+import { render as renderHbs } from '../support.ts';
+import { callWith, contextFor, go } from './support.ts';
 
 const map = (entries: Readonly<Record<string, Value>>): Value => newMap(Object.entries(entries));
 const keys = {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { compile as compileGo } from '../engines/gotemplate/support.js';
-import { compile as compileHandlebars, renderContext } from '../support.js';
+import { compile as compileGo } from '../engines/gotemplate/support.ts';
+import { compile as compileHandlebars, renderContext } from '../support.ts';
 
 describe.each([
   ['Go', compileGo],

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import * as go from '../engines/gotemplate/support.js';
-import * as handlebars from '../support.js';
+import * as go from '../engines/gotemplate/support.ts';
+import * as handlebars from '../support.ts';
 
 const keys = {
   '/t/a/host': 'a.example',

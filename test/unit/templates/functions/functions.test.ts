@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { goFunctions } from '../../../../src/templates/engines/gotemplate/functions.js';
-import type { GoRun } from '../../../../src/templates/engines/gotemplate/run.js';
-import { functions } from '../../../../src/templates/functions/registry.js';
-import { Float64, KvPair, newMap, Time, type Value } from '../../../../src/templates/values.js';
-import { BAD_LIST_INDEX, COMPARED_WITH_NUMBER } from '../../../support/messages.js';
-import { callWith, contextFor, go } from './support.js';
+import { goFunctions } from '../../../../src/templates/engines/gotemplate/functions.ts';
+import type { GoRun } from '../../../../src/templates/engines/gotemplate/run.ts';
+import { functions } from '../../../../src/templates/functions/registry.ts';
+import { Float64, KvPair, newMap, Time, type Value } from '../../../../src/templates/values.ts';
+import { BAD_LIST_INDEX, COMPARED_WITH_NUMBER } from '../../../support/messages.ts';
+import { callWith, contextFor, go } from './support.ts';
 
 const map = (entries: Readonly<Record<string, Value>>): Value => newMap(Object.entries(entries));
 const plain = (value: Value): unknown =>

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { Float64, newMap, type Value } from '../../../../src/templates/values.js';
-import { ADD_SLASH, BAD_LIST_INDEX, EXPECTED_INTEGER } from '../../../support/messages.js';
-import { render as renderGo } from '../engines/gotemplate/support.js';
-import { renderError } from '../support.js';
-import { callWith, contextFor, go } from './support.js';
+import { Float64, newMap, type Value } from '../../../../src/templates/values.ts';
+import { ADD_SLASH, BAD_LIST_INDEX, EXPECTED_INTEGER } from '../../../support/messages.ts';
+import { render as renderGo } from '../engines/gotemplate/support.ts';
+import { renderError } from '../support.ts';
+import { callWith, contextFor, go } from './support.ts';
 
 const hbs = (name: string, ...args: readonly Value[]): Value =>
   callWith(contextFor('handlebars'), name, ...args);

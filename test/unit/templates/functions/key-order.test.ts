@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import * as go from '../engines/gotemplate/support.js';
-import { render } from '../support.js';
+import * as go from '../engines/gotemplate/support.ts';
+import { render } from '../support.ts';
 
 const names = ['0', '2', '10', '01', '1a', 'a'];
 const keys = Object.fromEntries(

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { render } from '../../../../src/main/library/library.js';
-import { goReferences } from '../../../../src/render/preview/go-references.js';
-import { ADD_SLASH, OUTSIDE_KEYS } from '../../../support/messages.js';
-import { compile as compileGo } from '../engines/gotemplate/support.js';
-import { compile, compileError, type RenderSetup, renderContext, renderError } from '../support.js';
+import { render } from '../../../../src/main/library/library.ts';
+import { goReferences } from '../../../../src/render/preview/go-references.ts';
+import { ADD_SLASH, OUTSIDE_KEYS } from '../../../support/messages.ts';
+import { compile as compileGo } from '../engines/gotemplate/support.ts';
+import { compile, compileError, type RenderSetup, renderContext, renderError } from '../support.ts';
 
 const keys = { app: { name: 'shop', tls: 'Off', low: '9', high: '10', db: '{"host":"db1"}' } };
 const env = { PW: 'secret' };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { formatKeysFile } from '../../../../src/backends/file/format.js';
-import { parseKeysFile } from '../../../../src/backends/file/keys-file.js';
-import { render } from '../../../../src/main/library/library.js';
+import { formatKeysFile } from '../../../../src/backends/file/format.ts';
+import { parseKeysFile } from '../../../../src/backends/file/keys-file.ts';
+import { render } from '../../../../src/main/library/library.ts';
 
 const rules = 'a b c d e f g h i j k l'.split(' ');
 

@@ -1,9 +1,9 @@
-import type { FunctionContext } from '../../../../src/templates/function.js';
-import { functions } from '../../../../src/templates/functions/registry.js';
-import { LookupTracker } from '../../../../src/templates/lookups.js';
-import { SkippedKeys } from '../../../../src/templates/skipped-keys.js';
-import type { Value } from '../../../../src/templates/values.js';
-import { type RenderSetup, renderContext } from '../support.js';
+import type { FunctionContext } from '../../../../src/templates/function.ts';
+import { functions } from '../../../../src/templates/functions/registry.ts';
+import { LookupTracker } from '../../../../src/templates/lookups.ts';
+import { SkippedKeys } from '../../../../src/templates/skipped-keys.ts';
+import type { Value } from '../../../../src/templates/values.ts';
+import { type RenderSetup, renderContext } from '../support.ts';
 
 export function contextFor(language: 'handlebars' | 'go', setup: RenderSetup = {}): FunctionContext {
   const { keys, env, nowMs } = renderContext(setup);

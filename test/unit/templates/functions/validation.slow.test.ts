@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { mergeLayers } from '../../../../src/backends/layered/merge.js';
-import { Mirror } from '../../../../src/backends/mirror.js';
-import { MirrorView } from '../../../../src/render/desired/keys/view.js';
-import type { RenderResult } from '../../../../src/templates/types.js';
-import { BAD_VALUE } from '../../../support/messages.js';
-import { compile as compileGo } from '../engines/gotemplate/support.js';
-import { compile as compileHandlebars, renderContext } from '../support.js';
+import { mergeLayers } from '../../../../src/backends/layered/merge.ts';
+import { Mirror } from '../../../../src/backends/mirror.ts';
+import { MirrorView } from '../../../../src/render/desired/keys/view.ts';
+import type { RenderResult } from '../../../../src/templates/types.ts';
+import { BAD_VALUE } from '../../../support/messages.ts';
+import { compile as compileGo } from '../engines/gotemplate/support.ts';
+import { compile as compileHandlebars, renderContext } from '../support.ts';
 
 describe.each([
   ['Go', compileGo],

@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { renderDeps } from '../../../../src/main/adapters/render-deps.js';
-import { render, validate } from '../../../../src/main/library/library.js';
-import { Templates } from '../../../../src/render/desired/definitions/templates.js';
-import { FIELD_AND_FUNCTION } from '../../../support/messages.js';
-import { renderContext } from '../support.js';
+import { silentLog } from '../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../src/lib/node/clock.ts';
+import { renderDeps } from '../../../../src/main/adapters/render-deps.ts';
+import { render, validate } from '../../../../src/main/library/library.ts';
+import { Templates } from '../../../../src/render/desired/definitions/templates.ts';
+import { FIELD_AND_FUNCTION } from '../../../support/messages.ts';
+import { renderContext } from '../support.ts';
 
 const clock = new NodeClock();
 const KEYS = { '/cache/megabytes': '200', '/s/a': '1', '/s/b': '2' };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Syntax } from '../../../../src/lib/syntax/index.js';
-import { outcome, REFUSED } from './support.js';
+import type { Syntax } from '../../../../src/lib/syntax/index.ts';
+import { outcome, REFUSED } from './support.ts';
 
 /** A template with one tag, the values that it prints unchanged, and those that it refuses. */
 type Row = readonly [Syntax, template: string, passes: readonly string[], refused: readonly string[]];

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Syntax } from '../../../../src/lib/syntax/index.js';
-import { outcome, REFUSED } from './support.js';
+import type { Syntax } from '../../../../src/lib/syntax/index.ts';
+import { outcome, REFUSED } from './support.ts';
 
 const SCRIPT = `#!/bin/bash
 # Don't edit.

@@ -1,6 +1,6 @@
-import type { Syntax } from '../../../../src/lib/syntax/index.js';
-import { render as renderGo } from '../engines/gotemplate/support.js';
-import { type RenderSetup, render as renderHandlebars } from '../support.js';
+import type { Syntax } from '../../../../src/lib/syntax/index.ts';
+import { render as renderGo } from '../engines/gotemplate/support.ts';
+import { type RenderSetup, render as renderHandlebars } from '../support.ts';
 
 export const RENDERERS = { go: renderGo, handlebars: renderHandlebars };
 export type Language = keyof typeof RENDERERS;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { RefusedValue } from '../../../../src/templates/index.js';
-import { compile as compileGo } from '../engines/gotemplate/support.js';
-import { compile, renderContext } from '../support.js';
-import { type Language, outcome, REFUSED, RENDERERS } from './support.js';
+import type { RefusedValue } from '../../../../src/templates/index.ts';
+import { compile as compileGo } from '../engines/gotemplate/support.ts';
+import { compile, renderContext } from '../support.ts';
+import { type Language, outcome, REFUSED, RENDERERS } from './support.ts';
 
 const files = {
   'p.hbs': 'a {{getv "/v"}};',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ALL_KEYS } from '../../../../src/lib/bytes.js';
-import { withoutReserved } from '../../../../src/lib/keyspace.js';
-import { accessFromPermissions } from '../../../../src/ui/api/access.js';
+import { ALL_KEYS } from '../../../../src/lib/bytes.ts';
+import { withoutReserved } from '../../../../src/lib/keyspace.ts';
+import { accessFromPermissions } from '../../../../src/ui/api/access.ts';
 
 const permission = (key: string, end: string, modes = 'read write') => ({
   key,

@@ -6,7 +6,7 @@ import {
   encodeUtf8,
   percentDecode,
   percentEncode,
-} from '../../../../src/ui/api/bytes.js';
+} from '../../../../src/ui/api/bytes.ts';
 
 test('text is shown as it is, with hidden characters escaped', () => {
   expect(displayLine(encodeUtf8('/zürich/a b'))).toBe('/zürich/a b');

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { ClusterViewResponse } from '../../../../src/proto/generated/cluster_view.js';
-import { ENUMS, type FieldDescriptor, MESSAGES } from '../../../../src/proto/generated/descriptors.js';
+import { ClusterViewResponse } from '../../../../src/proto/generated/cluster_view.ts';
+import { ENUMS, type FieldDescriptor, MESSAGES } from '../../../../src/proto/generated/descriptors.ts';
 import {
   RenderAcceptResponse,
   RenderStatusResponse,
   Status_State,
-} from '../../../../src/proto/generated/render.js';
-import { type Json, JsonNumber } from '../../../../src/server/json-gateway/json-reader.js';
-import { jsonToProtobuf } from '../../../../src/server/json-gateway/json-to-protobuf.js';
-import { protobufToJson } from '../../../../src/server/json-gateway/protobuf-to-json.js';
-import { decode } from '../../../../src/ui/api/decode.js';
+} from '../../../../src/proto/generated/render.ts';
+import { type Json, JsonNumber } from '../../../../src/server/json-gateway/json-reader.ts';
+import { jsonToProtobuf } from '../../../../src/server/json-gateway/json-to-protobuf.ts';
+import { protobufToJson } from '../../../../src/server/json-gateway/protobuf-to-json.ts';
+import { decode } from '../../../../src/ui/api/decode.ts';
 
 /** A message in which every field is set, and so are those of its nested messages down to `depth`. */
 function filled(message: string, depth: number): Json {

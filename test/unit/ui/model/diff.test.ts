@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diffTexts, invertDiff, parseUnifiedDiff } from '../../../../src/ui/model/diff.js';
+import { diffTexts, invertDiff, parseUnifiedDiff } from '../../../../src/ui/model/diff.ts';
 
 test('a unified diff becomes lines, with a rule between distant changes', () => {
   const diff = `--- a/x

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { encodeUtf8 } from '../../../../src/ui/api/bytes.js';
-import { whyNotEditable } from '../../../../src/ui/model/editable.js';
+import { encodeUtf8 } from '../../../../src/ui/api/bytes.ts';
+import { whyNotEditable } from '../../../../src/ui/model/editable.ts';
 
 test('a value is editable only if the editor returns the same bytes', () => {
   for (const text of ['', 'zürich\n\tb', 'a\r\nb\r\n'])

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
-import { failed, host, waitingHost } from './support.js';
+import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.ts';
+import { failed, host, waitingHost } from './support.ts';
 
 describe('the grid', () => {
   test('has a column for each file, or for each directory if there are many', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { headline } from '../../../../src/ui/model/headline.js';
-import { failed, findingsIn, halted, host, viewOf, waitingHost } from './support.js';
+import { headline } from '../../../../src/ui/model/headline.ts';
+import { failed, findingsIn, halted, host, viewOf, waitingHost } from './support.ts';
 
 const failedHook = {
   name: 'notify#1',

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { Problem, RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.js';
-import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
-import { headline } from '../../../../src/ui/model/headline.js';
-import { fileBadge, hasRecovered, hostBadge, isChanging } from '../../../../src/ui/model/host.js';
-import { copiesOf } from '../../../../src/ui/model/places.js';
-import { findingsOf } from '../../../../src/ui/model/problems.js';
-import { failed, findingsIn, host, viewOf, viewsOf, waitingHost } from './support.js';
+import { Problem, RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.ts';
+import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.ts';
+import { headline } from '../../../../src/ui/model/headline.ts';
+import { fileBadge, hasRecovered, hostBadge, isChanging } from '../../../../src/ui/model/host.ts';
+import { copiesOf } from '../../../../src/ui/model/places.ts';
+import { findingsOf } from '../../../../src/ui/model/problems.ts';
+import { failed, findingsIn, host, viewOf, viewsOf, waitingHost } from './support.ts';
 
 test('a file is pending if its host says so', () => {
   const view = waitingHost('a');

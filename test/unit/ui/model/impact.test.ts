@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type ChangesSince, changesAnywhere, fileImpact } from '../../../../src/ui/model/impact.js';
-import { reportedFile } from '../../../support/file-status.js';
-import { failed, host, waitingHost } from './support.js';
+import { type ChangesSince, changesAnywhere, fileImpact } from '../../../../src/ui/model/impact.ts';
+import { reportedFile } from '../../../support/file-status.ts';
+import { failed, host, waitingHost } from './support.ts';
 
 const dest = '/web.conf';
 // Those that have kept an earlier file are at revision 3.

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatJson } from '../../../../src/ui/model/json.js';
+import { formatJson } from '../../../../src/ui/model/json.ts';
 
 test('JSON is indented as by JSON.stringify', () => {
   const value = { a: [1, { 'b,{': '"]: \\' }, [], {}], c: null, ü: '[ ]' };

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { Cause } from '../../../../src/fleet/index.js';
-import { headline } from '../../../../src/ui/model/headline.js';
-import { type HostView, hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.js';
-import { hostsOf, namingTitle, titleText } from '../../../../src/ui/model/problems.js';
-import { failed, findingsIn, halted, host, waitingHost } from './support.js';
+import type { Cause } from '../../../../src/fleet/index.ts';
+import { headline } from '../../../../src/ui/model/headline.ts';
+import { type HostView, hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.ts';
+import { hostsOf, namingTitle, titleText } from '../../../../src/ui/model/problems.ts';
+import { failed, findingsIn, halted, host, waitingHost } from './support.ts';
 
 const findProblems = (views: readonly HostView[]) => findingsIn(views).problems;
 const findNotices = (views: readonly HostView[]) => findingsIn(views).notices;

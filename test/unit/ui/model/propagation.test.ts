@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { changePropagation, describePropagation } from '../../../../src/ui/model/propagation.js';
-import { reportedFile } from '../../../support/file-status.js';
-import { failed, host, waitingHost } from './support.js';
+import { changePropagation, describePropagation } from '../../../../src/ui/model/propagation.ts';
+import { reportedFile } from '../../../support/file-status.ts';
+import { failed, host, waitingHost } from './support.ts';
 
 const failedAt = (revision: number) => ({
   ...failed('/x'),

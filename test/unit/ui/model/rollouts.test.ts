@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Rollout } from '../../../../src/fleet/rollout/list.js';
-import { blankRecord, type RolloutRecord } from '../../../../src/fleet/rollout/record.js';
-import { describeQueue, isActiveRollout } from '../../../../src/ui/model/rollouts.js';
+import type { Rollout } from '../../../../src/fleet/rollout/list.ts';
+import { blankRecord, type RolloutRecord } from '../../../../src/fleet/rollout/record.ts';
+import { describeQueue, isActiveRollout } from '../../../../src/ui/model/rollouts.ts';
 
 const IDLE: Rollout = { name: 'web', record: blankRecord(''), modRevision: 1, changing: [], waiting: [] };
 

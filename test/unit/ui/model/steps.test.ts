@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Step } from '../../../../src/proto/index.js';
-import { controlLabel, controlsOf, groupSteps } from '../../../../src/ui/model/steps.js';
+import type { Step } from '../../../../src/proto/index.ts';
+import { controlLabel, controlsOf, groupSteps } from '../../../../src/ui/model/steps.ts';
 
 const RUNNING = ['a', 'b', 'c'];
 const step = (fields: Partial<Step>): Step => ({

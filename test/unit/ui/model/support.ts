@@ -1,9 +1,9 @@
-import type { ReportedFile } from '../../../../src/fleet/hosts/details.js';
-import { type HostRecords, joinHosts, type ProblemSources } from '../../../../src/fleet/hosts/join.js';
-import { type HostView, toHostView } from '../../../../src/ui/model/host.js';
-import { type Findings, findingsOf } from '../../../../src/ui/model/problems.js';
-import { reportedFile } from '../../../support/file-status.js';
-import { type FakeHost, fakeRecords } from '../../../support/fleet-records.js';
+import type { ReportedFile } from '../../../../src/fleet/hosts/details.ts';
+import { type HostRecords, joinHosts, type ProblemSources } from '../../../../src/fleet/hosts/join.ts';
+import { type HostView, toHostView } from '../../../../src/ui/model/host.ts';
+import { type Findings, findingsOf } from '../../../../src/ui/model/problems.ts';
+import { reportedFile } from '../../../support/file-status.ts';
+import { type FakeHost, fakeRecords } from '../../../support/fleet-records.ts';
 
 export const viewsOf = (sources: ProblemSources): readonly HostView[] =>
   joinHosts(sources).hosts.map((one) => toHostView(one, { hasMajority: !sources.areOutdated }));

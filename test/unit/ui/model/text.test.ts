@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatList, shortPath } from '../../../../src/ui/model/text.js';
+import { formatList, shortPath } from '../../../../src/ui/model/text.ts';
 
 test('a long list of names is abbreviated', () => {
   expect([formatList(['a']), formatList(['a', 'b']), formatList(['a', 'b', 'c', 'd', 'e'])]).toEqual([

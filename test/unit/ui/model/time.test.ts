@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clockTime, relativeTime } from '../../../../src/ui/model/time.js';
+import { clockTime, relativeTime } from '../../../../src/ui/model/time.ts';
 
 test('times are relative to the serving host, and clocks may differ', () => {
   const now = new Date(2026, 11, 23, 14, 36, 8).getTime();

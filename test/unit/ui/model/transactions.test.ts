@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { commonDirectory, netChanges } from '../../../../src/ui/model/transactions.js';
+import { commonDirectory, netChanges } from '../../../../src/ui/model/transactions.ts';
 
 test('the common directory of keys ends at a slash', () => {
   expect(commonDirectory(['/web/ab', '/web/a/c', '/web/aa'])).toBe('/web/');

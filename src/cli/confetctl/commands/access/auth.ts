@@ -1,7 +1,7 @@
-import { isRemoteEtcdError } from '../../../../lib/index.js';
-import { AuthService } from '../../../../proto/generated/etcd_rpc.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { printMessage } from '../../invocation/request.js';
+import { isRemoteEtcdError } from '../../../../lib/index.ts';
+import { AuthService } from '../../../../proto/generated/etcd_rpc.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { printMessage } from '../../invocation/request.ts';
 
 export const authStatus = command({
   async run(invocation) {

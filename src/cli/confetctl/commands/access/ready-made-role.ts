@@ -3,15 +3,15 @@ import {
   type FleetPermissions,
   OBSOLETE_PREFIXES,
   registerPermissions,
-} from '../../../../fleet/index.js';
-import { isRemoteEtcdError, RESERVED_DIRECTORY } from '../../../../lib/index.js';
-import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.js';
-import { AuthService } from '../../../../proto/generated/etcd_rpc.js';
-import { fieldLine } from '../../../output/fields.js';
-import { goQuote } from '../../../output/text.js';
-import { prefixRange, utf8 } from '../../invocation/arguments.js';
-import { badArguments, type Invocation } from '../../invocation/command.js';
-import { printMessage } from '../../invocation/request.js';
+} from '../../../../fleet/index.ts';
+import { isRemoteEtcdError, RESERVED_DIRECTORY } from '../../../../lib/index.ts';
+import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.ts';
+import { AuthService } from '../../../../proto/generated/etcd_rpc.ts';
+import { fieldLine } from '../../../output/fields.ts';
+import { goQuote } from '../../../output/text.ts';
+import { prefixRange, utf8 } from '../../invocation/arguments.ts';
+import { badArguments, type Invocation } from '../../invocation/command.ts';
+import { printMessage } from '../../invocation/request.ts';
 
 type PathsByFlag = Readonly<Record<'deploy' | 'register', readonly string[]>>;
 

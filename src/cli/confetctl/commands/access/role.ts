@@ -1,11 +1,11 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { prefixEnd, toByteString, toBytes } from '../../../../lib/index.js';
-import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.js';
-import { type AuthRoleGetResponse, AuthService } from '../../../../proto/generated/etcd_rpc.js';
-import { enumName } from '../../../../proto/index.js';
-import { fieldLine } from '../../../output/fields.js';
-import { omitEmpty } from '../../../output/json-line.js';
-import { goQuote } from '../../../output/text.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { prefixEnd, toByteString, toBytes } from '../../../../lib/index.ts';
+import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.ts';
+import { type AuthRoleGetResponse, AuthService } from '../../../../proto/generated/etcd_rpc.ts';
+import { enumName } from '../../../../proto/index.ts';
+import { fieldLine } from '../../../output/fields.ts';
+import { omitEmpty } from '../../../output/json-line.ts';
+import { goQuote } from '../../../output/text.ts';
 import {
   keyRange,
   onlyArgument,
@@ -13,9 +13,9 @@ import {
   type RangeFlags,
   type RangeSelector,
   utf8,
-} from '../../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { printMessage, writeAndPrint } from '../../invocation/request.js';
+} from '../../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { printMessage, writeAndPrint } from '../../invocation/request.ts';
 
 const PERMISSION_TYPES: Readonly<Record<string, Type>> = {
   read: Type.Read,
@@ -34,7 +34,7 @@ export const roleAdd = command({
   async run(invocation, flags) {
     const name = onlyArgument(invocation, 'role add command requires role name as its argument');
     if (flags.deploy.length + flags.register.length > 0) {
-      const { addReadyMadeRole } = await import('./ready-made-role.js');
+      const { addReadyMadeRole } = await import('./ready-made-role.ts');
       return await addReadyMadeRole(invocation, name, flags);
     }
     await writeAndPrint(invocation, AuthService.roleAdd, { name }, `Role ${name} created\n`);

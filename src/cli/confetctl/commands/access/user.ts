@@ -1,16 +1,16 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { isRemoteEtcdError } from '../../../../lib/index.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { isRemoteEtcdError } from '../../../../lib/index.ts';
 import {
   AuthService,
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
-} from '../../../../proto/generated/etcd_rpc.js';
-import { failure } from '../../../exit-error.js';
-import { onlyArgument } from '../../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { promptNewPassword, requireNonEmpty, splitUser } from '../../invocation/password.js';
-import { printMessage, writeAndPrint } from '../../invocation/request.js';
-import { printRole } from './role.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import { failure } from '../../../exit-error.ts';
+import { onlyArgument } from '../../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { promptNewPassword, requireNonEmpty, splitUser } from '../../invocation/password.ts';
+import { printMessage, writeAndPrint } from '../../invocation/request.ts';
+import { printRole } from './role.ts';
 
 const INTERACTIVE_FLAG = {
   interactive: flag.boolean('prompt twice for the password; if false, read it as a line of standard input', {

@@ -1,13 +1,13 @@
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.ts';
 import {
   type CertificateOptions,
   createCertificate,
   generatePrivateKey,
   privateKeyPem,
-} from '../../../../lib/net/index.js';
+} from '../../../../lib/net/index.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_DAYS = 3650;

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
-import { flag } from '../../../../lib/flags/index.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { addHosts, addUser, installedDirectory, renewCertificates } from './directory.js';
-import type { CertificateHost } from './host.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { addHosts, addUser, installedDirectory, renewCertificates } from './directory.ts';
+import type { CertificateHost } from './host.ts';
 
 const DIR_FLAG = {
   dir: flag.string('directory of the CA and the certificates', { default: 'certs' }),

@@ -6,16 +6,16 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
-import { ConfetdError, canonicalIpv6, messageOf, systemCode } from '../../../../lib/index.js';
-import { generatePrivateKey, privateKeyPem } from '../../../../lib/net/index.js';
-import { shellQuote } from '../../../../lib/text/index.js';
+import { ConfetdError, canonicalIpv6, messageOf, systemCode } from '../../../../lib/index.ts';
+import { generatePrivateKey, privateKeyPem } from '../../../../lib/net/index.ts';
+import { shellQuote } from '../../../../lib/text/index.ts';
 import {
   CertificateAuthority,
   type CertificateProfile,
   createDirectory,
   TEMPORARY_MARKER,
-} from './authority.js';
-import { type CertificateHost, clientUrl, hostConfig, hostProfiles, peerUrl } from './host.js';
+} from './authority.ts';
+import { type CertificateHost, clientUrl, hostConfig, hostProfiles, peerUrl } from './host.ts';
 
 const ADMIN = 'admin';
 

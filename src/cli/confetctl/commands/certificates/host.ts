@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { isLoopback, withBrackets } from '../../../../lib/index.js';
-import type { CertificateProfile } from './authority.js';
+import { isLoopback, withBrackets } from '../../../../lib/index.ts';
+import type { CertificateProfile } from './authority.ts';
 
 /** A host with its names and addresses, of which the first is advertised. */
 export interface CertificateHost {

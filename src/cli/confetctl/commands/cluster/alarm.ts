@@ -1,8 +1,8 @@
 import {
   AlarmRequest_AlarmAction as Action,
   type AlarmResponse,
-} from '../../../../proto/generated/etcd_rpc.js';
-import { badArguments, command } from '../../invocation/command.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import { badArguments, command } from '../../invocation/command.ts';
 
 export const alarmList = command({
   async run(invocation) {

@@ -1,7 +1,7 @@
-import { formatDuration, messageOf } from '../../../../lib/index.js';
-import { failure } from '../../../exit-error.js';
-import { command } from '../../invocation/command.js';
-import { CLUSTER_FLAG, targetEndpoints } from './endpoint.js';
+import { formatDuration, messageOf } from '../../../../lib/index.ts';
+import { failure } from '../../../exit-error.ts';
+import { command } from '../../invocation/command.ts';
+import { CLUSTER_FLAG, targetEndpoints } from './endpoint.ts';
 
 export const defrag = command({
   synopsis: '[--cluster]',

@@ -1,12 +1,12 @@
-import type { Client } from '../../../../client/index.js';
-import { flag } from '../../../../lib/flags/index.js';
-import { codeOf, messageOf } from '../../../../lib/index.js';
-import { AlarmRequest_AlarmAction as AlarmAction } from '../../../../proto/generated/etcd_rpc.js';
-import { alarmName } from '../../../../proto/index.js';
-import { failure } from '../../../exit-error.js';
-import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../../output/printer.js';
-import { command, type Invocation } from '../../invocation/command.js';
-import { findLostMajority } from '../../invocation/majority.js';
+import type { Client } from '../../../../client/index.ts';
+import { flag } from '../../../../lib/flags/index.ts';
+import { codeOf, messageOf } from '../../../../lib/index.ts';
+import { AlarmRequest_AlarmAction as AlarmAction } from '../../../../proto/generated/etcd_rpc.ts';
+import { alarmName } from '../../../../proto/index.ts';
+import { failure } from '../../../exit-error.ts';
+import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../../output/printer.ts';
+import { command, type Invocation } from '../../invocation/command.ts';
+import { findLostMajority } from '../../invocation/majority.ts';
 
 export const CLUSTER_FLAG = {
   cluster: flag.boolean('use all client URLs that the members advertise'),

@@ -1,5 +1,5 @@
-import { hexId } from '../../../output/columns.js';
-import { badArguments, type Invocation } from '../../invocation/command.js';
+import { hexId } from '../../../output/columns.ts';
+import { badArguments, type Invocation } from '../../invocation/command.ts';
 
 /**
  * Finds a member by its ID in hex, or else by its name: `a` and `db1` may be either. If no member matches, the text is

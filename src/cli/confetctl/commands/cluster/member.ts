@@ -1,21 +1,21 @@
-import type { Method } from '../../../../client/index.js';
-import { isHostOf } from '../../../../fleet/index.js';
-import { flag } from '../../../../lib/flags/index.js';
-import { isLoopback } from '../../../../lib/index.js';
-import { printableLines, shellQuote } from '../../../../lib/text/index.js';
+import type { Method } from '../../../../client/index.ts';
+import { isHostOf } from '../../../../fleet/index.ts';
+import { flag } from '../../../../lib/flags/index.ts';
+import { isLoopback } from '../../../../lib/index.ts';
+import { printableLines, shellQuote } from '../../../../lib/text/index.ts';
 import {
   ClusterService,
   type MemberAddResponse,
   type MemberListResponse,
-} from '../../../../proto/generated/etcd_rpc.js';
-import { failure } from '../../../exit-error.js';
-import { hexId } from '../../../output/columns.js';
-import { joinList, parsePeerUrls } from '../../../peer-urls.js';
-import { readStoredHosts } from '../../hosts/reports.js';
-import { CONSISTENCY_FLAG, isLinearizable } from '../../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { forgetCommand, storeConnection } from '../../invocation/suggestions.js';
-import { resolveMemberId } from './member-id.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import { failure } from '../../../exit-error.ts';
+import { hexId } from '../../../output/columns.ts';
+import { joinList, parsePeerUrls } from '../../../peer-urls.ts';
+import { readStoredHosts } from '../../hosts/reports.ts';
+import { CONSISTENCY_FLAG, isLinearizable } from '../../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { forgetCommand, storeConnection } from '../../invocation/suggestions.ts';
+import { resolveMemberId } from './member-id.ts';
 
 const PEER_URLS_FLAG = {
   'peer-urls': flag.string('peer URLs that the member advertises, comma-separated'),

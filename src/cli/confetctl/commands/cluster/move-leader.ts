@@ -1,14 +1,14 @@
-import type { Client } from '../../../../client/index.js';
+import type { Client } from '../../../../client/index.ts';
 import {
   MaintenanceService,
   type Member,
   type StatusResponse,
-} from '../../../../proto/generated/etcd_rpc.js';
-import { hexId } from '../../../output/columns.js';
-import { onlyArgument } from '../../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { printMessage } from '../../invocation/request.js';
-import { resolveMemberId } from './member-id.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import { hexId } from '../../../output/columns.ts';
+import { onlyArgument } from '../../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { printMessage } from '../../invocation/request.ts';
+import { resolveMemberId } from './member-id.ts';
 
 /** An endpoint of the leader, and its member ID. */
 interface Leader {

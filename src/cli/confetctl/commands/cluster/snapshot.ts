@@ -1,16 +1,16 @@
-import type { Client } from '../../../../client/index.js';
-import { type FlagSet, type FlagValues, flag } from '../../../../lib/flags/index.js';
-import { codeOf, messageOf, predecessorKey } from '../../../../lib/index.js';
-import { humanBytes, shellQuote } from '../../../../lib/text/index.js';
-import { AlarmRequest_AlarmAction as Action } from '../../../../proto/generated/etcd_rpc.js';
-import { FROZEN_ALARM } from '../../../../proto/index.js';
-import { EXIT, ExitError, failure } from '../../../exit-error.js';
-import { jsonLine } from '../../../output/json-line.js';
-import { table } from '../../../output/table.js';
-import { memberEntries } from '../../../peer-urls.js';
-import { formatElapsed, progressBar } from '../../../progress.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../../invocation/deps.js';
+import type { Client } from '../../../../client/index.ts';
+import { type FlagSet, type FlagValues, flag } from '../../../../lib/flags/index.ts';
+import { codeOf, messageOf, predecessorKey } from '../../../../lib/index.ts';
+import { humanBytes, shellQuote } from '../../../../lib/text/index.ts';
+import { AlarmRequest_AlarmAction as Action } from '../../../../proto/generated/etcd_rpc.ts';
+import { FROZEN_ALARM } from '../../../../proto/index.ts';
+import { EXIT, ExitError, failure } from '../../../exit-error.ts';
+import { jsonLine } from '../../../output/json-line.ts';
+import { table } from '../../../output/table.ts';
+import { memberEntries } from '../../../peer-urls.ts';
+import { formatElapsed, progressBar } from '../../../progress.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../../invocation/deps.ts';
 
 export const snapshotSave = command({
   synopsis: 'FILE [--final]',

@@ -1,10 +1,10 @@
-import type { Client } from '../../../../client/index.js';
-import { toByteString, toBytes, withoutReserved } from '../../../../lib/index.js';
-import { type Compare, Compare_CompareResult } from '../../../../proto/generated/etcd_rpc.js';
-import { modifiedAt } from '../../../../proto/index.js';
-import { type Proposal, tooLargeToCheck } from '../../change/review.js';
-import type { RangeSelector } from '../../invocation/arguments.js';
-import { readRanges } from '../../keys/bulk.js';
+import type { Client } from '../../../../client/index.ts';
+import { toByteString, toBytes, withoutReserved } from '../../../../lib/index.ts';
+import { type Compare, Compare_CompareResult } from '../../../../proto/generated/etcd_rpc.ts';
+import { modifiedAt } from '../../../../proto/index.ts';
+import { type Proposal, tooLargeToCheck } from '../../change/review.ts';
+import type { RangeSelector } from '../../invocation/arguments.ts';
+import { readRanges } from '../../keys/bulk.ts';
 
 /**
  * `del --check`: returns what to review, and the conditions under which no key of the range has been put since. confetd's

@@ -1,10 +1,10 @@
-import type { Client } from '../../../../client/index.js';
-import type { PutRequest, PutResponse } from '../../../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp } from '../../../../proto/index.js';
-import { failure } from '../../../exit-error.js';
-import type { Proposal } from '../../change/review.js';
-import { rejectLeased } from '../../keys/plan.js';
-import { CHANGED_MEANWHILE } from '../../keys/write.js';
+import type { Client } from '../../../../client/index.ts';
+import type { PutRequest, PutResponse } from '../../../../proto/generated/etcd_rpc.ts';
+import { modifiedAt, putOp } from '../../../../proto/index.ts';
+import { failure } from '../../../exit-error.ts';
+import type { Proposal } from '../../change/review.ts';
+import { rejectLeased } from '../../keys/plan.ts';
+import { CHANGED_MEANWHILE } from '../../keys/write.ts';
 
 /**
  * `put --check`: returns what to review, and a `put` that fails if the key has changed since. `choosesLease` means that the

@@ -1,7 +1,7 @@
-import { flag, parseInteger } from '../../../../lib/flags/index.js';
-import { isRemoteEtcdError } from '../../../../lib/index.js';
-import { failure } from '../../../exit-error.js';
-import { badArguments, command } from '../../invocation/command.js';
+import { flag, parseInteger } from '../../../../lib/flags/index.ts';
+import { isRemoteEtcdError } from '../../../../lib/index.ts';
+import { failure } from '../../../exit-error.ts';
+import { badArguments, command } from '../../invocation/command.ts';
 
 export const compaction = command({
   synopsis: '[--physical] <revision> | --latest',

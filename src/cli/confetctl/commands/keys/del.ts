@@ -1,24 +1,24 @@
-import type { Client } from '../../../../client/index.js';
-import { type FlagValues, flag } from '../../../../lib/flags/index.js';
-import { sleep } from '../../../../lib/io/index.js';
+import type { Client } from '../../../../client/index.ts';
+import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
+import { sleep } from '../../../../lib/io/index.ts';
 import type {
   Compare,
   DeleteRangeRequest,
   DeleteRangeResponse,
-} from '../../../../proto/generated/etcd_rpc.js';
-import { deleteOp } from '../../../../proto/index.js';
-import { failure } from '../../../exit-error.js';
-import { deleteRangeJson } from '../../../output/json.js';
-import { goQuote } from '../../../output/text.js';
-import { MESSAGE_FLAG } from '../../change/message.js';
-import { REVEAL_FLAG } from '../../change/reveal.js';
-import { previousIn, submitChange } from '../../change/submit.js';
-import { PREVIOUS, validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
-import { keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { hasNoNeighbours, keysBelowHint, refuseNeighbours } from '../../keys/neighbours.js';
-import { warnOfOtherSpelling } from '../../keys/other-spelling.js';
-import { CHANGED_MEANWHILE, maxPayloadBytes } from '../../keys/write.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import { deleteOp } from '../../../../proto/index.ts';
+import { failure } from '../../../exit-error.ts';
+import { deleteRangeJson } from '../../../output/json.ts';
+import { goQuote } from '../../../output/text.ts';
+import { MESSAGE_FLAG } from '../../change/message.ts';
+import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { previousIn, submitChange } from '../../change/submit.ts';
+import { PREVIOUS, validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
+import { keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { hasNoNeighbours, keysBelowHint, refuseNeighbours } from '../../keys/neighbours.ts';
+import { warnOfOtherSpelling } from '../../keys/other-spelling.ts';
+import { CHANGED_MEANWHILE, maxPayloadBytes } from '../../keys/write.ts';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
 const RANGE_DELETE_DELAY_MS = 2_000;
@@ -92,7 +92,7 @@ export const del = command({
       validated: isValidated ? deletions : undefined,
       async propose() {
         if (!flags.check) return undefined;
-        const { proposeDel } = await import('./checked-del.js');
+        const { proposeDel } = await import('./checked-del.ts');
         const maxBytes = maxPayloadBytes(invocation.globals['max-request-bytes']);
         return await proposeDel(await invocation.client(), request, maxBytes);
       },

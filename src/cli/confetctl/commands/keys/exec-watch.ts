@@ -1,17 +1,17 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { Mutex, RESERVED_DIRECTORY, toBytes, withoutReserved } from '../../../../lib/index.js';
-import { unlessAborted } from '../../../../lib/io/index.js';
-import { bytesOf, byteText } from '../../../../lib/text/index.js';
-import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.js';
-import { changeOfPut, type HookEvent, hookEnvironment } from '../../../../render/hooks/index.js';
-import { EXIT, ExitError, failure } from '../../../exit-error.js';
-import { goQuote } from '../../../output/text.js';
-import { keyRange, type RangeSelector, utf8 } from '../../invocation/arguments.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { type CliDeps, describeExit } from '../../invocation/deps.js';
-import { warnOfOutage } from '../../invocation/majority.js';
-import { withLeadingSlash } from '../../keys/other-spelling.js';
-import { type ActiveWatch, startWatch, type WatchHandlers } from './watch-loop.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { Mutex, RESERVED_DIRECTORY, toBytes, withoutReserved } from '../../../../lib/index.ts';
+import { unlessAborted } from '../../../../lib/io/index.ts';
+import { bytesOf, byteText } from '../../../../lib/text/index.ts';
+import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.ts';
+import { changeOfPut, type HookEvent, hookEnvironment } from '../../../../render/hooks/index.ts';
+import { EXIT, ExitError, failure } from '../../../exit-error.ts';
+import { goQuote } from '../../../output/text.ts';
+import { keyRange, type RangeSelector, utf8 } from '../../invocation/arguments.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { type CliDeps, describeExit } from '../../invocation/deps.ts';
+import { warnOfOutage } from '../../invocation/majority.ts';
+import { withLeadingSlash } from '../../keys/other-spelling.ts';
+import { type ActiveWatch, startWatch, type WatchHandlers } from './watch-loop.ts';
 
 export const execWatch = command({
   synopsis: '[flags] <key> -- cmd args…',

@@ -1,8 +1,8 @@
-import { byteText, plural } from '../../../../lib/text/index.js';
-import { textOrJson } from '../../../output/printer.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { explainPrefixDenial, rangesUnder, readPages } from '../../keys/bulk.js';
-import { printKeysFile } from '../../keys/keys-file.js';
+import { byteText, plural } from '../../../../lib/text/index.ts';
+import { textOrJson } from '../../../output/printer.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { explainPrefixDenial, rangesUnder, readPages } from '../../keys/bulk.ts';
+import { printKeysFile } from '../../keys/keys-file.ts';
 
 export const exportKeys = command({
   synopsis: '[PREFIX]',

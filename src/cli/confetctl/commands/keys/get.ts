@@ -1,13 +1,13 @@
-import { type FlagValues, flag } from '../../../../lib/flags/index.js';
+import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
 import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
   RangeRequest_SortTarget as SortTarget,
-} from '../../../../proto/generated/etcd_rpc.js';
-import { EXIT, ExitError } from '../../../exit-error.js';
-import { CONSISTENCY_FLAG, isLinearizable, keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { warnOfOtherSpelling } from '../../keys/other-spelling.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import { EXIT, ExitError } from '../../../exit-error.ts';
+import { CONSISTENCY_FLAG, isLinearizable, keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { warnOfOtherSpelling } from '../../keys/other-spelling.ts';
 
 /** Flags that are also valid for a get inside a transaction. */
 export const GET_FLAGS = {

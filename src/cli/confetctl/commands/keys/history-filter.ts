@@ -1,13 +1,13 @@
 // `history --since`, `--rev` and `--author`. The server only narrows down the revisions, and each change is tested here.
 
-import type { Client } from '../../../../client/index.js';
-import type { Clock } from '../../../../lib/io/index.js';
-import { authorName, authorText, type NamedAuthor } from '../../../../lib/text/index.js';
-import type { ChangeOrigin, KeyChange, TimePosition } from '../../../../proto/generated/history.js';
-import { hexId } from '../../../output/columns.js';
-import { badArguments } from '../../invocation/command.js';
-import type { Moment } from '../../invocation/moment.js';
-import { findTime, type Readable, refuseFuture } from '../../keys/find-time.js';
+import type { Client } from '../../../../client/index.ts';
+import type { Clock } from '../../../../lib/io/index.ts';
+import { authorName, authorText, type NamedAuthor } from '../../../../lib/text/index.ts';
+import type { ChangeOrigin, KeyChange, TimePosition } from '../../../../proto/generated/history.ts';
+import { hexId } from '../../../output/columns.ts';
+import { badArguments } from '../../invocation/command.ts';
+import type { Moment } from '../../invocation/moment.ts';
+import { findTime, type Readable, refuseFuture } from '../../keys/find-time.ts';
 
 /** Both ends are included. */
 export interface HistoryQuery {

@@ -1,15 +1,15 @@
 // Finds the revision for a rollback, so that the user needn't derive it from the history.
 
-import { ChangesRequest, type KeyChange } from '../../../../proto/generated/history.js';
-import { failure } from '../../../exit-error.js';
-import type { Invocation } from '../../invocation/command.js';
-import { withReport } from '../../invocation/report.js';
-import { storeConnection, suggest } from '../../invocation/suggestions.js';
-import { rangesUnder } from '../../keys/bulk.js';
-import { masking } from '../../keys/masking.js';
-import { readHistory } from '../../keys/read-history.js';
-import { changeLines, changeObjects, findMasked, historyLimit } from './history.js';
-import { planRollback, readPrefixes } from './rollback-plan.js';
+import { ChangesRequest, type KeyChange } from '../../../../proto/generated/history.ts';
+import { failure } from '../../../exit-error.ts';
+import type { Invocation } from '../../invocation/command.ts';
+import { withReport } from '../../invocation/report.ts';
+import { storeConnection, suggest } from '../../invocation/suggestions.ts';
+import { rangesUnder } from '../../keys/bulk.ts';
+import { masking } from '../../keys/masking.ts';
+import { readHistory } from '../../keys/read-history.ts';
+import { changeLines, changeObjects, findMasked, historyLimit } from './history.ts';
+import { planRollback, readPrefixes } from './rollback-plan.ts';
 
 const MAX_SHOWN_KEYS = 20;
 /** Each revision that is examined takes a read of all keys of the prefixes. */

@@ -1,13 +1,13 @@
-import { type FlagValues, flag } from '../../../../lib/flags/index.js';
-import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
-import { putJson } from '../../../output/json.js';
-import { MESSAGE_FLAG } from '../../change/message.js';
-import { REVEAL_FLAG } from '../../change/reveal.js';
-import { previousIn, submitChange } from '../../change/submit.js';
-import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
-import { parseLeaseId, utf8 } from '../../invocation/arguments.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { readWholeValue } from '../../invocation/lines.js';
+import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
+import type { PutRequest } from '../../../../proto/generated/etcd_rpc.ts';
+import { putJson } from '../../../output/json.ts';
+import { MESSAGE_FLAG } from '../../change/message.ts';
+import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { previousIn, submitChange } from '../../change/submit.ts';
+import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
+import { parseLeaseId, utf8 } from '../../invocation/arguments.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { readWholeValue } from '../../invocation/lines.ts';
 
 /** Flags that are also valid for a put inside a transaction. */
 export const PUT_FLAGS = {
@@ -87,7 +87,7 @@ export const put = command({
       validated: origins.check === 'default' && !request.ignoreValue ? async () => [request] : undefined,
       async propose() {
         if (!flags.check) return undefined;
-        const { proposePut } = await import('./checked-put.js');
+        const { proposePut } = await import('./checked-put.ts');
         return await proposePut(await invocation.client(), request, choosesLease);
       },
       async store(client, reviewed) {

@@ -1,9 +1,9 @@
-import type { Client } from '../../../../client/index.js';
-import { mapConcurrently } from '../../../../lib/index.js';
-import type { KeyValue } from '../../../../proto/generated/etcd_kv.js';
-import { LeaseService, type PutRequest } from '../../../../proto/generated/etcd_rpc.js';
-import type { Invocation } from '../../invocation/command.js';
-import { explainPrefixDenial, type RangeContents, rangesUnder, readRanges } from '../../keys/bulk.js';
+import type { Client } from '../../../../client/index.ts';
+import { mapConcurrently } from '../../../../lib/index.ts';
+import type { KeyValue } from '../../../../proto/generated/etcd_kv.ts';
+import { LeaseService, type PutRequest } from '../../../../proto/generated/etcd_rpc.ts';
+import type { Invocation } from '../../invocation/command.ts';
+import { explainPrefixDenial, type RangeContents, rangesUnder, readRanges } from '../../keys/bulk.ts';
 
 const CONCURRENT_REQUESTS = 16;
 

@@ -1,16 +1,16 @@
-import type { Client } from '../../../../client/index.js';
-import { flag } from '../../../../lib/flags/index.js';
-import type { KeyValue } from '../../../../proto/generated/etcd_kv.js';
-import { deleteOp, modifiedAt, putOp } from '../../../../proto/index.js';
-import { failure } from '../../../exit-error.js';
-import { localTime } from '../../../output/time.js';
-import { MESSAGE_FLAG } from '../../change/message.js';
-import { REVEAL_FLAG } from '../../change/reveal.js';
-import { type Proposal, tooLargeToCheck } from '../../change/review.js';
-import { type Summary, submitChange } from '../../change/submit.js';
-import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { parseMoment, type Time } from '../../invocation/moment.js';
+import type { Client } from '../../../../client/index.ts';
+import { flag } from '../../../../lib/flags/index.ts';
+import type { KeyValue } from '../../../../proto/generated/etcd_kv.ts';
+import { deleteOp, modifiedAt, putOp } from '../../../../proto/index.ts';
+import { failure } from '../../../exit-error.ts';
+import { localTime } from '../../../output/time.ts';
+import { MESSAGE_FLAG } from '../../change/message.ts';
+import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { type Proposal, tooLargeToCheck } from '../../change/review.ts';
+import { type Summary, submitChange } from '../../change/submit.ts';
+import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { parseMoment, type Time } from '../../invocation/moment.ts';
 import {
   isUnder,
   MAX_TXN_OPS_FLAG,
@@ -18,12 +18,12 @@ import {
   revisionsText,
   splitIntoTransactions,
   type TransactionLimits,
-} from '../../keys/bulk.js';
-import { revisionAt } from '../../keys/find-time.js';
-import { nestedTransaction } from '../../keys/nested-transaction.js';
-import { STEP_OVERHEAD_BYTES, transactionLimits } from '../../keys/write.js';
-import { explainRevision, showLastChange } from './last-change.js';
-import { planRollback, type Restoration, readPrefixes } from './rollback-plan.js';
+} from '../../keys/bulk.ts';
+import { revisionAt } from '../../keys/find-time.ts';
+import { nestedTransaction } from '../../keys/nested-transaction.ts';
+import { STEP_OVERHEAD_BYTES, transactionLimits } from '../../keys/write.ts';
+import { explainRevision, showLastChange } from './last-change.ts';
+import { planRollback, type Restoration, readPrefixes } from './rollback-plan.ts';
 
 export const rollback = command({
   synopsis: 'PREFIX… [--revision N|TIME|AGE]',

@@ -1,4 +1,4 @@
-import { flag, parseInteger } from '../../../../lib/flags/index.js';
+import { flag, parseInteger } from '../../../../lib/flags/index.ts';
 import {
   Compare,
   Compare_CompareTarget as CompareTarget,
@@ -6,23 +6,23 @@ import {
   Compare_CompareResult as Result,
   type TxnRequest,
   type TxnResponse,
-} from '../../../../proto/generated/etcd_rpc.js';
-import type { ProposedKey } from '../../../../proto/generated/render.js';
-import { EXIT, ExitError } from '../../../exit-error.js';
-import { txnJson } from '../../../output/json.js';
-import { MESSAGE_FLAG } from '../../change/message.js';
-import { REVEAL_FLAG } from '../../change/reveal.js';
-import { previousIn, submitChange } from '../../change/submit.js';
-import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.js';
-import type { RangeSelector } from '../../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { readLines } from '../../invocation/lines.js';
-import { goUnquote, parseTokens, tokenize } from '../../invocation/tokenize.js';
-import { refuseNeighbours } from '../../keys/neighbours.js';
-import type { RequestedChange } from '../../wait/change.js';
-import { DEL_FLAGS, delRequest } from './del.js';
-import { GET_FLAGS, getRequest } from './get.js';
-import { PUT_FLAGS, putRequest } from './put.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import type { ProposedKey } from '../../../../proto/generated/render.ts';
+import { EXIT, ExitError } from '../../../exit-error.ts';
+import { txnJson } from '../../../output/json.ts';
+import { MESSAGE_FLAG } from '../../change/message.ts';
+import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { previousIn, submitChange } from '../../change/submit.ts';
+import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
+import type { RangeSelector } from '../../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { readLines } from '../../invocation/lines.ts';
+import { goUnquote, parseTokens, tokenize } from '../../invocation/tokenize.ts';
+import { refuseNeighbours } from '../../keys/neighbours.ts';
+import type { RequestedChange } from '../../wait/change.ts';
+import { DEL_FLAGS, delRequest } from './del.ts';
+import { GET_FLAGS, getRequest } from './get.ts';
+import { PUT_FLAGS, putRequest } from './put.ts';
 
 export const txn = command({
   synopsis: '[-i]',

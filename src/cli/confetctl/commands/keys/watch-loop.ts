@@ -1,7 +1,7 @@
-import type { Client, WatchEnd, WatchHandle, WatchOptions } from '../../../../client/index.js';
-import { Mutex } from '../../../../lib/index.js';
-import type { Event } from '../../../../proto/generated/etcd_kv.js';
-import type { WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
+import type { Client, WatchEnd, WatchHandle, WatchOptions } from '../../../../client/index.ts';
+import { Mutex } from '../../../../lib/index.ts';
+import type { Event } from '../../../../proto/generated/etcd_kv.ts';
+import type { WatchResponse } from '../../../../proto/generated/etcd_rpc.ts';
 
 export interface WatchHandlers {
   /** Called before `event` is called for the events of the response. */

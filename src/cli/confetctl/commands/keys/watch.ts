@@ -1,18 +1,18 @@
-import type { Client, WatchEnd, WatchOptions } from '../../../../client/index.js';
-import { type FlagValues, flag } from '../../../../lib/flags/index.js';
-import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.js';
-import type { WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
-import { EXIT, ExitError, failure } from '../../../exit-error.js';
-import type { Printer } from '../../../output/printer.js';
-import { goQuote } from '../../../output/text.js';
-import { keyRange, utf8 } from '../../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { type CliDeps, describeExit } from '../../invocation/deps.js';
-import { readLines } from '../../invocation/lines.js';
-import { warnOfOutage } from '../../invocation/majority.js';
-import { parseTokens, tokenize } from '../../invocation/tokenize.js';
-import { otherKeyWarning, withLeadingSlash } from '../../keys/other-spelling.js';
-import { type ActiveWatch, startWatch } from './watch-loop.js';
+import type { Client, WatchEnd, WatchOptions } from '../../../../client/index.ts';
+import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
+import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.ts';
+import type { WatchResponse } from '../../../../proto/generated/etcd_rpc.ts';
+import { EXIT, ExitError, failure } from '../../../exit-error.ts';
+import type { Printer } from '../../../output/printer.ts';
+import { goQuote } from '../../../output/text.ts';
+import { keyRange, utf8 } from '../../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { type CliDeps, describeExit } from '../../invocation/deps.ts';
+import { readLines } from '../../invocation/lines.ts';
+import { warnOfOutage } from '../../invocation/majority.ts';
+import { parseTokens, tokenize } from '../../invocation/tokenize.ts';
+import { otherKeyWarning, withLeadingSlash } from '../../keys/other-spelling.ts';
+import { type ActiveWatch, startWatch } from './watch-loop.ts';
 
 const WATCH_FLAGS = {
   prefix: flag.boolean('all keys that begin with <key>'),

@@ -1,9 +1,9 @@
-import { flag } from '../../../../lib/flags/index.js';
-import type { KeyValue } from '../../../../proto/generated/etcd_kv.js';
-import type { ResponseHeader } from '../../../../proto/generated/etcd_rpc.js';
-import { prefixRange } from '../../invocation/arguments.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import { awaitEvent, isDeletion, oldestKeyRequest, withLock } from './session.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import type { KeyValue } from '../../../../proto/generated/etcd_kv.ts';
+import type { ResponseHeader } from '../../../../proto/generated/etcd_rpc.ts';
+import { prefixRange } from '../../invocation/arguments.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { awaitEvent, isDeletion, oldestKeyRequest, withLock } from './session.ts';
 
 /** Seconds until the others elect a new leader if this process dies; as in etcdctl. */
 const SESSION_TTL_SECONDS = 60;

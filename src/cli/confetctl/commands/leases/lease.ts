@@ -1,12 +1,12 @@
-import { flag, parseInteger } from '../../../../lib/flags/index.js';
-import { etcdMessage, Mutex, messageOf } from '../../../../lib/index.js';
-import { type LeaseKeepAliveResponse, LeaseService } from '../../../../proto/generated/etcd_rpc.js';
-import { EXIT, ExitError, failure } from '../../../exit-error.js';
-import { hexLease } from '../../../output/columns.js';
-import { changeMessage, MESSAGE_FLAG } from '../../change/message.js';
-import { onlyArgument, parseLeaseId } from '../../invocation/arguments.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { printMessage } from '../../invocation/request.js';
+import { flag, parseInteger } from '../../../../lib/flags/index.ts';
+import { etcdMessage, Mutex, messageOf } from '../../../../lib/index.ts';
+import { type LeaseKeepAliveResponse, LeaseService } from '../../../../proto/generated/etcd_rpc.ts';
+import { EXIT, ExitError, failure } from '../../../exit-error.ts';
+import { hexLease } from '../../../output/columns.ts';
+import { changeMessage, MESSAGE_FLAG } from '../../change/message.ts';
+import { onlyArgument, parseLeaseId } from '../../invocation/arguments.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { printMessage } from '../../invocation/request.ts';
 
 export const leaseGrant = command({
   synopsis: '<ttl>   (seconds)',

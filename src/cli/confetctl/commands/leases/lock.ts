@@ -1,8 +1,8 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { ExitError, failure } from '../../../exit-error.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { describeExit } from '../../invocation/deps.js';
-import { withLock } from './session.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { ExitError, failure } from '../../../exit-error.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { describeExit } from '../../invocation/deps.ts';
+import { withLock } from './session.ts';
 
 /** The exit code of etcdctl 3.6 if a signal has ended the command. */
 const KILLED = 255;

@@ -1,20 +1,20 @@
-import type { Client } from '../../../../client/index.js';
-import { ConfetdError } from '../../../../lib/index.js';
-import { unlessAborted } from '../../../../lib/io/index.js';
-import { type Event, Event_EventType, type KeyValue } from '../../../../proto/generated/etcd_kv.js';
+import type { Client } from '../../../../client/index.ts';
+import { ConfetdError } from '../../../../lib/index.ts';
+import { unlessAborted } from '../../../../lib/io/index.ts';
+import { type Event, Event_EventType, type KeyValue } from '../../../../proto/generated/etcd_kv.ts';
 import {
   PutRequest,
   RangeRequest,
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
   type TxnResponse,
-} from '../../../../proto/generated/etcd_rpc.js';
-import { createdAt, putOp, rangeOp } from '../../../../proto/index.js';
-import { failure } from '../../../exit-error.js';
-import { hexId } from '../../../output/columns.js';
-import { formatElapsed } from '../../../progress.js';
-import { prefixRange } from '../../invocation/arguments.js';
-import type { Invocation } from '../../invocation/command.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import { createdAt, putOp, rangeOp } from '../../../../proto/index.ts';
+import { failure } from '../../../exit-error.ts';
+import { hexId } from '../../../output/columns.ts';
+import { formatElapsed } from '../../../progress.ts';
+import { prefixRange } from '../../invocation/arguments.ts';
+import type { Invocation } from '../../invocation/command.ts';
 
 export interface HeldLock {
   readonly key: Buffer;

@@ -1,6 +1,6 @@
 import { isAbsolute } from 'node:path';
-import { flag } from '../../../../lib/flags/index.js';
-import { readPackageFile } from '../../../../lib/index.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { readPackageFile } from '../../../../lib/index.ts';
 import {
   defaultDirectory,
   formatProblem,
@@ -8,10 +8,10 @@ import {
   type RecipeOrError,
   type Recipes,
   readCustomRecipes,
-} from '../../../../render/confdir/index.js';
-import { jsonLine } from '../../../output/json-line.js';
-import { textOrJson } from '../../../output/printer.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
+} from '../../../../render/confdir/index.ts';
+import { jsonLine } from '../../../output/json-line.ts';
+import { textOrJson } from '../../../output/printer.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
 
 // A recipe describes how confetd checks, reloads and verifies one kind of service, such as nginx.
 

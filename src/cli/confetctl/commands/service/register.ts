@@ -5,26 +5,26 @@ import {
   isHostPattern,
   ProcessLeases,
   Registration,
-} from '../../../../fleet/index.js';
-import { type FlagValues, flag } from '../../../../lib/flags/index.js';
-import type { Clock } from '../../../../lib/io/index.js';
+} from '../../../../fleet/index.ts';
+import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
+import type { Clock } from '../../../../lib/io/index.ts';
 import {
   type Child,
   type ChildExit,
   describeChildExit,
   isEndedBy,
   shellExitCode,
-} from '../../../../lib/subprocess/index.js';
-import { addressesInValue } from '../../../../lib/text/index.js';
-import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../../services/index.js';
-import { ExitError } from '../../../exit-error.js';
-import { changeMessage, MESSAGE_FLAG } from '../../change/message.js';
-import { parseAddressList } from '../../drain/addresses.js';
-import { drainRemoved, earlyDrainWarning } from '../../drain/registration.js';
-import { HOST_FLAGS, validateHostFlags } from '../../hosts/flags.js';
-import { badArguments, command, type Invocation } from '../../invocation/command.js';
-import type { CliDeps, RegisterDeps } from '../../invocation/deps.js';
-import { findLostMajority } from '../../invocation/majority.js';
+} from '../../../../lib/subprocess/index.ts';
+import { addressesInValue } from '../../../../lib/text/index.ts';
+import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../../services/index.ts';
+import { ExitError } from '../../../exit-error.ts';
+import { changeMessage, MESSAGE_FLAG } from '../../change/message.ts';
+import { parseAddressList } from '../../drain/addresses.ts';
+import { drainRemoved, earlyDrainWarning } from '../../drain/registration.ts';
+import { HOST_FLAGS, validateHostFlags } from '../../hosts/flags.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import type { CliDeps, RegisterDeps } from '../../invocation/deps.ts';
+import { findLostMajority } from '../../invocation/majority.ts';
 
 const FLAGS = {
   ttl: flag.seconds('time after which the key disappears if this host fails', 10),

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
-import { flag } from '../../../../lib/flags/index.js';
-import { messageOf } from '../../../../lib/index.js';
-import { withDeadline } from '../../../../lib/io/index.js';
-import { type CommandSpec, commandTitle, describeExit } from '../../../../lib/subprocess/index.js';
-import { oneLine } from '../../../../lib/text/index.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { messageOf } from '../../../../lib/index.ts';
+import { withDeadline } from '../../../../lib/io/index.ts';
+import { type CommandSpec, commandTitle, describeExit } from '../../../../lib/subprocess/index.ts';
+import { oneLine } from '../../../../lib/text/index.ts';
 import {
   type FilledRecipe,
   fillService,
@@ -11,7 +11,7 @@ import {
   type Problem,
   type Recipes,
   readService,
-} from '../../../../render/confdir/index.js';
+} from '../../../../render/confdir/index.ts';
 import {
   type CheckContext,
   type ComparedService,
@@ -27,14 +27,14 @@ import {
   runForFiles,
   type ServiceSpec,
   StartInspector,
-} from '../../../../services/index.js';
-import { failure } from '../../../exit-error.js';
-import { jsonLine } from '../../../output/json-line.js';
-import { showsUnicode } from '../../../output/layout.js';
-import { textOrJson } from '../../../output/printer.js';
-import { badArguments, command } from '../../invocation/command.js';
-import type { CliDeps } from '../../invocation/deps.js';
-import { CONFDIR_FLAG, loadRecipes, serviceNameArgument } from './recipes.js';
+} from '../../../../services/index.ts';
+import { failure } from '../../../exit-error.ts';
+import { jsonLine } from '../../../output/json-line.ts';
+import { showsUnicode } from '../../../output/layout.ts';
+import { textOrJson } from '../../../output/printer.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import type { CliDeps } from '../../invocation/deps.ts';
+import { CONFDIR_FLAG, loadRecipes, serviceNameArgument } from './recipes.ts';
 
 const COMMAND_TIMEOUT_MS = 30_000;
 /** Number of lines that are shown from the end of a failed check's output. */

@@ -1,17 +1,17 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { colored, printableLines } from '../../../../lib/text/index.js';
-import { paintIndicators } from '../../../output/colors.js';
-import { chooseIndicators } from '../../../output/layout.js';
-import { textOrJson } from '../../../output/printer.js';
-import { abbreviateList } from '../../../progress.js';
-import { matchFiles } from '../../files/selection.js';
-import { LOCAL_FLAG } from '../../hosts/scope.js';
-import { badArguments, command } from '../../invocation/command.js';
-import { explain, mostSevere } from './explanation/explain.js';
-import { otherProblems } from './files/other-problems.js';
-import { responseJson } from './files/status.js';
-import { statusText } from './files/status-text.js';
-import { type AskedDaemon, type HostStatus, showOverview } from './hosts/overview.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { colored, printableLines } from '../../../../lib/text/index.ts';
+import { paintIndicators } from '../../../output/colors.ts';
+import { chooseIndicators } from '../../../output/layout.ts';
+import { textOrJson } from '../../../output/printer.ts';
+import { abbreviateList } from '../../../progress.ts';
+import { matchFiles } from '../../files/selection.ts';
+import { LOCAL_FLAG } from '../../hosts/scope.ts';
+import { badArguments, command } from '../../invocation/command.ts';
+import { explain, mostSevere } from './explanation/explain.ts';
+import { otherProblems } from './files/other-problems.ts';
+import { responseJson } from './files/status.ts';
+import { statusText } from './files/status-text.ts';
+import { type AskedDaemon, type HostStatus, showOverview } from './hosts/overview.ts';
 import {
   findProblems,
   type IsShown,
@@ -19,8 +19,8 @@ import {
   problemsJson,
   problemsText,
   shownBy,
-} from './hosts/problems.js';
-import { isOnDaemon, select } from './hosts/selection.js';
+} from './hosts/problems.ts';
+import { isOnDaemon, select } from './hosts/selection.ts';
 
 const DETAILS_LIMIT = { records: 100, bytes: 2_000_000 };
 

@@ -1,12 +1,12 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { messageOf } from '../../../../lib/index.js';
-import { sleep } from '../../../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../../../lib/text/index.js';
-import { ExitError } from '../../../exit-error.js';
-import type { V2Client } from '../client.js';
-import { command } from '../command.js';
-import { EXIT } from '../errors.js';
-import { listMembers, type V2Member } from '../members-api.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { messageOf } from '../../../../lib/index.ts';
+import { sleep } from '../../../../lib/io/index.ts';
+import { fieldsOf, parseJson } from '../../../../lib/text/index.ts';
+import { ExitError } from '../../../exit-error.ts';
+import type { V2Client } from '../client.ts';
+import { command } from '../command.ts';
+import { EXIT } from '../errors.ts';
+import { listMembers, type V2Member } from '../members-api.ts';
 
 export const clusterHealth = command({
   synopsis: '[flags]',

@@ -1,9 +1,9 @@
-import { RESERVED_DIRECTORY } from '../../../../lib/index.js';
-import { plural } from '../../../../lib/text/index.js';
-import { printKeysFile } from '../../keys/keys-file.js';
-import { command } from '../command.js';
-import { badArguments } from '../errors.js';
-import { keysRequest } from '../keys-api.js';
+import { RESERVED_DIRECTORY } from '../../../../lib/index.ts';
+import { plural } from '../../../../lib/text/index.ts';
+import { printKeysFile } from '../../keys/keys-file.ts';
+import { command } from '../command.ts';
+import { badArguments } from '../errors.ts';
+import { keysRequest } from '../keys-api.ts';
 
 export const exportKeys = command({
   synopsis: '[directory]',

@@ -1,8 +1,8 @@
-import { failure } from '../../../exit-error.js';
-import { goQuote } from '../../../output/text.js';
-import { parsePeerUrls } from '../../../peer-urls.js';
-import { command } from '../command.js';
-import { addMember, getLeader, listMembers, updateMember, type V2Member } from '../members-api.js';
+import { failure } from '../../../exit-error.ts';
+import { goQuote } from '../../../output/text.ts';
+import { parsePeerUrls } from '../../../peer-urls.ts';
+import { command } from '../command.ts';
+import { addMember, getLeader, listMembers, updateMember, type V2Member } from '../members-api.ts';
 
 export const memberList = command({
   async run(invocation) {

@@ -1,7 +1,7 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { failure } from '../../../exit-error.js';
-import { command, keyArgument, type V2Invocation } from '../command.js';
-import { type KeyNode, type KeysResponse, keysRequest } from '../keys-api.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { failure } from '../../../exit-error.ts';
+import { command, keyArgument, type V2Invocation } from '../command.ts';
+import { type KeyNode, type KeysResponse, keysRequest } from '../keys-api.ts';
 
 export const get = command({
   synopsis: '[flags] <key>',

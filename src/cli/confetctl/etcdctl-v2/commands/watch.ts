@@ -1,9 +1,9 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { failure } from '../../../exit-error.js';
-import type { CommandExit } from '../../invocation/deps.js';
-import { command, keyArgument } from '../command.js';
-import { badArguments } from '../errors.js';
-import { watchKey } from '../keys-api.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { failure } from '../../../exit-error.ts';
+import type { CommandExit } from '../../invocation/deps.ts';
+import { command, keyArgument } from '../command.ts';
+import { badArguments } from '../errors.ts';
+import { watchKey } from '../keys-api.ts';
 
 /** Flags of both `watch` and `exec-watch`. */
 const WATCH_FLAGS = {

@@ -1,9 +1,9 @@
-import { flag } from '../../../../lib/flags/index.js';
-import { readWholeValue } from '../../invocation/lines.js';
-import type { RequestParameters } from '../client.js';
-import { command, keyArgument, type V2Command, type V2Invocation } from '../command.js';
-import { badArguments } from '../errors.js';
-import { type KeysRequest, keysRequest } from '../keys-api.js';
+import { flag } from '../../../../lib/flags/index.ts';
+import { readWholeValue } from '../../invocation/lines.ts';
+import type { RequestParameters } from '../client.ts';
+import { command, keyArgument, type V2Command, type V2Invocation } from '../command.ts';
+import { badArguments } from '../errors.ts';
+import { type KeysRequest, keysRequest } from '../keys-api.ts';
 
 const TTL_FLAG = {
   ttl: flag.integer('seconds until it expires; 0 means never'),

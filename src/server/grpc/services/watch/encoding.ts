@@ -1,8 +1,8 @@
-import { ownedBytes } from '../../../../lib/index.js';
-import { Event, Event_EventType as EventType } from '../../../../proto/generated/etcd_kv.js';
-import { WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
-import { EMPTY, takeWriter, WireType } from '../../../../proto/index.js';
-import { type StoreEvent, toRpcKeyValue, type WatchBatch } from '../../../../store/mvcc/index.js';
+import { ownedBytes } from '../../../../lib/index.ts';
+import { Event, Event_EventType as EventType } from '../../../../proto/generated/etcd_kv.ts';
+import { WatchResponse } from '../../../../proto/generated/etcd_rpc.ts';
+import { EMPTY, takeWriter, WireType } from '../../../../proto/index.ts';
+import { type StoreEvent, toRpcKeyValue, type WatchBatch } from '../../../../store/mvcc/index.ts';
 
 /*
  * Concatenating encoded protobuf messages merges their fields. So each part of a response that many watchers share is

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../../../lib/io/index.js';
-import type { WatchSubscription } from './subscription.js';
+import type { Clock, Timer } from '../../../../lib/io/index.ts';
+import type { WatchSubscription } from './subscription.ts';
 
 /** etcd's interval of progress notifications to idle watchers that requested them. */
 export const PROGRESS_INTERVAL_MS = 10 * 60 * 1000;

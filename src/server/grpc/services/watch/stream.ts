@@ -7,23 +7,23 @@ import {
   type SliceBudget,
   type Sliced,
   toByteString,
-} from '../../../../lib/index.js';
+} from '../../../../lib/index.ts';
 import {
   WatchCreateRequest_FilterType as Filter,
   type WatchCreateRequest,
   type WatchRequest,
   WatchResponse,
   WatchService,
-} from '../../../../proto/generated/etcd_rpc.js';
-import type { WatchSpec } from '../../../../store/mvcc/index.js';
-import { maxReceiveBytes } from '../../../methods/limits.js';
-import type { StreamMethods } from '../../../methods/method.js';
-import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../../call.js';
-import { codeName, toGrpcStatus } from '../../status.js';
-import { EventCache } from './encoding.js';
-import { PROGRESS_INTERVAL_MS, WatchProgress } from './progress.js';
-import { type SubscriptionOwner, WatchOutput, WatchSubscription } from './subscription.js';
-import { Throttle } from './throttle.js';
+} from '../../../../proto/generated/etcd_rpc.ts';
+import type { WatchSpec } from '../../../../store/mvcc/index.ts';
+import { maxReceiveBytes } from '../../../methods/limits.ts';
+import type { StreamMethods } from '../../../methods/method.ts';
+import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../../call.ts';
+import { codeName, toGrpcStatus } from '../../status.ts';
+import { EventCache } from './encoding.ts';
+import { PROGRESS_INTERVAL_MS, WatchProgress } from './progress.ts';
+import { type SubscriptionOwner, WatchOutput, WatchSubscription } from './subscription.ts';
+import { Throttle } from './throttle.ts';
 
 /** The watch_id of responses that belong to no watcher. */
 const NO_WATCHER = -1n;

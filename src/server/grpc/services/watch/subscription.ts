@@ -1,8 +1,8 @@
-import { runToCompletion, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import type { WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../../store/mvcc/index.js';
-import type { StreamCall } from '../../call.js';
-import { type EventCache, encodeEvent, encodeWatchId, joinResponse } from './encoding.js';
-import type { Round, Throttle, ThrottledWatcher } from './throttle.js';
+import { runToCompletion, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import type { WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../../store/mvcc/index.ts';
+import type { StreamCall } from '../../call.ts';
+import { type EventCache, encodeEvent, encodeWatchId, joinResponse } from './encoding.ts';
+import type { Round, Throttle, ThrottledWatcher } from './throttle.ts';
 
 /** Merged events are sent when they reach this size. */
 const MERGE_BYTES = 64 * 1024;

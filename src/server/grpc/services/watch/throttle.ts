@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../lib/io/index.js';
+import type { Clock } from '../../../../lib/io/index.ts';
 
 /*
  * A response costs the server and the client many times more than one more event in it. So when a revision has gone to

@@ -1,6 +1,6 @@
 // What the differential test in test/compat/haproxy has shown to be no worse through the runtime API than through
 // a reload. Everything else takes a reload. Before you add an entry, add it to that test, and run it on all branches.
-import type { Version } from './version.js';
+import type { Version } from './version.ts';
 
 /** What the runtime API may do to the servers of one branch of HAProxy. */
 export interface Allowlist {

@@ -1,9 +1,9 @@
-import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { decode } from '../../../../lib/syntax/index.js';
-import type { OperatingSystem, OsFiles } from '../../../os/operating-system.js';
-import type { FileChange, NewContent, ServiceWarning } from '../../../types.js';
-import { type HaproxyConfiguration, joinPath, readDataFile } from './configuration.js';
-import { disabledProxies, findDirectives, inheritance, nameOf } from './document.js';
+import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { decode } from '../../../../lib/syntax/index.ts';
+import type { OperatingSystem, OsFiles } from '../../../os/operating-system.ts';
+import type { FileChange, NewContent, ServiceWarning } from '../../../types.ts';
+import { type HaproxyConfiguration, joinPath, readDataFile } from './configuration.ts';
+import { disabledProxies, findDirectives, inheritance, nameOf } from './document.ts';
 
 const ENTRIES_PER_SLICE = 5_000;
 const MAX_WARNINGS = 100;

@@ -1,13 +1,13 @@
-import { SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { argumentOf, type Line } from '../../../../lib/syntax/index.js';
+import { SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { argumentOf, type Line } from '../../../../lib/syntax/index.ts';
 import {
   type DeclaredBackend,
   type DeclaredServer,
   declaredBackends,
   declaredServers,
-} from './declared-servers.js';
-import type { Dependencies, Meaning } from './dependencies.js';
-import { memoize, nameOf, type Section, type Source } from './document.js';
+} from './declared-servers.ts';
+import type { Dependencies, Meaning } from './dependencies.ts';
+import { memoize, nameOf, type Section, type Source } from './document.ts';
 
 const SERVERS_PER_SLICE = 200;
 /** How many `track` options are followed from one server to the next. */

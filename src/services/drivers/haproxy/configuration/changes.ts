@@ -1,11 +1,11 @@
 // Decides whether a change of the configuration needs no reload. Each function throws if it does, with the file, the
 // line and the keyword that are the cause.
 import { isDeepStrictEqual } from 'node:util';
-import { SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { argumentOf, type Line } from '../../../../lib/syntax/index.js';
-import { type Allowlist, HASH_ALGORITHMS, isAllowedDirective } from './allowlist.js';
-import { PERSISTENCE } from './backends.js';
-import { otherWords, termsOf } from './comments.js';
+import { SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { argumentOf, type Line } from '../../../../lib/syntax/index.ts';
+import { type Allowlist, HASH_ALGORITHMS, isAllowedDirective } from './allowlist.ts';
+import { PERSISTENCE } from './backends.ts';
+import { otherWords, termsOf } from './comments.ts';
 import {
   describeStatement,
   findDirectives,
@@ -17,7 +17,7 @@ import {
   type Place,
   type Section,
   type Source,
-} from './document.js';
+} from './document.ts';
 import {
   findOption,
   formatEndpoint,
@@ -27,7 +27,7 @@ import {
   NAME,
   parseServer,
   type Server,
-} from './server.js';
+} from './server.ts';
 
 /** The servers of one backend that differ between two versions of the configuration. */
 export interface BackendChange {

@@ -1,4 +1,4 @@
-import type { CommandSpec } from '../../../../lib/subprocess/index.js';
+import type { CommandSpec } from '../../../../lib/subprocess/index.ts';
 
 /** The options of HAProxy's command line that confetd needs. */
 export interface Options {

@@ -1,9 +1,9 @@
 // A new comment, such as the checksum of another file, is a way to ask for a reload. But many generators also list the
 // servers in a comment, and a change of that list asks for nothing.
-import { SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { decode, type Line } from '../../../../lib/syntax/index.js';
-import type { HaproxyStatement } from './document.js';
-import { endpointOf } from './server.js';
+import { SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { decode, type Line } from '../../../../lib/syntax/index.ts';
+import type { HaproxyStatement } from './document.ts';
+import { endpointOf } from './server.ts';
 
 /** A word of a comment, and the line that has it. */
 export interface CommentWord {

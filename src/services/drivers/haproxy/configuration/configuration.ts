@@ -1,8 +1,8 @@
 import { basename, dirname, isAbsolute } from 'node:path';
-import { mapConcurrently, messageOf, runInSlices, systemCode } from '../../../../lib/index.js';
-import type { FileIdentity, OperatingSystem, OsFiles } from '../../../os/operating-system.js';
-import type { FileChange } from '../../../types.js';
-import { type Document, looksLikeConfiguration, parseDocument, type Source } from './document.js';
+import { mapConcurrently, messageOf, runInSlices, systemCode } from '../../../../lib/index.ts';
+import type { FileIdentity, OperatingSystem, OsFiles } from '../../../os/operating-system.ts';
+import type { FileChange } from '../../../types.ts';
+import { type Document, looksLikeConfiguration, parseDocument, type Source } from './document.ts';
 
 export const STAT_CONCURRENCY = 16;
 const MAX_FILES = 20_000;

@@ -1,6 +1,6 @@
-import type { Line, Variables } from '../../../../lib/syntax/index.js';
-import { inheritance, isBackendServer, nameOf, type Section, type Source } from './document.js';
-import { expand } from './listeners.js';
+import type { Line, Variables } from '../../../../lib/syntax/index.ts';
+import { inheritance, isBackendServer, nameOf, type Section, type Source } from './document.ts';
+import { expand } from './listeners.ts';
 
 const MAX_TEMPLATE_SERVERS = 65_536;
 

@@ -1,12 +1,12 @@
 // What the words of a server's line stand for: the values of variables, and the content of files such as a CA's.
 import { hash } from 'node:crypto';
 import { basename, dirname, isAbsolute } from 'node:path';
-import { mapConcurrently } from '../../../../lib/index.js';
-import { argumentOf, decode } from '../../../../lib/syntax/index.js';
-import type { OsFiles } from '../../../os/operating-system.js';
-import type { FileChange } from '../../../types.js';
-import { type HaproxyConfiguration, STAT_CONCURRENCY } from './configuration.js';
-import { findDirectives, memoize, type Section } from './document.js';
+import { mapConcurrently } from '../../../../lib/index.ts';
+import { argumentOf, decode } from '../../../../lib/syntax/index.ts';
+import type { OsFiles } from '../../../os/operating-system.ts';
+import type { FileChange } from '../../../types.ts';
+import { type HaproxyConfiguration, STAT_CONCURRENCY } from './configuration.ts';
+import { findDirectives, memoize, type Section } from './document.ts';
 
 /** The keywords that a file follows with which a server is reached or checked. */
 const BEFORE_PATH = /^(?:ca-file|crl-file|crt|key|command)$/;

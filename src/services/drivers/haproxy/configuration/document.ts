@@ -1,5 +1,5 @@
-import { ownedBytes, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { decode, type Line, tokenize } from '../../../../lib/syntax/index.js';
+import { ownedBytes, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { decode, type Line, tokenize } from '../../../../lib/syntax/index.ts';
 
 /** One configuration file. */
 export interface Document {

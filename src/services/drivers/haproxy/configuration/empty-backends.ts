@@ -1,12 +1,12 @@
-import { argumentOf } from '../../../../lib/syntax/index.js';
-import type { OperatingSystem } from '../../../os/operating-system.js';
-import type { FileChange, ServiceWarning } from '../../../types.js';
-import { emptyBackendWarning } from '../../empty-backend.js';
-import { analyzeBackends, withVersions } from './backends.js';
-import type { HaproxyConfiguration } from './configuration.js';
-import { declaredServers } from './declared-servers.js';
-import { memoize, nameOf, type Section, type Source } from './document.js';
-import { findSwitchTargets } from './switch-targets.js';
+import { argumentOf } from '../../../../lib/syntax/index.ts';
+import type { OperatingSystem } from '../../../os/operating-system.ts';
+import type { FileChange, ServiceWarning } from '../../../types.ts';
+import { emptyBackendWarning } from '../../empty-backend.ts';
+import { analyzeBackends, withVersions } from './backends.ts';
+import type { HaproxyConfiguration } from './configuration.ts';
+import { declaredServers } from './declared-servers.ts';
+import { memoize, nameOf, type Section, type Source } from './document.ts';
+import { findSwitchTargets } from './switch-targets.ts';
 
 /** The directives with which a backend needs no server, as one for a maintenance page or for statistics. */
 const OWN_ANSWER =

@@ -1,10 +1,10 @@
 // Which key HAProxy uses with a certificate that doesn't have it in its own file.
 import { dirname, normalize } from 'node:path';
-import type { OsFiles } from '../../../os/operating-system.js';
-import type { KeyPair, NewContent } from '../../../types.js';
-import type { HaproxyConfiguration } from './configuration.js';
-import { findCertificates, findSiblings, findUncertainPath } from './paths.js';
-import { hasCertificate, hasPrivateKey, isPem, MAX_PEM_BYTES } from './pem.js';
+import type { OsFiles } from '../../../os/operating-system.ts';
+import type { KeyPair, NewContent } from '../../../types.ts';
+import type { HaproxyConfiguration } from './configuration.ts';
+import { findCertificates, findSiblings, findUncertainPath } from './paths.ts';
+import { hasCertificate, hasPrivateKey, isPem, MAX_PEM_BYTES } from './pem.ts';
 
 /** Whether a file has a certificate or a key, but not both. */
 export function isHalf({ after }: NewContent): boolean {

@@ -1,13 +1,13 @@
 import { isIPv6 } from 'node:net';
-import { canonicalIpv6, withoutBrackets } from '../../../../lib/index.js';
-import { argumentOf, decode, type Line, tokenize, type Variables } from '../../../../lib/syntax/index.js';
+import { canonicalIpv6, withoutBrackets } from '../../../../lib/index.ts';
+import { argumentOf, decode, type Line, tokenize, type Variables } from '../../../../lib/syntax/index.ts';
 import {
   disabledProxies,
   findDirectives,
   type HaproxyStatement,
   type Place,
   type Source,
-} from './document.js';
+} from './document.ts';
 
 /** A TCP or UDP socket that HAProxy opens. */
 export interface NetworkListener extends Place {

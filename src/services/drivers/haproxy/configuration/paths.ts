@@ -1,9 +1,9 @@
 // Where the files are that a configuration names: `default-path`, `crt-base`, crt-lists and `crt-store`.
 import { dirname } from 'node:path';
-import { argumentOf, decode } from '../../../../lib/syntax/index.js';
-import type { OsFiles } from '../../../os/operating-system.js';
-import { type HaproxyConfiguration, joinPath, readDataFile } from './configuration.js';
-import { describeStatement, findDirectives, nameOf, type Section, type Source } from './document.js';
+import { argumentOf, decode } from '../../../../lib/syntax/index.ts';
+import type { OsFiles } from '../../../os/operating-system.ts';
+import { type HaproxyConfiguration, joinPath, readDataFile } from './configuration.ts';
+import { describeStatement, findDirectives, nameOf, type Section, type Source } from './document.ts';
 
 /** Settings whose effect can't be followed if they are conditional or have a variable. */
 const SETTINGS = ['default-path', 'crt-base', 'key-base', 'ssl-load-extra-files', 'ssl-load-extra-del-ext'];

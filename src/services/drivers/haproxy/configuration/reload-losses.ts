@@ -1,9 +1,9 @@
-import { argumentOf } from '../../../../lib/syntax/index.js';
-import type { ServiceWarning } from '../../../types.js';
-import { HASH_ALGORITHMS } from './allowlist.js';
-import type { HaproxyConfiguration } from './configuration.js';
-import { type DeclaredBackend, declaredBackends, declaredServers, settingOf } from './declared-servers.js';
-import { findDirectives } from './document.js';
+import { argumentOf } from '../../../../lib/syntax/index.ts';
+import type { ServiceWarning } from '../../../types.ts';
+import { HASH_ALGORITHMS } from './allowlist.ts';
+import type { HaproxyConfiguration } from './configuration.ts';
+import { type DeclaredBackend, declaredBackends, declaredServers, settingOf } from './declared-servers.ts';
+import { findDirectives } from './document.ts';
 
 type Versions = Pick<HaproxyConfiguration, 'before' | 'after'>;
 

@@ -1,8 +1,8 @@
-import { SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { argumentOf, type Line } from '../../../../lib/syntax/index.js';
-import { declaredBackends, declaredServers } from './declared-servers.js';
-import { findDirectives, inheritance, isBackendServer, nameOf, type Source } from './document.js';
-import { parseTimeMs } from './time.js';
+import { SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { argumentOf, type Line } from '../../../../lib/syntax/index.ts';
+import { declaredBackends, declaredServers } from './declared-servers.ts';
+import { findDirectives, inheritance, isBackendServer, nameOf, type Source } from './document.ts';
+import { parseTimeMs } from './time.ts';
 
 const DEFAULT_INTERVAL = '2s';
 /** Assumed for an interval that comes from a variable. */

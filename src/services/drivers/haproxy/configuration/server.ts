@@ -1,8 +1,8 @@
 import { isIP, SocketAddress } from 'node:net';
-import { formatServerAddress } from '../../../../lib/index.js';
-import type { Line } from '../../../../lib/syntax/index.js';
-import { SERVER_KEYWORDS } from './allowlist.js';
-import { memoize } from './document.js';
+import { formatServerAddress } from '../../../../lib/index.ts';
+import type { Line } from '../../../../lib/syntax/index.ts';
+import { SERVER_KEYWORDS } from './allowlist.ts';
+import { memoize } from './document.ts';
 
 export interface Endpoint {
   /** An IP address in its shortest form, as HAProxy writes it. */

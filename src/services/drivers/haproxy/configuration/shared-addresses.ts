@@ -1,13 +1,13 @@
 // HAProxy lets two proxies bind one address, without a warning. The kernel then splits the clients between them. With
 // `noreuseport`, one proxy gets all clients after a reload, and HAProxy can't start again.
 
-import { canonicalHost, withBrackets } from '../../../../lib/index.js';
-import { decode, type Variables } from '../../../../lib/syntax/index.js';
-import { truncated } from '../../../../lib/text/index.js';
-import { quoted, quotedSetting } from '../../../report/quotes.js';
-import type { ConfigurationFile } from './configuration.js';
-import { nameOf, type Place, type Source } from './document.js';
-import { findListeners, type NetworkListener, type UnixListener } from './listeners.js';
+import { canonicalHost, withBrackets } from '../../../../lib/index.ts';
+import { decode, type Variables } from '../../../../lib/syntax/index.ts';
+import { truncated } from '../../../../lib/text/index.ts';
+import { quoted, quotedSetting } from '../../../report/quotes.ts';
+import type { ConfigurationFile } from './configuration.ts';
+import { nameOf, type Place, type Source } from './document.ts';
+import { findListeners, type NetworkListener, type UnixListener } from './listeners.ts';
 
 type Listener = NetworkListener | UnixListener;
 

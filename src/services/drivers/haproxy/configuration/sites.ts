@@ -1,12 +1,12 @@
 // Which certificates HAProxy presents for which host names. Only the filters of a crt-list state names. Any other
 // certificate serves the names that it has, and an ACL on the host doesn't say that those requests come over TLS.
 import { normalize } from 'node:path';
-import type { OperatingSystem, OsFiles } from '../../../os/operating-system.js';
-import type { FileChange } from '../../../types.js';
-import { HOST_NAME, type Site } from '../../served-names.js';
-import type { HaproxyConfiguration } from './configuration.js';
-import { findDirectives } from './document.js';
-import { findOffers, findSiblings, findUncertainPath } from './paths.js';
+import type { OperatingSystem, OsFiles } from '../../../os/operating-system.ts';
+import type { FileChange } from '../../../types.ts';
+import { HOST_NAME, type Site } from '../../served-names.ts';
+import type { HaproxyConfiguration } from './configuration.ts';
+import { findDirectives } from './document.ts';
+import { findOffers, findSiblings, findUncertainPath } from './paths.ts';
 
 const OFFERS_PER_SLICE = 200;
 const NAMING_CERTIFICATES = ['bind', 'crt-base', 'default-path', 'load'];

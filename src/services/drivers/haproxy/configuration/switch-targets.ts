@@ -1,10 +1,10 @@
 import { basename } from 'node:path';
-import type { OperatingSystem } from '../../../os/operating-system.js';
-import type { FileChange } from '../../../types.js';
-import { analyzeBackends, withVersions } from './backends.js';
-import type { HaproxyConfiguration } from './configuration.js';
-import { declaredBackends } from './declared-servers.js';
-import { findDirectives, nameOf, type Source } from './document.js';
+import type { OperatingSystem } from '../../../os/operating-system.ts';
+import type { FileChange } from '../../../types.ts';
+import { analyzeBackends, withVersions } from './backends.ts';
+import type { HaproxyConfiguration } from './configuration.ts';
+import { declaredBackends } from './declared-servers.ts';
+import { findDirectives, nameOf, type Source } from './document.ts';
 
 /**
  * Finds the backends that were idle, and that a change puts into use, as a blue/green switch does. A new backend is none

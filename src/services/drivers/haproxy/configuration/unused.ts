@@ -1,13 +1,13 @@
 import { basename, normalize } from 'node:path';
-import { mapConcurrently, messageOf, SliceBudget } from '../../../../lib/index.js';
-import { decode } from '../../../../lib/syntax/index.js';
-import type { OperatingSystem, OsFiles } from '../../../os/operating-system.js';
-import type { FileChange } from '../../../types.js';
-import type { FileRole } from '../../driver.js';
-import { possiblePaths, type Reference, type References } from '../../references.js';
-import { type HaproxyConfiguration, readDataFile, STAT_CONCURRENCY } from './configuration.js';
-import { findDirectives } from './document.js';
-import { baseDirectories, findSiblings, findUncertainPath } from './paths.js';
+import { mapConcurrently, messageOf, SliceBudget } from '../../../../lib/index.ts';
+import { decode } from '../../../../lib/syntax/index.ts';
+import type { OperatingSystem, OsFiles } from '../../../os/operating-system.ts';
+import type { FileChange } from '../../../types.ts';
+import type { FileRole } from '../../driver.ts';
+import { possiblePaths, type Reference, type References } from '../../references.ts';
+import { type HaproxyConfiguration, readDataFile, STAT_CONCURRENCY } from './configuration.ts';
+import { findDirectives } from './document.ts';
+import { baseDirectories, findSiblings, findUncertainPath } from './paths.ts';
 
 /**
  * The destinations that the running HAProxy is certain not to read: `.cfg` files that are neither on its command line

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { certificateWithKey } from '../../../../lib/net/index.js';
-import type { FileIdentity, OperatingSystem } from '../../../os/operating-system.js';
-import { MAX_PEM_BYTES } from '../configuration/pem.js';
-import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.js';
+import { certificateWithKey } from '../../../../lib/net/index.ts';
+import type { FileIdentity, OperatingSystem } from '../../../os/operating-system.ts';
+import { MAX_PEM_BYTES } from '../configuration/pem.ts';
+import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.ts';
 
 const PEM_BLOCK = /^-----BEGIN ([A-Z0-9 ]+)-----\n(?:[A-Za-z0-9+/=]+\n)+-----END \1-----$/gm;
 

@@ -1,7 +1,7 @@
-import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import type { Clock } from '../../../../lib/io/index.js';
-import { MAX_TRACKED } from '../configuration/changed-backends.js';
-import type { CommandSocket } from './command-socket.js';
+import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import type { Clock } from '../../../../lib/io/index.ts';
+import { MAX_TRACKED } from '../configuration/changed-backends.ts';
+import type { CommandSocket } from './command-socket.ts';
 
 /** A row has about 200 fields. */
 const ROWS_PER_SLICE = 100;

@@ -1,7 +1,7 @@
-import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import type { Clock } from '../../../../lib/io/index.js';
-import type { Sockets } from '../../../os/operating-system.js';
-import { parseVersion, type Version } from '../configuration/version.js';
+import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import type { Clock } from '../../../../lib/io/index.ts';
+import type { Sockets } from '../../../os/operating-system.ts';
+import { parseVersion, type Version } from '../configuration/version.ts';
 
 /** The parsed output of `show proc`. */
 export interface ProcessList {

@@ -1,12 +1,12 @@
-import { messageOf, systemCode, systemError } from '../../../../lib/index.js';
-import { sleep, withDeadline } from '../../../../lib/io/index.js';
-import type { OperatingSystem, ProcessInfo, Sockets } from '../../../os/operating-system.js';
-import { workersOf } from '../../../process/tree.js';
-import { parseCommandLine } from '../configuration/command-line.js';
-import type { HaproxyConfiguration } from '../configuration/configuration.js';
-import { findListeners } from '../configuration/listeners.js';
-import { CommandSocket, type ProcessList, processList } from './command-socket.js';
-import type { AskMaster } from './reload.js';
+import { messageOf, systemCode, systemError } from '../../../../lib/index.ts';
+import { sleep, withDeadline } from '../../../../lib/io/index.ts';
+import type { OperatingSystem, ProcessInfo, Sockets } from '../../../os/operating-system.ts';
+import { workersOf } from '../../../process/tree.ts';
+import { parseCommandLine } from '../configuration/command-line.ts';
+import type { HaproxyConfiguration } from '../configuration/configuration.ts';
+import { findListeners } from '../configuration/listeners.ts';
+import { CommandSocket, type ProcessList, processList } from './command-socket.ts';
+import type { AskMaster } from './reload.ts';
 
 const RETRY_INTERVAL_MS = 20;
 /** The master process doesn't respond during a reload, which takes 2.5 s if a port is in use. */

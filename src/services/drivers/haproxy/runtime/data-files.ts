@@ -1,14 +1,14 @@
 // Data files are maps, ACL files and certificates: what HAProxy's configuration refers to, and its runtime API can
 // replace.
-import { messageOf, runInSlices, type Sliced } from '../../../../lib/index.js';
-import { plural } from '../../../../lib/text/index.js';
-import type { FileIdentity, OperatingSystem } from '../../../os/operating-system.js';
-import type { HaproxyConfiguration } from '../configuration/configuration.js';
-import { findSiblings, findUncertainPath, type Siblings } from '../configuration/paths.js';
-import { hasCertificate, hasPrivateKey, isPem, MAX_PEM_BYTES } from '../configuration/pem.js';
-import { type HostNames, parseRenewal, type Renewal, renewCertificate } from './certificates.js';
-import type { CommandSocket } from './command-socket.js';
-import { Inventory, type LoadedFile } from './inventory.js';
+import { messageOf, runInSlices, type Sliced } from '../../../../lib/index.ts';
+import { plural } from '../../../../lib/text/index.ts';
+import type { FileIdentity, OperatingSystem } from '../../../os/operating-system.ts';
+import type { HaproxyConfiguration } from '../configuration/configuration.ts';
+import { findSiblings, findUncertainPath, type Siblings } from '../configuration/paths.ts';
+import { hasCertificate, hasPrivateKey, isPem, MAX_PEM_BYTES } from '../configuration/pem.ts';
+import { type HostNames, parseRenewal, type Renewal, renewCertificate } from './certificates.ts';
+import type { CommandSocket } from './command-socket.ts';
+import { Inventory, type LoadedFile } from './inventory.ts';
 import {
   assertReplaceable,
   editPatterns,
@@ -18,7 +18,7 @@ import {
   type Patterns,
   parsePatterns,
   replacePatterns,
-} from './patterns.js';
+} from './patterns.ts';
 
 /** With more certificates than this, a reload takes less time. */
 const MAX_RENEWALS = 100;

@@ -1,8 +1,8 @@
-import { type Backoff, backoffMs } from '../../../../lib/index.js';
-import { type Clock, sleep } from '../../../../lib/io/index.js';
-import { closesSessions, limitsOf, type Server } from '../configuration/server.js';
-import type { CommandSocket, RunningServer } from './command-socket.js';
-import { isIdle } from './queues.js';
+import { type Backoff, backoffMs } from '../../../../lib/index.ts';
+import { type Clock, sleep } from '../../../../lib/io/index.ts';
+import { closesSessions, limitsOf, type Server } from '../configuration/server.ts';
+import type { CommandSocket, RunningServer } from './command-socket.ts';
+import { isIdle } from './queues.ts';
 
 const DELETE_BACKOFF: Backoff = { initialMs: 50, maxMs: 10_000 };
 

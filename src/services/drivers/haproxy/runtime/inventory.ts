@@ -1,10 +1,10 @@
 import { basename, isAbsolute } from 'node:path';
-import { mapConcurrently } from '../../../../lib/index.js';
-import type { FileIdentity, OsFiles } from '../../../os/operating-system.js';
-import { type HaproxyConfiguration, joinPath, STAT_CONCURRENCY } from '../configuration/configuration.js';
-import { baseDirectories, type Certificate, findCertificates } from '../configuration/paths.js';
-import type { LoadedCertificate } from './certificates.js';
-import type { CommandSocket } from './command-socket.js';
+import { mapConcurrently } from '../../../../lib/index.ts';
+import type { FileIdentity, OsFiles } from '../../../os/operating-system.ts';
+import { type HaproxyConfiguration, joinPath, STAT_CONCURRENCY } from '../configuration/configuration.ts';
+import { baseDirectories, type Certificate, findCertificates } from '../configuration/paths.ts';
+import type { LoadedCertificate } from './certificates.ts';
+import type { CommandSocket } from './command-socket.ts';
 
 /** For each kind of file, the command that lists them and the pattern of a name in its response. */
 const LISTINGS = {

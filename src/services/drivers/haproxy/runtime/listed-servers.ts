@@ -6,16 +6,16 @@ import {
   runInSlices,
   SliceBudget,
   type Sliced,
-} from '../../../../lib/index.js';
-import { withDeadline } from '../../../../lib/io/index.js';
-import type { Line } from '../../../../lib/syntax/index.js';
-import type { ListedServer, ServerList, ServersQuery } from '../../../drain/types.js';
-import { Unobservable } from '../../../drain/unobservable.js';
-import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
-import type { ConfigurationFile, HaproxyConfiguration } from '../configuration/configuration.js';
-import { isBackendServer, memoize, nameOf, type Section } from '../configuration/document.js';
-import { parseServerStates, type RunningServer } from './command-socket.js';
-import type { Connector, RuntimeConnection } from './connection.js';
+} from '../../../../lib/index.ts';
+import { withDeadline } from '../../../../lib/io/index.ts';
+import type { Line } from '../../../../lib/syntax/index.ts';
+import type { ListedServer, ServerList, ServersQuery } from '../../../drain/types.ts';
+import { Unobservable } from '../../../drain/unobservable.ts';
+import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.ts';
+import type { ConfigurationFile, HaproxyConfiguration } from '../configuration/configuration.ts';
+import { isBackendServer, memoize, nameOf, type Section } from '../configuration/document.ts';
+import { parseServerStates, type RunningServer } from './command-socket.ts';
+import type { Connector, RuntimeConnection } from './connection.ts';
 
 /** A worker that exits may never answer. */
 const SOCKET_TIMEOUT_MS = 1_000;

@@ -2,9 +2,9 @@
 // whole, so that requests see all changes at the same instant.
 import { isUtf8 } from 'node:buffer';
 import { isIP } from 'node:net';
-import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import type { Clock } from '../../../../lib/io/index.js';
-import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.js';
+import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import type { Clock } from '../../../../lib/io/index.ts';
+import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.ts';
 
 /** A reload reads a larger file faster, and the listing of one may exceed the limit of a response. */
 const MAX_FILE_BYTES = 4 << 20;

@@ -1,8 +1,8 @@
 // Protects the requests that wait for servers with `maxconn`. A reload leaves those to the old worker, which keeps all
 // of its servers. After a runtime update, they have only the remaining servers, and could reach `timeout queue`.
-import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { type Clock, sleep } from '../../../../lib/io/index.js';
-import type { HaproxyConfiguration } from '../configuration/configuration.js';
+import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { type Clock, sleep } from '../../../../lib/io/index.ts';
+import type { HaproxyConfiguration } from '../configuration/configuration.ts';
 import {
   findOption,
   formatEndpoint,
@@ -11,9 +11,9 @@ import {
   type Server,
   startsDown,
   takesRequests,
-} from '../configuration/server.js';
-import type { CommandSocket, RunningServer } from './command-socket.js';
-import { parseStream, type Stream } from './streams.js';
+} from '../configuration/server.ts';
+import type { CommandSocket, RunningServer } from './command-socket.ts';
+import { parseStream, type Stream } from './streams.ts';
 
 /** How long an update waits for requests before HAProxy is reloaded instead. */
 const MAX_WAIT_MS = 1_000;

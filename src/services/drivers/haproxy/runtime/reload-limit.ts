@@ -1,11 +1,11 @@
 // HAProxy kills an old worker, and with it its connections, at the reload after `mworker-max-reloads` reloads.
-import { withDeadline } from '../../../../lib/io/index.js';
-import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
-import type { ServiceWarning } from '../../../types.js';
-import type { HaproxyConfiguration } from '../configuration/configuration.js';
-import { findDirectives } from '../configuration/document.js';
-import type { Version } from '../configuration/version.js';
-import type { Connector } from './connection.js';
+import { withDeadline } from '../../../../lib/io/index.ts';
+import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.ts';
+import type { ServiceWarning } from '../../../types.ts';
+import type { HaproxyConfiguration } from '../configuration/configuration.ts';
+import { findDirectives } from '../configuration/document.ts';
+import type { Version } from '../configuration/version.ts';
+import type { Connector } from './connection.ts';
 
 /** The first warning comes this many reloads ahead. */
 const NOTICE_RELOADS = 10;

@@ -1,16 +1,16 @@
 // HAProxy reloads in two ways. Up to 3.0, the master process loads the files and then forks the new worker. From 3.2 on,
 // it forks first, and `show proc` lists the worker as current while that may still fail to load them. So a new worker
 // proves nothing by itself.
-import { sleep, withDeadline } from '../../../../lib/io/index.js';
-import { secretsOfProcess } from '../../../check/context.js';
-import { hideSecrets } from '../../../check/secrets.js';
-import type { ReloadResult } from '../../../control/reload.js';
-import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
-import { readProcFile } from '../../../process/proc-file.js';
-import { workersOf } from '../../../process/tree.js';
-import type { ProofPoll } from '../../../proof/strategy.js';
-import { parseCommandLine } from '../configuration/command-line.js';
-import { type ProcessList, parseProcessList } from './command-socket.js';
+import { sleep, withDeadline } from '../../../../lib/io/index.ts';
+import { secretsOfProcess } from '../../../check/context.ts';
+import { hideSecrets } from '../../../check/secrets.ts';
+import type { ReloadResult } from '../../../control/reload.ts';
+import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.ts';
+import { readProcFile } from '../../../process/proc-file.ts';
+import { workersOf } from '../../../process/tree.ts';
+import type { ProofPoll } from '../../../proof/strategy.ts';
+import { parseCommandLine } from '../configuration/command-line.ts';
+import { type ProcessList, parseProcessList } from './command-socket.ts';
 
 /** Sends one command to the master socket, and resolves with the response. */
 export type AskMaster = (command: string, signal: AbortSignal) => Promise<string>;

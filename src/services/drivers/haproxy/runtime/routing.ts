@@ -1,18 +1,18 @@
 import { isIP } from 'node:net';
-import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { type Clock, withDeadline } from '../../../../lib/io/index.js';
-import { argumentOf } from '../../../../lib/syntax/index.js';
-import type { Targets } from '../../../drain/targets.js';
-import type { BackendHealth, Routing, RoutingQuery } from '../../../drain/types.js';
-import { Unobservable } from '../../../drain/unobservable.js';
-import type { OperatingSystem } from '../../../os/operating-system.js';
-import type { NewContent } from '../../../types.js';
-import { analyzeBackends, type Backends, withVersions } from '../configuration/backends.js';
-import type { HaproxyConfiguration } from '../configuration/configuration.js';
-import { nameOf } from '../configuration/document.js';
-import type { CommandSocket, RunningServer } from './command-socket.js';
-import type { Connector } from './connection.js';
-import { addressOf } from './listed-servers.js';
+import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { type Clock, withDeadline } from '../../../../lib/io/index.ts';
+import { argumentOf } from '../../../../lib/syntax/index.ts';
+import type { Targets } from '../../../drain/targets.ts';
+import type { BackendHealth, Routing, RoutingQuery } from '../../../drain/types.ts';
+import { Unobservable } from '../../../drain/unobservable.ts';
+import type { OperatingSystem } from '../../../os/operating-system.ts';
+import type { NewContent } from '../../../types.ts';
+import { analyzeBackends, type Backends, withVersions } from '../configuration/backends.ts';
+import type { HaproxyConfiguration } from '../configuration/configuration.ts';
+import { nameOf } from '../configuration/document.ts';
+import type { CommandSocket, RunningServer } from './command-socket.ts';
+import type { Connector } from './connection.ts';
+import { addressOf } from './listed-servers.ts';
 
 /** A master that reloads, or a worker that exits, may never answer. */
 const GREETING_TIMEOUT_MS = 2_000;

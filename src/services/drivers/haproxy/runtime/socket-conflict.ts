@@ -1,7 +1,7 @@
-import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
-import { socketsOfTree } from '../../../process/tree.js';
-import { quotedSetting } from '../../../report/quotes.js';
-import type { SettingOrigin } from '../../../types.js';
+import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.ts';
+import { socketsOfTree } from '../../../process/tree.ts';
+import { quotedSetting } from '../../../report/quotes.ts';
+import type { SettingOrigin } from '../../../types.ts';
 
 /** The flags of a listening socket in /proc/net/unix. */
 const LISTENING_FLAGS = '00010000';

@@ -1,20 +1,20 @@
 // With `load-server-state-from-file`, a reload restores the servers from a file that HAProxy never writes itself.
 import { hash } from 'node:crypto';
-import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { decode, type Line, type Variables } from '../../../../lib/syntax/index.js';
-import type { OperatingSystem } from '../../../os/operating-system.js';
-import type { StepResult } from '../../../report/steps.js';
-import { findUnreadFile, type HaproxyConfiguration, joinPath } from '../configuration/configuration.js';
+import { messageOf, runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { decode, type Line, type Variables } from '../../../../lib/syntax/index.ts';
+import type { OperatingSystem } from '../../../os/operating-system.ts';
+import type { StepResult } from '../../../report/steps.ts';
+import { findUnreadFile, type HaproxyConfiguration, joinPath } from '../configuration/configuration.ts';
 import {
   type DeclaredServer,
   declaredBackends,
   declaredServers,
   settingOf,
-} from '../configuration/declared-servers.js';
-import { describeStatement, findDirectives, type Source } from '../configuration/document.js';
-import { expand, variablesOf } from '../configuration/listeners.js';
-import { parseServerStates, type RunningServer } from './command-socket.js';
-import type { RuntimeConnection } from './connection.js';
+} from '../configuration/declared-servers.ts';
+import { describeStatement, findDirectives, type Source } from '../configuration/document.ts';
+import { expand, variablesOf } from '../configuration/listeners.ts';
+import { parseServerStates, type RunningServer } from './command-socket.ts';
+import type { RuntimeConnection } from './connection.ts';
 import {
   inheritsAddress,
   isSet,
@@ -22,7 +22,7 @@ import {
   lineOfUnchangedServer,
   outdatedSettings,
   runsAsDeclared,
-} from './state-overrides.js';
+} from './state-overrides.ts';
 
 const MAX_STATE_BYTES = 64 << 20;
 const SERVERS_PER_SLICE = 200;

@@ -1,10 +1,10 @@
 // HAProxy silently prefers much of a server's saved state to its configuration: the ports, TLS, the address of a host name,
 // the addresses of checks, and "down". These functions keep a state from undoing a change.
 import { isIP, SocketAddress } from 'node:net';
-import { argumentOf } from '../../../../lib/syntax/index.js';
-import { SERVER_KEYWORDS } from '../configuration/allowlist.js';
-import type { DeclaredServer } from '../configuration/declared-servers.js';
-import { FORCED_DRAIN, FORCED_MAINTENANCE, type RunningServer } from './command-socket.js';
+import { argumentOf } from '../../../../lib/syntax/index.ts';
+import { SERVER_KEYWORDS } from '../configuration/allowlist.ts';
+import type { DeclaredServer } from '../configuration/declared-servers.ts';
+import { FORCED_DRAIN, FORCED_MAINTENANCE, type RunningServer } from './command-socket.ts';
 
 /** The bit of srv_admin_state for `disabled` in the configuration. */
 const CONFIGURED_MAINTENANCE = 0x04;

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf } from '../../../../lib/index.js';
-import type { Clock } from '../../../../lib/io/index.js';
-import type { Line } from '../../../../lib/syntax/index.js';
-import type { StepResult } from '../../../report/steps.js';
-import type { BackendChange } from '../configuration/changes.js';
+import { messageOf } from '../../../../lib/index.ts';
+import type { Clock } from '../../../../lib/io/index.ts';
+import type { Line } from '../../../../lib/syntax/index.ts';
+import type { StepResult } from '../../../report/steps.ts';
+import type { BackendChange } from '../configuration/changes.ts';
 import {
   closesSessions,
   endpointOf,
@@ -14,10 +14,10 @@ import {
   type Server,
   startsDown,
   takesRequests,
-} from '../configuration/server.js';
-import type { CommandSocket, RunningServer } from './command-socket.js';
-import type { DrainingServers } from './draining-servers.js';
-import { type BackendPlan, enteringServers, isEntering, isIdle, Queues } from './queues.js';
+} from '../configuration/server.ts';
+import type { CommandSocket, RunningServer } from './command-socket.ts';
+import type { DrainingServers } from './draining-servers.ts';
+import { type BackendPlan, enteringServers, isEntering, isIdle, Queues } from './queues.ts';
 
 /** With more draining servers than this, HAProxy is reloaded instead. */
 const MAX_DRAINING = 200;

@@ -1,13 +1,13 @@
 // What HAProxy's workers say about their streams and connections, for a drain.
 
-import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.js';
-import { withDeadline } from '../../../../lib/io/index.js';
-import type { Targets } from '../../../drain/targets.js';
-import type { Accepted, WorkerReports } from '../../../drain/types.js';
-import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.js';
-import { type CommandSocket, parseServerStates, type RunningServer } from './command-socket.js';
-import { lacksSocket } from './connection.js';
-import { parseStream } from './streams.js';
+import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
+import { withDeadline } from '../../../../lib/io/index.ts';
+import type { Targets } from '../../../drain/targets.ts';
+import type { Accepted, WorkerReports } from '../../../drain/types.ts';
+import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.ts';
+import { type CommandSocket, parseServerStates, type RunningServer } from './command-socket.ts';
+import { lacksSocket } from './connection.ts';
+import { parseStream } from './streams.ts';
 
 /** A worker that exits may never answer, so each is first asked for something short. */
 const GREETING_TIMEOUT_MS = 1_000;

@@ -13,8 +13,8 @@
  * https://sqlite.org/fileformat.html.
  */
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
-import type { Connection } from './driver.js';
-import { CorruptionError } from './errors.js';
+import type { Connection } from './driver.ts';
+import { CorruptionError } from './errors.ts';
 
 const USER_VERSION_AT = 60;
 const APPLICATION_ID_AT = 68;

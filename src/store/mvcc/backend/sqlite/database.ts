@@ -1,10 +1,10 @@
 // The database file: how it is opened, and which tables it has.
 import { writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { systemCode } from '../../../../lib/index.js';
-import { TABLES } from '../backend.js';
-import { type Connection, connectToMemory } from './driver.js';
-import { CorruptionError } from './errors.js';
+import { systemCode } from '../../../../lib/index.ts';
+import { TABLES } from '../backend.ts';
+import { type Connection, connectToMemory } from './driver.ts';
+import { CorruptionError } from './errors.ts';
 
 /**
  * While this file is in use, only SQLite may open it: closing any descriptor of a file releases all of the process's

@@ -1,5 +1,5 @@
-import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.js';
-import { DamagedStateError } from '../backend.js';
+import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.ts';
+import { DamagedStateError } from '../backend.ts';
 
 /** Result codes, from https://sqlite.org/rescode.html. The low byte of an extended code is its primary code. */
 export const ResultCode = {

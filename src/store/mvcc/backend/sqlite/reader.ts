@@ -1,8 +1,8 @@
-import type { ByteString } from '../../../../lib/index.js';
-import type { Row, RowRange, StateSize, TableName } from '../backend.js';
-import { connect, disconnect, rollBack } from './database.js';
-import type { Connection } from './driver.js';
-import { TableReader } from './table-reader.js';
+import type { ByteString } from '../../../../lib/index.ts';
+import type { Row, RowRange, StateSize, TableName } from '../backend.ts';
+import { connect, disconnect, rollBack } from './database.ts';
+import type { Connection } from './driver.ts';
+import { TableReader } from './table-reader.ts';
 
 /**
  * A read-only connection to a database, with the reads of `Backend`. Errors are SQLite's, or a `CorruptionError`.

@@ -10,9 +10,9 @@
  */
 import { crc32 } from 'node:zlib';
 import portable from 'crc-32';
-import { asBuffer, type ByteString } from '../../../../lib/index.js';
-import { EMPTY_VALUE } from '../../record.js';
-import { TABLES, type TableName, type Write } from '../backend.js';
+import { asBuffer, type ByteString } from '../../../../lib/index.ts';
+import { EMPTY_VALUE } from '../../record.ts';
+import { TABLES, type TableName, type Write } from '../backend.ts';
 
 const KEY_LENGTH_AT = 0;
 const KEY_CHECKSUM_AT = 2;

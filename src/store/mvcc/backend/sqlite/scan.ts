@@ -4,12 +4,12 @@
  * and a shutdown for many seconds. So each job is a generator that yields after a few milliseconds of work. Returning
  * from the generator early releases its connection.
  */
-import { type ByteString, toBytes } from '../../../../lib/index.js';
-import { TABLES, type TableName } from '../backend.js';
-import { attach, connect, createTables, disconnect } from './database.js';
-import type { Connection } from './driver.js';
-import { CorruptionError } from './errors.js';
-import { TableReader } from './table-reader.js';
+import { type ByteString, toBytes } from '../../../../lib/index.ts';
+import { TABLES, type TableName } from '../backend.ts';
+import { attach, connect, createTables, disconnect } from './database.ts';
+import type { Connection } from './driver.ts';
+import { CorruptionError } from './errors.ts';
+import { TableReader } from './table-reader.ts';
 
 /** The rows of a larger step would outlive the young generation, and their memory would be freed only much later. */
 const STEP_ROWS = 128;

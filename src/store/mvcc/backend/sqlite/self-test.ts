@@ -5,13 +5,13 @@
  * is first tried on a few rows in memory. docs/decisions/0002 has the cost of the documented way.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError } from '../../../../lib/index.js';
-import { createTables, disconnect } from './database.js';
-import { type Connection, connectToMemory } from './driver.js';
-import { isCorruption } from './errors.js';
-import { decodeSlice, encodeBatch } from './row-format.js';
-import { TableReader } from './table-reader.js';
-import { TableWriter } from './table-writer.js';
+import { ConfetdError } from '../../../../lib/index.ts';
+import { createTables, disconnect } from './database.ts';
+import { type Connection, connectToMemory } from './driver.ts';
+import { isCorruption } from './errors.ts';
+import { decodeSlice, encodeBatch } from './row-format.ts';
+import { TableReader } from './table-reader.ts';
+import { TableWriter } from './table-writer.ts';
 
 let hasPassed = false;
 

@@ -16,8 +16,8 @@
  * docs/decisions/0002 has the reasons for SQLite, and 0021 those for the checks against damage.
  */
 import type { Worker } from 'node:worker_threads';
-import { type ByteString, ConfetdError, messageOf } from '../../../../lib/index.js';
-import { type Disk, writeFile } from '../../../../lib/io/index.js';
+import { type ByteString, ConfetdError, messageOf } from '../../../../lib/index.ts';
+import { type Disk, writeFile } from '../../../../lib/io/index.ts';
 import {
   type Backend,
   type BackendCopy,
@@ -29,14 +29,14 @@ import {
   stateClosedError,
   type TableName,
   type Write,
-} from '../backend.js';
-import { removeDatabase } from '../remove-database.js';
-import { DATABASE_FILE } from './database.js';
-import { failureError, isCorruption, OUT_OF_SPACE, openError, ResultCode, resultCode } from './errors.js';
-import { SqliteReader } from './reader.js';
-import { encodeBatch } from './row-format.js';
-import { checkSqlite } from './self-test.js';
-import { WriterThread } from './writer-thread.js';
+} from '../backend.ts';
+import { removeDatabase } from '../remove-database.ts';
+import { DATABASE_FILE } from './database.ts';
+import { failureError, isCorruption, OUT_OF_SPACE, openError, ResultCode, resultCode } from './errors.ts';
+import { SqliteReader } from './reader.ts';
+import { encodeBatch } from './row-format.ts';
+import { checkSqlite } from './self-test.ts';
+import { WriterThread } from './writer-thread.ts';
 
 /** A database up to this size is verified before it is used, which takes tens of milliseconds. */
 const SMALL_DATABASE_BYTES = 4 * 1024 * 1024;

@@ -1,9 +1,9 @@
-import { asBuffer, type ByteString, toBytes } from '../../../../lib/index.js';
-import { EMPTY_VALUE } from '../../record.js';
-import type { Row, RowRange, TableName } from '../backend.js';
-import type { Connection, Statement } from './driver.js';
-import { CorruptionError } from './errors.js';
-import { HEADER_BYTES, type Header, keyChecksum, readHeader, rowChecksum } from './row-format.js';
+import { asBuffer, type ByteString, toBytes } from '../../../../lib/index.ts';
+import { EMPTY_VALUE } from '../../record.ts';
+import type { Row, RowRange, TableName } from '../backend.ts';
+import type { Connection, Statement } from './driver.ts';
+import { CorruptionError } from './errors.ts';
+import { HEADER_BYTES, type Header, keyChecksum, readHeader, rowChecksum } from './row-format.ts';
 
 /** Bounds for a whole table. No stored key is empty, or as long as the second bound. */
 const BEFORE_ALL = '\0';

@@ -1,6 +1,6 @@
-import { HISTORY_TABLES, type TableName } from '../backend.js';
-import type { Connection, Statement } from './driver.js';
-import { type EncodedWrite, HEADER_BYTES } from './row-format.js';
+import { HISTORY_TABLES, type TableName } from '../backend.ts';
+import type { Connection, Statement } from './driver.ts';
+import { type EncodedWrite, HEADER_BYTES } from './row-format.ts';
 
 /**
  * What a row takes besides its key, header and value: its number and its cell, in the table and in the index. This follows

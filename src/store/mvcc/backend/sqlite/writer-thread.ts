@@ -1,8 +1,8 @@
 // Calls from the member's thread to a `SqliteWriter` in another thread: both ends of the messages.
 import type { MessagePort, Worker } from 'node:worker_threads';
-import { messageOf } from '../../../../lib/index.js';
-import { resultCode, SqliteError } from './errors.js';
-import type { SqliteWriter } from './writer.js';
+import { messageOf } from '../../../../lib/index.ts';
+import { resultCode, SqliteError } from './errors.ts';
+import type { SqliteWriter } from './writer.ts';
 
 type Method = keyof SqliteWriter;
 

@@ -1,8 +1,8 @@
 import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
-import { isOutOfSpace } from '../../../../lib/index.js';
-import type { TableName } from '../backend.js';
-import { checkBatchNumbers, numberBatch } from './batch-numbers.js';
+import { isOutOfSpace } from '../../../../lib/index.ts';
+import type { TableName } from '../backend.ts';
+import { checkBatchNumbers, numberBatch } from './batch-numbers.ts';
 import {
   checkSchema,
   connect,
@@ -11,12 +11,12 @@ import {
   disconnect,
   readSchema,
   rollBack,
-} from './database.js';
-import type { Connection } from './driver.js';
-import { ResultCode, resultCode, SqliteError } from './errors.js';
-import { decodeSlice, type Slice } from './row-format.js';
-import { copyDatabase, type Steps, verifyDatabase } from './scan.js';
-import { TableWriter } from './table-writer.js';
+} from './database.ts';
+import type { Connection } from './driver.ts';
+import { ResultCode, resultCode, SqliteError } from './errors.ts';
+import { decodeSlice, type Slice } from './row-format.ts';
+import { copyDatabase, type Steps, verifyDatabase } from './scan.ts';
+import { TableWriter } from './table-writer.ts';
 
 /** SQLite's write-ahead log is moved into the database, by a checkpoint, when it has grown beyond this size. */
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;

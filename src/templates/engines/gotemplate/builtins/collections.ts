@@ -1,9 +1,9 @@
-import { byteLength, bytesOf, byteText } from '../../../../lib/text/index.js';
-import { typeName } from '../../../fmt/format.js';
-import { FunctionError } from '../../../function.js';
-import { phrase, plain } from '../../../phrase.js';
-import { isAbsent, isList, isMap, listType, typedList, Uint, type Value } from '../../../values.js';
-import { goFunction } from '../signature.js';
+import { byteLength, bytesOf, byteText } from '../../../../lib/text/index.ts';
+import { typeName } from '../../../fmt/format.ts';
+import { FunctionError } from '../../../function.ts';
+import { phrase, plain } from '../../../phrase.ts';
+import { isAbsent, isList, isMap, listType, typedList, Uint, type Value } from '../../../values.ts';
+import { goFunction } from '../signature.ts';
 
 /** Returns an index as a number from 0 to `capacity` inclusive, or throws Go's error. */
 function checkIndex(index: Value, capacity: number): number {

@@ -1,12 +1,12 @@
-import { compareBytes } from '../../../../lib/text/index.js';
-import { typeName } from '../../../fmt/format.js';
-import { sprintf } from '../../../fmt/printf.js';
-import { FunctionError } from '../../../function.js';
-import { NUMBERS_AS_TEXT } from '../../../functions/logic.js';
-import { isDecimal } from '../../../functions/numbers.js';
-import { phrase, plain } from '../../../phrase.js';
-import { Complex128, Float64, isAbsent, KvPair, SrvRecord, Time, Uint, type Value } from '../../../values.js';
-import { type GoFunction, goFunction, INT_HINT } from '../signature.js';
+import { compareBytes } from '../../../../lib/text/index.ts';
+import { typeName } from '../../../fmt/format.ts';
+import { sprintf } from '../../../fmt/printf.ts';
+import { FunctionError } from '../../../function.ts';
+import { NUMBERS_AS_TEXT } from '../../../functions/logic.ts';
+import { isDecimal } from '../../../functions/numbers.ts';
+import { phrase, plain } from '../../../phrase.ts';
+import { Complex128, Float64, isAbsent, KvPair, SrvRecord, Time, Uint, type Value } from '../../../values.ts';
+import { type GoFunction, goFunction, INT_HINT } from '../signature.ts';
 
 /** Maximum length of a value in an error message. */
 const MAX_SHOWN_LENGTH = 1_000_000;

@@ -1,10 +1,10 @@
-import { formatPlain } from '../../../fmt/format.js';
-import { sprint, sprintf, sprintln } from '../../../fmt/printf.js';
-import { escapeHtml, escapeJs, escapeQuery } from '../../../functions/print.js';
-import type { Value } from '../../../values.js';
-import { isTrue } from '../mistakes.js';
-import type { GoRun } from '../run.js';
-import { type GoFunction, goFunction } from '../signature.js';
+import { formatPlain } from '../../../fmt/format.ts';
+import { sprint, sprintf, sprintln } from '../../../fmt/printf.ts';
+import { escapeHtml, escapeJs, escapeQuery } from '../../../functions/print.ts';
+import type { Value } from '../../../values.ts';
+import { isTrue } from '../mistakes.ts';
+import type { GoRun } from '../run.ts';
+import { type GoFunction, goFunction } from '../signature.ts';
 
 /** Returns the input of html, js and urlquery: formatted like print, but with `<no value>` for nil. */
 function escaperInput(run: GoRun, args: readonly Value[]): string {

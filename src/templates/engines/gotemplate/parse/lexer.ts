@@ -1,7 +1,7 @@
-import { goQuote, wellFormed } from '../../../../lib/text/index.js';
-import { sprintf } from '../../../fmt/printf.js';
-import type { Delimiters } from '../../../types.js';
-import { isKeyword, type Token, type TokenType } from './tokens.js';
+import { goQuote, wellFormed } from '../../../../lib/text/index.ts';
+import { sprintf } from '../../../fmt/printf.ts';
+import type { Delimiters } from '../../../types.ts';
+import { isKeyword, type Token, type TokenType } from './tokens.ts';
 
 const BRACES: Delimiters = ['{{', '}}'];
 /** Length of a trim marker: a minus and the adjacent space. */

@@ -1,5 +1,5 @@
-import { goQuote } from '../../../../lib/text/index.js';
-import type { NumberLiteral } from './numbers.js';
+import { goQuote } from '../../../../lib/text/index.ts';
+import type { NumberLiteral } from './numbers.ts';
 
 /** A node at which errors can be reported. `offset` counts UTF-16 code units from the start of the file. */
 interface Positioned {

@@ -1,5 +1,5 @@
-import { goQuote, unquoteChar } from '../../../../lib/text/index.js';
-import { Complex128, Float64, type Int, normalizeInt } from '../../../values.js';
+import { goQuote, unquoteChar } from '../../../../lib/text/index.ts';
+import { Complex128, Float64, type Int, normalizeInt } from '../../../values.ts';
 
 /** A number literal. As in Go, its value depends on the type that is expected. */
 export interface NumberLiteral {

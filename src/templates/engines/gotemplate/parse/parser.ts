@@ -1,8 +1,8 @@
-import { goQuote, unquote } from '../../../../lib/text/index.js';
-import { ZERO_BYTE } from '../../files.js';
-import type { BranchNode, StatementNode, Statements, TemplateNode } from './nodes.js';
-import { PipelineParser } from './pipelines.js';
-import { lineAt, MAX_NESTING, ParseError, type TemplateSource, TokenStream } from './token-stream.js';
+import { goQuote, unquote } from '../../../../lib/text/index.ts';
+import { ZERO_BYTE } from '../../files.ts';
+import type { BranchNode, StatementNode, Statements, TemplateNode } from './nodes.ts';
+import { PipelineParser } from './pipelines.ts';
+import { lineAt, MAX_NESTING, ParseError, type TemplateSource, TokenStream } from './token-stream.ts';
 
 /** The templates of a file by name; the file's own comes first. */
 export type Trees = ReadonlyMap<string, Statements>;

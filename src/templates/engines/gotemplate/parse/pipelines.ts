@@ -1,12 +1,12 @@
-import { goQuote, unquote } from '../../../../lib/text/index.js';
-import { suggestFunction } from '../../../functions/suggestions.js';
-import { looksLikeVariable } from '../../../variable-names.js';
-import { findFunction, goFunctions } from '../functions.js';
-import { VariableScope } from '../scope.js';
-import { type CommandNode, formatNode, type OperandNode, type PipeNode, type VariableNode } from './nodes.js';
-import { parseNumber } from './numbers.js';
-import { MAX_NESTING, type TokenStream } from './token-stream.js';
-import type { Token, TokenType } from './tokens.js';
+import { goQuote, unquote } from '../../../../lib/text/index.ts';
+import { suggestFunction } from '../../../functions/suggestions.ts';
+import { looksLikeVariable } from '../../../variable-names.ts';
+import { findFunction, goFunctions } from '../functions.ts';
+import { VariableScope } from '../scope.ts';
+import { type CommandNode, formatNode, type OperandNode, type PipeNode, type VariableNode } from './nodes.ts';
+import { parseNumber } from './numbers.ts';
+import { MAX_NESTING, type TokenStream } from './token-stream.ts';
+import type { Token, TokenType } from './tokens.ts';
 
 /**
  * Parses pipelines, which consist of declarations, commands and operands, and keeps track of the variables in scope.

@@ -1,8 +1,8 @@
-import type { ErrorPosition } from '../../../../lib/index.js';
-import { byteLength, truncated } from '../../../../lib/text/index.js';
-import type { CompileOptions } from '../../../template-engine.js';
-import { tokenize } from './lexer.js';
-import { formatToken, type Token, type TokenType } from './tokens.js';
+import type { ErrorPosition } from '../../../../lib/index.ts';
+import { byteLength, truncated } from '../../../../lib/text/index.ts';
+import type { CompileOptions } from '../../../template-engine.ts';
+import { tokenize } from './lexer.ts';
+import { formatToken, type Token, type TokenType } from './tokens.ts';
 
 /** A template file: its name in errors, and its text. */
 export interface TemplateSource extends Syntax {

@@ -1,4 +1,4 @@
-import { byteLength, goQuote } from '../../../../lib/text/index.js';
+import { byteLength, goQuote } from '../../../../lib/text/index.ts';
 
 /** Token types inside an action. Each keyword is a type of its own. */
 export type TokenType =

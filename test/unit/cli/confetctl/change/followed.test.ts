@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { findUndone } from '../../../../../src/cli/confetctl/change/followed.js';
-import type { PlannedPut } from '../../../../../src/cli/confetctl/wait/change.js';
-import { KeyValue } from '../../../../../src/proto/generated/etcd_kv.js';
-import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
+import { findUndone } from '../../../../../src/cli/confetctl/change/followed.ts';
+import type { PlannedPut } from '../../../../../src/cli/confetctl/wait/change.ts';
+import { KeyValue } from '../../../../../src/proto/generated/etcd_kv.ts';
+import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.ts';
 
 interface Case {
   readonly key?: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { refuseInvalidValue } from '../../../../../src/cli/confetctl/change/invalid-value.js';
+import { refuseInvalidValue } from '../../../../../src/cli/confetctl/change/invalid-value.ts';
 
 const put = { key: Buffer.from('/web/a'), value: Buffer.from('x') };
 

@@ -7,7 +7,7 @@ import {
   RangeResponse,
   type TxnRequest,
   TxnResponse,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
 import {
   type DeepPartial,
   PreviewedFile_Effect as Effect,
@@ -18,10 +18,10 @@ import {
   RenderWaitResponse,
   FileCheck_Result as Result,
   Status_State,
-} from '../../../../../src/proto/generated/render.js';
-import { confetctl } from '../../../../support/confetctl.js';
-import { judgeChange } from '../../../../support/judged-wait.js';
-import { closeLater, serve } from '../../../client/servers.js';
+} from '../../../../../src/proto/generated/render.ts';
+import { confetctl } from '../../../../support/confetctl.ts';
+import { judgeChange } from '../../../../support/judged-wait.ts';
+import { closeLater, serve } from '../../../client/servers.ts';
 
 type Checked = DeepPartial<RenderPreviewResponse>;
 

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { confetctl } from '../../../../support/confetctl.js';
+import { confetctl } from '../../../../support/confetctl.ts';
 
 /** The completions at the end of a command line. */
 async function completions(...words: string[]): Promise<string[]> {

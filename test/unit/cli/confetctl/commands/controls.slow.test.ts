@@ -1,9 +1,9 @@
 import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { RenderService, RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
-import { confetctl, RunningCommand } from '../../../../support/confetctl.js';
-import { UNKNOWN_TARGET } from '../../../../support/messages.js';
-import { serve, UNREACHABLE } from '../../../client/servers.js';
+import { RenderService, RenderStatusResponse } from '../../../../../src/proto/generated/render.ts';
+import { confetctl, RunningCommand } from '../../../../support/confetctl.ts';
+import { UNKNOWN_TARGET } from '../../../../support/messages.ts';
+import { serve, UNREACHABLE } from '../../../client/servers.ts';
 
 const LOCAL = `${process.cwd()}/out/lb.cfg`;
 const RESOURCES = [

@@ -8,12 +8,12 @@ import {
   type RenderWaitRequest,
   RenderWaitResponse,
   ResourceStatus,
-} from '../../../../../src/proto/generated/render.js';
-import { confetctl } from '../../../../support/confetctl.js';
-import { failed, paused, pending, START_WOULD_FAIL, upToDate } from '../../../../support/file-status.js';
-import { judgeRevision } from '../../../../support/judged-wait.js';
-import { NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../../../support/messages.js';
-import { serve } from '../../../client/servers.js';
+} from '../../../../../src/proto/generated/render.ts';
+import { confetctl } from '../../../../support/confetctl.ts';
+import { failed, paused, pending, START_WOULD_FAIL, upToDate } from '../../../../support/file-status.ts';
+import { judgeRevision } from '../../../../support/judged-wait.ts';
+import { NOTHING_CHANGED, RENDERER_AT_REVISION } from '../../../../support/messages.ts';
+import { serve } from '../../../client/servers.ts';
 
 /** A file that is up to date at revision 7. */
 const good = ResourceStatus.fromPartial({ dest: '/etc/a', status: upToDate({ appliedRevision: 7 }) });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseAddressList } from '../../../../../src/cli/confetctl/drain/addresses.js';
-import { addressesInValue } from '../../../../../src/lib/text/value-addresses.js';
+import { parseAddressList } from '../../../../../src/cli/confetctl/drain/addresses.ts';
+import { addressesInValue } from '../../../../../src/lib/text/value-addresses.ts';
 
 test.each([
   ['10.0.0.5:80\n', '10.0.0.5:80'],

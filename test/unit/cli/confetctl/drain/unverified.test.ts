@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { whyUnverified } from '../../../../../src/cli/confetctl/drain/unverified.js';
-import type { FleetAnswer } from '../../../../../src/fleet/index.js';
-import { DRAIN_UNVERIFIED } from '../../../../support/messages.js';
+import { whyUnverified } from '../../../../../src/cli/confetctl/drain/unverified.ts';
+import type { FleetAnswer } from '../../../../../src/fleet/index.ts';
+import { DRAIN_UNVERIFIED } from '../../../../support/messages.ts';
 
 const addresses = ['a:1', 'b:1'];
 const change = { keys: [], since: 1 };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { confetctl } from '../../../../support/confetctl.js';
-import { event, serveV2 } from './fake-server.js';
+import { confetctl } from '../../../../support/confetctl.ts';
+import { event, serveV2 } from './fake-server.ts';
 
 const UNREACHABLE = 'http://127.0.0.1:1';
 const REFUSED = 'dial tcp 127.0.0.1:1: connect: connection refused\n';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { confetctl, RunningCommand } from '../../../../support/confetctl.js';
-import { event, serveV2 } from './fake-server.js';
+import { confetctl, RunningCommand } from '../../../../support/confetctl.ts';
+import { event, serveV2 } from './fake-server.ts';
 
 const API_2 = { ETCDCTL_API: '2' };
 const ok = { exitCode: 0, stderr: '' };

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { shortenPath, shortenPathsIn } from '../../../../../src/cli/confetctl/files/paths.js';
+import { shortenPath, shortenPathsIn } from '../../../../../src/cli/confetctl/files/paths.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

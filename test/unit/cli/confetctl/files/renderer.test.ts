@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { fileLines } from '../../../../../src/cli/confetctl/files/renderer.js';
-import { RenderedFile } from '../../../../../src/proto/generated/render.js';
+import { fileLines } from '../../../../../src/cli/confetctl/files/renderer.ts';
+import { RenderedFile } from '../../../../../src/proto/generated/render.ts';
 
 test('files that a wait has changed alike share a line, with the longest latency', () => {
   const files = Array.from({ length: 200 }, (_, index) =>

@@ -1,14 +1,14 @@
 import type { sendUnaryData } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { findScope } from '../../../../../src/cli/confetctl/hosts/scope.js';
-import { Invocation } from '../../../../../src/cli/confetctl/invocation/command.js';
-import type { CliDeps } from '../../../../../src/cli/confetctl/invocation/deps.js';
-import { GLOBAL_FLAGS } from '../../../../../src/cli/confetctl/invocation/globals.js';
-import { parseFlags, resolveSettings } from '../../../../../src/lib/flags/index.js';
-import { NodeClock, NodeRandom } from '../../../../../src/lib/node/index.js';
-import { RenderHostResponse, RenderService } from '../../../../../src/proto/generated/render.js';
-import { RunningCommand } from '../../../../support/confetctl.js';
-import { serve, UNREACHABLE } from '../../../client/servers.js';
+import { findScope } from '../../../../../src/cli/confetctl/hosts/scope.ts';
+import { Invocation } from '../../../../../src/cli/confetctl/invocation/command.ts';
+import type { CliDeps } from '../../../../../src/cli/confetctl/invocation/deps.ts';
+import { GLOBAL_FLAGS } from '../../../../../src/cli/confetctl/invocation/globals.ts';
+import { parseFlags, resolveSettings } from '../../../../../src/lib/flags/index.ts';
+import { NodeClock, NodeRandom } from '../../../../../src/lib/node/index.ts';
+import { RenderHostResponse, RenderService } from '../../../../../src/proto/generated/render.ts';
+import { RunningCommand } from '../../../../support/confetctl.ts';
+import { serve, UNREACHABLE } from '../../../client/servers.ts';
 
 /** Without a response, the server renders no files. */
 async function start(response?: Partial<RenderHostResponse>): Promise<string> {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { lineReader, readLines } from '../../../../../src/cli/confetctl/invocation/lines.js';
+import { lineReader, readLines } from '../../../../../src/cli/confetctl/invocation/lines.ts';
 
 test('lines are reassembled across any chunk boundaries, and text after the last newline is ignored', async () => {
   await fc.assert(

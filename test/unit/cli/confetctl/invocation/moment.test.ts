@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { parseMoment } from '../../../../../src/cli/confetctl/invocation/moment.js';
+import { parseMoment } from '../../../../../src/cli/confetctl/invocation/moment.ts';
 
 /** In Berlin, it is already December 24. */
 const NOW_MS = Date.parse('2026-12-23T23:30:00Z');

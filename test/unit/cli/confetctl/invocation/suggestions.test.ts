@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Invocation } from '../../../../../src/cli/confetctl/invocation/command.js';
-import { GLOBAL_FLAGS } from '../../../../../src/cli/confetctl/invocation/globals.js';
-import { stepLines, storeConnection } from '../../../../../src/cli/confetctl/invocation/suggestions.js';
-import { parseFlags, resolveSettings } from '../../../../../src/lib/flags/index.js';
+import type { Invocation } from '../../../../../src/cli/confetctl/invocation/command.ts';
+import { GLOBAL_FLAGS } from '../../../../../src/cli/confetctl/invocation/globals.ts';
+import { stepLines, storeConnection } from '../../../../../src/cli/confetctl/invocation/suggestions.ts';
+import { parseFlags, resolveSettings } from '../../../../../src/lib/flags/index.ts';
 
 test.each([
   ['al:pw', { command: 'retry' }, 'Do it (as root, or a user who may write all keys of the file or hook):'],

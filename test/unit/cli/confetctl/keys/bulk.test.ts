@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { rangesUnder, readRanges } from '../../../../../src/cli/confetctl/keys/bulk.js';
-import { KeyValue } from '../../../../../src/proto/generated/etcd_kv.js';
-import { type RangeRequest, RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
+import { rangesUnder, readRanges } from '../../../../../src/cli/confetctl/keys/bulk.ts';
+import { KeyValue } from '../../../../../src/proto/generated/etcd_kv.ts';
+import { type RangeRequest, RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.ts';
 
 /** Reads `count` keys, and returns the number of keys on each page. */
 async function pageSizes(count: number, valueBytes: number): Promise<readonly number[]> {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { keysInUse } from '../../../../../src/cli/confetctl/keys/in-use.js';
-import type { Client } from '../../../../../src/client/index.js';
-import type { HostWithResources } from '../../../../../src/fleet/index.js';
+import { keysInUse } from '../../../../../src/cli/confetctl/keys/in-use.ts';
+import type { Client } from '../../../../../src/client/index.ts';
+import type { HostWithResources } from '../../../../../src/fleet/index.ts';
 
 const OTHER = {
   host: { name: 'other' },

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { toTransactions, transactionLimits } from '../../../../../src/cli/confetctl/keys/write.js';
-import { modifiedAt } from '../../../../../src/proto/index.js';
+import { toTransactions, transactionLimits } from '../../../../../src/cli/confetctl/keys/write.ts';
+import { modifiedAt } from '../../../../../src/proto/index.ts';
 
 test.each([
   [7, 1],

@@ -6,7 +6,7 @@ import {
   PutResponse,
   RangeResponse,
   TxnResponse,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
 import {
   Exit_Type,
   type RenderedFile,
@@ -17,12 +17,12 @@ import {
   type RenderWaitRequest,
   RenderWaitResponse,
   Status_State,
-} from '../../../../../src/proto/generated/render.js';
-import { confetctl } from '../../../../support/confetctl.js';
-import { failed, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
-import { freezeDate } from '../../../../support/frozen-date.js';
-import { judgeChange } from '../../../../support/judged-wait.js';
-import { type FakeServer, serve } from '../../../client/servers.js';
+} from '../../../../../src/proto/generated/render.ts';
+import { confetctl } from '../../../../support/confetctl.ts';
+import { failed, UNVERIFIED, upToDate } from '../../../../support/file-status.ts';
+import { freezeDate } from '../../../../support/frozen-date.ts';
+import { judgeChange } from '../../../../support/judged-wait.ts';
+import { type FakeServer, serve } from '../../../client/servers.ts';
 
 const NOW = freezeDate();
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { MountHelpers, TIMEOUT_MS } from '../../../../../src/lib/fs/mounts/helpers.js';
-import type { HelperMessage } from '../../../../../src/lib/fs/mounts/protocol.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import { MountHelpers, TIMEOUT_MS } from '../../../../../src/lib/fs/mounts/helpers.ts';
+import type { HelperMessage } from '../../../../../src/lib/fs/mounts/protocol.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 const A = { id: 1, point: '/mnt/a', type: 'nfs4' };
 const B = { id: 2, point: '/mnt/b', type: 'cifs' };

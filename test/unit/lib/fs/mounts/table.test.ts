@@ -1,7 +1,7 @@
 import { mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { MountTable } from '../../../../../src/lib/fs/mounts/table.js';
-import { scratch } from '../../../../support/daemon.js';
+import { MountTable } from '../../../../../src/lib/fs/mounts/table.ts';
+import { scratch } from '../../../../support/daemon.ts';
 
 let top: string;
 beforeEach(() => {

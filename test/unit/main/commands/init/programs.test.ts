@@ -5,8 +5,8 @@ import {
   executableCommand,
   ownCommand,
   serviceCommand,
-} from '../../../../../src/main/commands/init/programs.js';
-import { scratch, writeFiles } from '../../../../support/daemon.js';
+} from '../../../../../src/main/commands/init/programs.ts';
+import { scratch, writeFiles } from '../../../../support/daemon.ts';
 
 test('the programs are named so that they run in the new directory', () => {
   const at = join.bind(undefined, scratch());

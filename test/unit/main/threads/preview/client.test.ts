@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { PreviewClient, type PreviewMethods } from '../../../../../src/main/threads/preview/client.js';
-import type { RendererSettings } from '../../../../../src/main/threads/renderer-protocol.js';
-import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
-import { ManualClock } from '../../../../support/clocks.js';
+import { PreviewClient, type PreviewMethods } from '../../../../../src/main/threads/preview/client.ts';
+import type { RendererSettings } from '../../../../../src/main/threads/renderer-protocol.ts';
+import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.ts';
+import { ManualClock } from '../../../../support/clocks.ts';
 
 /** A thread that responds to each preview, unless its key is `/slow`. */
 class FakeThread extends EventEmitter implements WorkerHandle {

@@ -1,14 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../../../src/config/config.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { RendererClient } from '../../../../../src/main/threads/renderer/client.js';
-import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
-import { RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
-import { ManualClock } from '../../../../support/clocks.js';
-import { RENDERER_DOWN } from '../../../../support/messages.js';
-import { FeedStore } from '../../../backends/embedded/feed-store.js';
+import { readConfig } from '../../../../../src/config/config.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { RendererClient } from '../../../../../src/main/threads/renderer/client.ts';
+import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.ts';
+import { RenderStatusResponse } from '../../../../../src/proto/generated/render.ts';
+import { ManualClock } from '../../../../support/clocks.ts';
+import { RENDERER_DOWN } from '../../../../support/messages.ts';
+import { FeedStore } from '../../../backends/embedded/feed-store.ts';
 
 /** A worker thread that starts, unless `startError` says why it can't. */
 class FakeThread extends EventEmitter implements WorkerHandle {

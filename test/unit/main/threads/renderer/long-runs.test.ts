@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type LongRun, LongRuns } from '../../../../../src/main/threads/renderer/long-runs.js';
-import { CurrentTemplate } from '../../../../../src/templates/index.js';
-import { ManualClock } from '../../../../support/clocks.js';
+import { type LongRun, LongRuns } from '../../../../../src/main/threads/renderer/long-runs.ts';
+import { CurrentTemplate } from '../../../../../src/templates/index.ts';
+import { ManualClock } from '../../../../support/clocks.ts';
 
 test('a run counts as in time only until its own timeout, however often it is asked about', async () => {
   const [clock, current] = [new ManualClock(), new CurrentTemplate()];

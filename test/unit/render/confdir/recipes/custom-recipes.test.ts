@@ -6,12 +6,12 @@ import {
   parseSavedCopies,
   readFiles,
   reservedDirectories,
-} from '../../../../../src/render/confdir/load.js';
-import { resolveConfiguration } from '../../../../../src/render/confdir/resolve.js';
-import type { ConfdFile, Configuration } from '../../../../../src/render/confdir/types.js';
-import { Page } from '../../../../e2e/operations/lan.js';
-import { UNKNOWN_RECIPE } from '../../../../support/messages.js';
-import { root, template, useDirectory, write } from '../temporary-confdir.js';
+} from '../../../../../src/render/confdir/load.ts';
+import { resolveConfiguration } from '../../../../../src/render/confdir/resolve.ts';
+import type { ConfdFile, Configuration } from '../../../../../src/render/confdir/types.ts';
+import { Page } from '../../../../e2e/operations/lan.ts';
+import { UNKNOWN_RECIPE } from '../../../../support/messages.ts';
+import { root, template, useDirectory, write } from '../temporary-confdir.ts';
 
 useDirectory();
 

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { commandText, commandTitle, substituteDest } from '../../../../../src/lib/subprocess/index.js';
-import { fillRecipe } from '../../../../../src/render/confdir/recipes/fill.js';
-import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
-import { UNKNOWN_PLACEHOLDER } from '../../../../support/messages.js';
+import { commandText, commandTitle, substituteDest } from '../../../../../src/lib/subprocess/index.ts';
+import { fillRecipe } from '../../../../../src/render/confdir/recipes/fill.ts';
+import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.ts';
+import { UNKNOWN_PLACEHOLDER } from '../../../../support/messages.ts';
 
 const read = (functions: string) =>
   readRecipe(

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
+import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.ts';
 
 /** Lines from real logs. Text that others control, such as a name that a client has sent, must not match. */
 const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; others: string[] }>> = {

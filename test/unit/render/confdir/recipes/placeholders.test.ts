@@ -3,7 +3,7 @@ import {
   fillCommand,
   fillPattern,
   fillText,
-} from '../../../../../src/render/confdir/recipes/placeholders.js';
+} from '../../../../../src/render/confdir/recipes/placeholders.ts';
 
 const values = new Map([
   ['config', '/srv/my site/$a.conf'],

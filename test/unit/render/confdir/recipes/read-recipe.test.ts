@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
-import type { Recipe } from '../../../../../src/render/confdir/recipes/types.js';
+import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.ts';
+import type { Recipe } from '../../../../../src/render/confdir/recipes/types.ts';
 import {
   BAD_REGEXP,
   BAD_SIGNAL,
@@ -8,7 +8,7 @@ import {
   RELOAD_CMD_PER_FILE,
   SIGNAL_WITHOUT_PROOF,
   UNKNOWN_PLACEHOLDER,
-} from '../../../../support/messages.js';
+} from '../../../../support/messages.ts';
 
 function read(lines: readonly string[], base?: Recipe) {
   return readRecipe(Buffer.from(lines.join('\n')), 'web.toml', 'web', base);

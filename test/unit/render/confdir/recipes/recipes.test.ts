@@ -1,15 +1,15 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
+import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.ts';
 import {
   findVersionsOnDisk,
   Recipes,
   shippedRecipes,
-} from '../../../../../src/render/confdir/recipes/recipes.js';
-import { fillService, readService } from '../../../../../src/render/confdir/recipes/service.js';
-import { openDocument } from '../../../../../src/render/confdir/toml/fields.js';
-import { root, useDirectory } from '../temporary-confdir.js';
+} from '../../../../../src/render/confdir/recipes/recipes.ts';
+import { fillService, readService } from '../../../../../src/render/confdir/recipes/service.ts';
+import { openDocument } from '../../../../../src/render/confdir/toml/fields.ts';
+import { root, useDirectory } from '../temporary-confdir.ts';
 
 useDirectory();
 

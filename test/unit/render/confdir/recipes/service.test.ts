@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { assumedConfigOf } from '../../../../../src/render/confdir/index.js';
-import { load } from '../../../../../src/render/confdir/load.js';
-import { notRunning } from '../../../../../src/render/model/index.js';
-import { EXPECTED_TEXT, RELOAD_CMD_PER_FILE, UNKNOWN_RECIPE } from '../../../../support/messages.js';
-import { reasonText } from '../../../../support/reasons.js';
-import { loadResource, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
+import { assumedConfigOf } from '../../../../../src/render/confdir/index.ts';
+import { load } from '../../../../../src/render/confdir/load.ts';
+import { notRunning } from '../../../../../src/render/model/index.ts';
+import { EXPECTED_TEXT, RELOAD_CMD_PER_FILE, UNKNOWN_RECIPE } from '../../../../support/messages.ts';
+import { reasonText } from '../../../../support/reasons.ts';
+import { loadResource, problems, root, template, useDirectory, write } from '../temporary-confdir.ts';
 
 useDirectory();
 

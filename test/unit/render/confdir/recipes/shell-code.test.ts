@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { shippedScripts } from '../../../../support/recipe-scripts.js';
+import { shippedScripts } from '../../../../support/recipe-scripts.ts';
 
 /** The start of an argument, up to an expansion or an escape in it. */
 const EXPANSION = String.raw`(?:'[^'\n]*'|"[^"$\`\n]*"|[^'"$\`\n;&|)}#])*?(?:"[^"\n]*?)?[$\`]`;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
+import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.ts';
 
 /** Settings that every recipe may have, explained in docs/reference/services.md once for all. */
 const COMMON = ['config', 'pid_file', 'log_file', 'unit', 'options'];

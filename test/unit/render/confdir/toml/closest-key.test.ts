@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { problems, template, useDirectory } from '../temporary-confdir.js';
+import { problems, template, useDirectory } from '../temporary-confdir.ts';
 
 useDirectory();
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { openDocument } from '../../../../../src/render/confdir/toml/fields.js';
+import { openDocument } from '../../../../../src/render/confdir/toml/fields.ts';
 
 const read = (text: string) => openDocument(Buffer.from(text, 'latin1'), 'a.toml', [])?.table;
 

@@ -1,7 +1,7 @@
 import { parse as smolParse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
-import { parseToml } from '../../../../../src/render/confdir/toml/parse.js';
-import { type KeyPath, Positions } from '../../../../../src/render/confdir/toml/positions.js';
+import { parseToml } from '../../../../../src/render/confdir/toml/parse.ts';
+import { type KeyPath, Positions } from '../../../../../src/render/confdir/toml/positions.ts';
 
 const lines = (...text: string[]) => text.join('\n');
 

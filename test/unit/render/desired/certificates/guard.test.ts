@@ -1,10 +1,10 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { PemParser } from '../../../../../src/render/desired/certificates/pem.js';
-import { issue } from '../../../../support/certificates.js';
-import { ManualClock } from '../../../../support/clocks.js';
-import { Rig, resource, sourceOf } from '../../scenarios/support/rig.js';
-import { SPEC } from '../../scenarios/support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { PemParser } from '../../../../../src/render/desired/certificates/pem.ts';
+import { issue } from '../../../../support/certificates.ts';
+import { ManualClock } from '../../../../support/clocks.ts';
+import { Rig, resource, sourceOf } from '../../scenarios/support/rig.ts';
+import { SPEC } from '../../scenarios/support/simulated-service.ts';
 
 const NOW = new ManualClock().wallMs();
 const HOUR = 3_600_000;

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { KeyPair } from '../../../../../src/services/index.js';
-import { encryptedKey, issue, rsaKey } from '../../../../support/certificates.js';
-import { ManualClock } from '../../../../support/clocks.js';
-import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';
-import { Rig, resource, sourceOf } from '../../scenarios/support/rig.js';
-import { SimulatedService, SPEC } from '../../scenarios/support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import type { KeyPair } from '../../../../../src/services/index.ts';
+import { encryptedKey, issue, rsaKey } from '../../../../support/certificates.ts';
+import { ManualClock } from '../../../../support/clocks.ts';
+import { NO_FINDINGS } from '../../../../support/configuration-inspector.ts';
+import { Rig, resource, sourceOf } from '../../scenarios/support/rig.ts';
+import { SimulatedService, SPEC } from '../../scenarios/support/simulated-service.ts';
 
 const NOW = new ManualClock().wallMs();
 const authority = await issue('authority', { ca: true });

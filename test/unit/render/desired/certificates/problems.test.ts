@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { parsePem } from '../../../../../src/render/desired/certificates/pem.js';
+import { parsePem } from '../../../../../src/render/desired/certificates/pem.ts';
 import {
   CLOCK_SKEW_MS,
   lostNames,
   problemsOf,
   reasonToKeep,
   validityOf,
-} from '../../../../../src/render/desired/certificates/problems.js';
-import { encryptedKey, issue, revocationList, rsaKey } from '../../../../support/certificates.js';
+} from '../../../../../src/render/desired/certificates/problems.ts';
+import { encryptedKey, issue, revocationList, rsaKey } from '../../../../support/certificates.ts';
 
 const NOW = Date.UTC(2025, 0, 1);
 const PAST = { validToMs: NOW - 1_000 };

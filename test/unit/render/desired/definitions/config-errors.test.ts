@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { inSubtrees } from '../../../../../src/backends/subtree.js';
-import type { Configuration, Resource } from '../../../../../src/render/confdir/types.js';
-import { errorsOf } from '../../../../../src/render/desired/definitions/config-errors.js';
+import { inSubtrees } from '../../../../../src/backends/subtree.ts';
+import type { Configuration, Resource } from '../../../../../src/render/confdir/types.ts';
+import { errorsOf } from '../../../../../src/render/desired/definitions/config-errors.ts';
 
 const resource = (file: string, service: string | undefined, subtree: string) =>
   ({

@@ -1,17 +1,17 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Mirror } from '../../../../../src/backends/mirror.js';
-import type { KeyUpdate } from '../../../../../src/backends/source.js';
-import { compileGlob } from '../../../../../src/lib/path-match.js';
-import { instantiate } from '../../../../../src/render/confdir/for-each.js';
-import type { Item, Resource } from '../../../../../src/render/confdir/types.js';
+import { Mirror } from '../../../../../src/backends/mirror.ts';
+import type { KeyUpdate } from '../../../../../src/backends/source.ts';
+import { compileGlob } from '../../../../../src/lib/path-match.ts';
+import { instantiate } from '../../../../../src/render/confdir/for-each.ts';
+import type { Item, Resource } from '../../../../../src/render/confdir/types.ts';
 import {
   type Expanded,
   Expansion,
   MAX_ITEMS,
-} from '../../../../../src/render/desired/definitions/expansion.js';
-import { MemoryFiles } from '../../scenarios/support/memory-files.js';
-import { resource } from '../../scenarios/support/rig.js';
+} from '../../../../../src/render/desired/definitions/expansion.ts';
+import { MemoryFiles } from '../../scenarios/support/memory-files.ts';
+import { resource } from '../../scenarios/support/rig.ts';
 
 function parent(name: string, glob: string, more: Partial<Resource> = {}, prune = true): Resource {
   const root = (more.prefix ?? '') + glob.slice(0, glob.indexOf('/*'));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Mirror } from '../../../../../src/backends/mirror.js';
-import { otherSource } from '../../../../../src/render/desired/definitions/item-source.js';
+import { Mirror } from '../../../../../src/backends/mirror.ts';
+import { otherSource } from '../../../../../src/render/desired/definitions/item-source.ts';
 
 test.each([
   ['a restored cluster', 'c1', 'c1-2', undefined],

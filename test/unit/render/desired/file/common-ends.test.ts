@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { commonEnds } from '../../../../../src/render/desired/file/common-ends.js';
+import { commonEnds } from '../../../../../src/render/desired/file/common-ends.ts';
 
 test('agrees with a comparison of single bytes, also at the ends of blocks', async () => {
   const run = fc.constantFrom(0, 1, 1023, 1024, 1025, 2048, 3000).map((length) => 'a'.repeat(length));

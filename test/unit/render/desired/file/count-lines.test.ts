@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { countLines } from '../../../../../src/render/desired/file/count-lines.js';
+import { countLines } from '../../../../../src/render/desired/file/count-lines.ts';
 
 const count = (before: string | undefined, after: string | undefined) =>
   countLines(

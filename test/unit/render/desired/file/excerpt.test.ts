@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { excerptOf } from '../../../../../src/render/desired/file/excerpt.js';
+import { excerptOf } from '../../../../../src/render/desired/file/excerpt.ts';
 
 const lines = (from: number, to: number) =>
   Array.from({ length: to - from + 1 }, (_, at) => `${from + at}\n`).join('');

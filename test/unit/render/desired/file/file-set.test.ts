@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PendingRevisions } from '../../../../../src/render/desired/file/file-set.js';
+import { PendingRevisions } from '../../../../../src/render/desired/file/file-set.ts';
 
 test('PendingRevisions knows the oldest revision after any change', async () => {
   const revision = fc.oneof(fc.nat(5), fc.constantFrom(Number.POSITIVE_INFINITY, undefined));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RenderCause } from '../../../../../src/proto/generated/render.js';
-import { FileHistory } from '../../../../../src/render/desired/file/history.js';
-import type { Reason } from '../../../../../src/render/model/index.js';
+import type { RenderCause } from '../../../../../src/proto/generated/render.ts';
+import { FileHistory } from '../../../../../src/render/desired/file/history.ts';
+import type { Reason } from '../../../../../src/render/model/index.ts';
 
 const change = (revision: number): RenderCause => ({ revision, at: 0, count: 1, keys: [] });
 

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/index.js';
-import { scopeOf } from '../../../../../src/render/desired/definitions/definition.js';
-import { type EvaluatedReads, FileReads } from '../../../../../src/render/desired/file/reads.js';
-import { KeyIndex } from '../../../../../src/render/desired/keys/key-index.js';
-import { readSetOf } from '../../../../../src/render/desired/keys/read-set.js';
-import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
-import type { FileVersion, Reason } from '../../../../../src/render/model/index.js';
-import type { Dependencies } from '../../../../../src/templates/index.js';
-import { createMirror } from '../../../templates/support.js';
-import { resource } from '../../scenarios/support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/index.ts';
+import { scopeOf } from '../../../../../src/render/desired/definitions/definition.ts';
+import { type EvaluatedReads, FileReads } from '../../../../../src/render/desired/file/reads.ts';
+import { KeyIndex } from '../../../../../src/render/desired/keys/key-index.ts';
+import { readSetOf } from '../../../../../src/render/desired/keys/read-set.ts';
+import { MirrorView } from '../../../../../src/render/desired/keys/view.ts';
+import type { FileVersion, Reason } from '../../../../../src/render/model/index.ts';
+import type { Dependencies } from '../../../../../src/templates/index.ts';
+import { createMirror } from '../../../templates/support.ts';
+import { resource } from '../../scenarios/support/rig.ts';
 
 const KEYS = ['/web/pool', '/web/blue', '/web/green', '/web/owner', '/www/pool'];
 const WEB = KEYS.filter((key) => key.startsWith('/web/'));

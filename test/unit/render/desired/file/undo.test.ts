@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { ChangedKey, type DeepPartial } from '../../../../../src/proto/generated/render.js';
-import { dirtyFrom, merge } from '../../../../../src/render/desired/file/dirty.js';
-import { UndoTracker, undoOf } from '../../../../../src/render/desired/file/undo.js';
+import { ChangedKey, type DeepPartial } from '../../../../../src/proto/generated/render.ts';
+import { dirtyFrom, merge } from '../../../../../src/render/desired/file/dirty.ts';
+import { UndoTracker, undoOf } from '../../../../../src/render/desired/file/undo.ts';
 
 const change = (revision: number, ...keys: string[]) => ({ keys, revision });
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { KeyIndex, type Selector } from '../../../../../src/render/desired/keys/key-index.js';
+import { KeyIndex, type Selector } from '../../../../../src/render/desired/keys/key-index.ts';
 
 test('finds what a comparison with every selector finds', async () => {
   const text = fc.string({ unit: fc.constantFrom('/', 'a', 'b'), maxLength: 4 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Mirror } from '../../../../../src/backends/index.js';
-import { isInReadSet, readSetOf } from '../../../../../src/render/desired/keys/read-set.js';
-import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
+import { Mirror } from '../../../../../src/backends/index.ts';
+import { isInReadSet, readSetOf } from '../../../../../src/render/desired/keys/read-set.ts';
+import { MirrorView } from '../../../../../src/render/desired/keys/view.ts';
 
 test.each([
   ['/app[1]', 3],

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Mirror } from '../../../../../src/backends/mirror.js';
-import { inSubtrees } from '../../../../../src/backends/subtree.js';
-import type { Selector } from '../../../../../src/render/desired/keys/key-index.js';
-import { selectorOf } from '../../../../../src/render/desired/keys/selector.js';
-import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
+import { Mirror } from '../../../../../src/backends/mirror.ts';
+import { inSubtrees } from '../../../../../src/backends/subtree.ts';
+import type { Selector } from '../../../../../src/render/desired/keys/key-index.ts';
+import { selectorOf } from '../../../../../src/render/desired/keys/selector.ts';
+import { MirrorView } from '../../../../../src/render/desired/keys/view.ts';
 
 const PARTS = ['a', 'ab', 'b'];
 const below = (paths: readonly string[]): string[] =>

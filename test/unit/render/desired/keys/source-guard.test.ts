@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Snapshot, SourceListener } from '../../../../../src/backends/index.js';
-import { observedSource, SourceGuard } from '../../../../../src/render/desired/index.js';
-import { StateDirectory } from '../../../../../src/render/disk/index.js';
-import { Rig } from '../../scenarios/support/rig.js';
+import type { Snapshot, SourceListener } from '../../../../../src/backends/index.ts';
+import { observedSource, SourceGuard } from '../../../../../src/render/desired/index.ts';
+import { StateDirectory } from '../../../../../src/render/disk/index.ts';
+import { Rig } from '../../scenarios/support/rig.ts';
 
 /** A guard whose subscriptions are driven one by one. `snapshots` has what their hooks have got. */
 function setUp() {

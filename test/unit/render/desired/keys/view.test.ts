@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { inSubtrees } from '../../../../../src/backends/subtree.js';
-import { compileGlob } from '../../../../../src/lib/path-match.js';
-import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
-import { createMirror } from '../../../templates/support.js';
+import { inSubtrees } from '../../../../../src/backends/subtree.ts';
+import { compileGlob } from '../../../../../src/lib/path-match.ts';
+import { MirrorView } from '../../../../../src/render/desired/keys/view.ts';
+import { createMirror } from '../../../templates/support.ts';
 
 const keys = {
   '/prod': 'root',

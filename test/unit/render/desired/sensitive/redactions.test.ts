@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { NodeRandom } from '../../../../../src/lib/node/random.js';
-import { withoutVolatile } from '../../../../../src/lib/text/volatile.js';
-import { Redactions } from '../../../../../src/render/desired/sensitive/redactions.js';
+import { NodeRandom } from '../../../../../src/lib/node/random.ts';
+import { withoutVolatile } from '../../../../../src/lib/text/volatile.ts';
+import { Redactions } from '../../../../../src/render/desired/sensitive/redactions.ts';
 
 const create = () => new Redactions(new NodeRandom());
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FAILED } from '../../../../../src/render/model/reasons/failed.js';
-import { exited } from '../../../../support/reasons.js';
+import { FAILED } from '../../../../../src/render/model/reasons/failed.ts';
+import { exited } from '../../../../support/reasons.ts';
 
 const undos = [{ keys: ['/weight'], revision: 4 }];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { explain, type Reason } from '../../../../../src/render/model/reasons/table.js';
+import { explain, type Reason } from '../../../../../src/render/model/reasons/table.ts';
 
 const restored: Reason = { code: 'SourceChanged', kind: 'restored' };
 

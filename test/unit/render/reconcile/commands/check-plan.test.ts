@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/index.js';
-import { planProposal, planVerification } from '../../../../../src/render/reconcile/commands/check-plan.js';
-import { resource } from '../../scenarios/support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/index.ts';
+import { planProposal, planVerification } from '../../../../../src/render/reconcile/commands/check-plan.ts';
+import { resource } from '../../scenarios/support/rig.ts';
 
 const file = (name: string, settings: Partial<Resource>) => ({
   resource: resource(name, settings),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { aboutDestination, diagnostics } from '../../../../../src/render/reconcile/commands/diagnostics.js';
+import { aboutDestination, diagnostics } from '../../../../../src/render/reconcile/commands/diagnostics.ts';
 
 const path = '/etc/app/.app.conf.0000beef12345678';
 const dest = '/etc/app/app.conf';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastLines, missingProgram } from '../../../../../src/render/reconcile/commands/output.js';
+import { lastLines, missingProgram } from '../../../../../src/render/reconcile/commands/output.ts';
 
 test('the output of HAProxy begins with its reason, not with its version', () => {
   const alert = "[ALERT]    (71) : config : Proxy 'web': unable to find required default_backend: 'app'.";

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastLinesWithError } from '../../../../../src/render/reconcile/commands/reload-output.js';
+import { lastLinesWithError } from '../../../../../src/render/reconcile/commands/reload-output.ts';
 
 const AFTER = ['a', 'b', 'c', 'd', 'e'];
 

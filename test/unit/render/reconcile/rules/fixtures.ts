@@ -1,5 +1,5 @@
-import type { Reason } from '../../../../../src/render/model/index.js';
-import type { ChangeFacts, Moment, ReloadSettings } from '../../../../../src/render/model/types.js';
+import type { Reason } from '../../../../../src/render/model/index.ts';
+import type { ChangeFacts, Moment, ReloadSettings } from '../../../../../src/render/model/types.ts';
 
 export const NOW = 100_000;
 /** Delays with jitter take their full length. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findLikelyCauses } from '../../../../../src/render/reconcile/rules/likely-causes.js';
+import { findLikelyCauses } from '../../../../../src/render/reconcile/rules/likely-causes.ts';
 
 const files = Object.entries({
   '/d/main': 'include *;',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type PlanInput, plan } from '../../../../../src/render/reconcile/rules/plan.js';
-import { afterFailure, NO_RETRIES } from '../../../../../src/render/reconcile/rules/retries.js';
-import { at, change, NOW, VERIFY_FAILED, WRITE_FAILED } from './fixtures.js';
+import { type PlanInput, plan } from '../../../../../src/render/reconcile/rules/plan.ts';
+import { afterFailure, NO_RETRIES } from '../../../../../src/render/reconcile/rules/retries.ts';
+import { at, change, NOW, VERIFY_FAILED, WRITE_FAILED } from './fixtures.ts';
 
 /** `x` has failed alone. */
 const retries = afterFailure(

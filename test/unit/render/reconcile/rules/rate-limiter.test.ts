@@ -5,8 +5,8 @@ import {
   endReload,
   NO_LOOP,
   reloadDelay,
-} from '../../../../../src/render/reconcile/rules/rate-limiter.js';
-import { change, NOW, SETTINGS } from './fixtures.js';
+} from '../../../../../src/render/reconcile/rules/rate-limiter.ts';
+import { change, NOW, SETTINGS } from './fixtures.ts';
 
 describe('reloadDelay', () => {
   test.each<[string, number | undefined, number | undefined, number, number]>([

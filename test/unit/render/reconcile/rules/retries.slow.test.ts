@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Failure } from '../../../../../src/render/model/index.js';
+import type { Failure } from '../../../../../src/render/model/index.ts';
 import {
   afterFailure,
   afterSuccess,
@@ -9,8 +9,8 @@ import {
   type Retries,
   type RetryBatch,
   retryAtMs,
-} from '../../../../../src/render/reconcile/rules/retries.js';
-import { at, CHECK_FAILED, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.js';
+} from '../../../../../src/render/reconcile/rules/retries.ts';
+import { at, CHECK_FAILED, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.ts';
 
 const CONTENT: Failure = { reason: VERIFY_FAILED, cause: 'content' };
 const UNKNOWN: Failure = { reason: VERIFY_FAILED, cause: 'unknown' };

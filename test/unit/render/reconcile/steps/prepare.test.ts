@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { atomicSets } from '../../../../../src/render/reconcile/steps/prepare.js';
-import { started } from '../../scenarios/support/service-pair.js';
+import { atomicSets } from '../../../../../src/render/reconcile/steps/prepare.ts';
+import { started } from '../../scenarios/support/service-pair.ts';
 
 const setsOf = (...files: readonly (readonly [changeset: string, revisions: number[] | undefined])[]) => [
   ...atomicSets(

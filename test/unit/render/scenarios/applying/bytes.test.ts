@@ -3,14 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import { byteText } from '../../../../../src/lib/text/byte-text.js';
-import type { OutputFormat } from '../../../../../src/render/confdir/types.js';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.js';
-import { nodeResolver } from '../../../../../src/templates/resolver.js';
-import { MemoryFiles } from '../support/memory-files.js';
-import { ManualSource, Rig, resource } from '../support/rig.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
+import { byteText } from '../../../../../src/lib/text/byte-text.ts';
+import type { OutputFormat } from '../../../../../src/render/confdir/types.ts';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.ts';
+import { nodeResolver } from '../../../../../src/templates/resolver.ts';
+import { MemoryFiles } from '../support/memory-files.ts';
+import { ManualSource, Rig, resource } from '../support/rig.ts';
 
 const BYTES = Buffer.from(Array.from({ length: 256 }, (_, at) => at));
 const VALUES: Readonly<Record<string, Buffer>> = {

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';
-import { started } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { NO_FINDINGS } from '../../../../support/configuration-inspector.ts';
+import { started } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const CONTEXT = {
   credentials: undefined,

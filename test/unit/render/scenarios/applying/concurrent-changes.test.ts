@@ -1,11 +1,11 @@
 // Orders of events and failures that the simulation (test/sim/renderer/) has found.
 
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { started } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { started } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 function sites(more: Partial<Resource> = {}): Resource {
   const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource } from '../support/rig.js';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource } from '../support/rig.ts';
 
 const KEYS = ['/a', '/s/1', '/s/2', '/b', '/elsewhere'];
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { both, started } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { both, started } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const service = { ...SPEC, deferrableCheck: 'parse' };
 const MAIN: Partial<Resource> = { service, checkCmd: 'parse {{.src}}', combinedVerifyCmd: 'parse' };

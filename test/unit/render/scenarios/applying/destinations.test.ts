@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 describe('destinations', () => {
   test.each([

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 describe.each<[string, Partial<Resource>, string, RegExp]>([
   ['backup', { backup: 1 }, 'rename', /\/backup\//],

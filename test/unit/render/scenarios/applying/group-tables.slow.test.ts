@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { MemoryFiles, type Survivors, systemError } from '../support/memory-files.js';
-import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { MemoryFiles, type Survivors, systemError } from '../support/memory-files.ts';
+import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.ts';
 
 const GROUP = { groupName: 'lb/edge', verifyCmd: 'verify', reloadCmd: 'reload' };
 

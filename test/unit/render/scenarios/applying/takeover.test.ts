@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { SPEC } from '../support/simulated-service.js';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const COPY = '/state/backup/out/x.orig';
 

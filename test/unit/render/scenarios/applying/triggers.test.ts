@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 describe('what is rendered when', () => {
   test('renders at the snapshot, and again when a key that was read changes', async () => {

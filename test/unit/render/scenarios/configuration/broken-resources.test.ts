@@ -1,11 +1,11 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { configDirectory } from '../../../../../src/render/confdir/config-directory.js';
-import type { PreviousConfiguration } from '../../../../../src/render/confdir/types.js';
-import { keysMeantForUnloadable } from '../../../../../src/success/index.js';
-import { scratch, writeFiles } from '../../../../support/daemon.js';
-import { Rig, sourceOf } from '../support/rig.js';
+import { configDirectory } from '../../../../../src/render/confdir/config-directory.ts';
+import type { PreviousConfiguration } from '../../../../../src/render/confdir/types.ts';
+import { keysMeantForUnloadable } from '../../../../../src/success/index.ts';
+import { scratch, writeFiles } from '../../../../support/daemon.ts';
+import { Rig, sourceOf } from '../support/rig.ts';
 
 const toml = (name: string, more = '') => `[template]\nsrc = "${name}.hbs"\ndest = "/out/${name}"\n${more}\n`;
 const TYPO = 'mode = "rw"';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 describe('configurations', () => {
   test('keeps the last version of a template that was truncated, but accepts one that was always empty', async () => {

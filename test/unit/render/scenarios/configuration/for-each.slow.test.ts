@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 function sites(
   more: Partial<Resource> = {},

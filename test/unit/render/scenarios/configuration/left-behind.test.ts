@@ -1,11 +1,11 @@
 // A file that a resource has left behind is a problem until it is gone or accepted.
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { RenderOptions } from '../../../../../src/render/model/options.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { parseValid } from '../../../../support/definitions.js';
-import { Rig, sourceOf } from '../support/rig.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import type { RenderOptions } from '../../../../../src/render/model/options.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { parseValid } from '../../../../support/definitions.ts';
+import { Rig, sourceOf } from '../support/rig.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const KEYS = { '/a': '1', '/b': '1', '/s/a/port': '1', '/s/b/port': '1' };
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const rigWith = (template: string) => new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', template);
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 async function started(): Promise<Rig> {
   return new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { MemoryFiles, type Survivors } from '../support/memory-files.js';
-import { ManualSource, Rig, resource } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { MemoryFiles, type Survivors } from '../support/memory-files.ts';
+import { ManualSource, Rig, resource } from '../support/rig.ts';
 
 /** What others have seen: every content of the destination at a reload, across all processes. */
 type Reloads = string[];

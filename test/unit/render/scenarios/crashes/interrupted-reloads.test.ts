@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { reasonText } from '../../../../support/reasons.js';
-import type { MemoryFiles } from '../support/memory-files.js';
-import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { reasonText } from '../../../../support/reasons.ts';
+import type { MemoryFiles } from '../support/memory-files.ts';
+import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.ts';
 
 const REPEATED = reasonText({ code: 'ReloadInterrupted', isRepeated: true });
 

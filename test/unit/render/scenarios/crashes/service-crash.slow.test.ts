@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { NIGHTLY } from '../../../../support/nightly.js';
-import { MemoryFiles, type Survivors } from '../support/memory-files.js';
-import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
-import { SimulatedService, SPEC } from '../support/simulated-service.js';
+import { NIGHTLY } from '../../../../support/nightly.ts';
+import { MemoryFiles, type Survivors } from '../support/memory-files.ts';
+import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.ts';
+import { SimulatedService, SPEC } from '../support/simulated-service.ts';
 
 const SURVIVORS: readonly [string, Survivors][] = [
   ['the process is killed', 'all'],

@@ -3,13 +3,13 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
-import { Templates } from '../../../../../src/render/desired/definitions/templates.js';
-import { nodeResolver } from '../../../../../src/templates/resolver.js';
-import { NOT_REGULAR, OUTPUT_TOO_LONG, UNKNOWN_TEMPLATE } from '../../../../support/messages.js';
-import { renderContext } from '../../../templates/support.js';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import { renderDeps } from '../../../../../src/main/adapters/render-deps.ts';
+import { Templates } from '../../../../../src/render/desired/definitions/templates.ts';
+import { nodeResolver } from '../../../../../src/templates/resolver.ts';
+import { NOT_REGULAR, OUTPUT_TOO_LONG, UNKNOWN_TEMPLATE } from '../../../../support/messages.ts';
+import { renderContext } from '../../../templates/support.ts';
 
 const SECRET = 'a secret';
 

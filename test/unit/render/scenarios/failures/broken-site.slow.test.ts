@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { WEB } from '../support/service-pair.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { WEB } from '../support/service-pair.ts';
 
 const NAMES = Array.from({ length: 16 }, (_, index) => `s${index}`);
 const atLine = (name: string): string => `web: [emerg] invalid parameter in /out/${name}:1`;

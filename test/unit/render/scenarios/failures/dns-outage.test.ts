@@ -1,16 +1,16 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import { fails } from '../../../../../src/success/index.js';
-import { verdictOf } from '../../../../../src/success/verdict.js';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.js';
-import { scratch } from '../../../../support/daemon.js';
-import { judgeChange, judgeRevision } from '../../../../support/judged-wait.js';
-import { DNS_UNANSWERED, FILE_KEPT } from '../../../../support/messages.js';
-import { eachReadFailing, MemoryFiles } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
+import { fails } from '../../../../../src/success/index.ts';
+import { verdictOf } from '../../../../../src/success/verdict.ts';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.ts';
+import { scratch } from '../../../../support/daemon.ts';
+import { judgeChange, judgeRevision } from '../../../../support/judged-wait.ts';
+import { DNS_UNANSWERED, FILE_KEPT } from '../../../../support/messages.ts';
+import { eachReadFailing, MemoryFiles } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const TEMPLATES = {
   tmpl: '{{getv "/a"}}:{{range lookupIP "app"}} {{.}}{{end}}',

@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Controller } from '../../../../../src/render/reconcile/controller.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { WEB } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import { Controller } from '../../../../../src/render/reconcile/controller.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { WEB } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const CHECKED = { ...WEB, verifyCmd: 'verify', service: { ...SPEC, deferrableCheck: 'verify' } };

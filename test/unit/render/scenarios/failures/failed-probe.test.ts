@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import type { Rig } from '../support/rig.js';
-import { both, pair, started } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import type { Rig } from '../support/rig.ts';
+import { both, pair, started } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const HOUR_MS = 3_600_000;
 

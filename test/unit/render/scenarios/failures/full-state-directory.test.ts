@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { started } from '../support/service-pair.js';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { started } from '../support/service-pair.ts';
 
 function fillStateDirectory(rig: Rig, hasRoom = (_path: string): boolean => false): void {
   rig.files.fail = (step, path) =>

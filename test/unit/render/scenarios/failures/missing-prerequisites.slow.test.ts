@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { type Rig, resource } from '../support/rig.js';
-import { pair, started, WEB } from '../support/service-pair.js';
+import { type Rig, resource } from '../support/rig.ts';
+import { pair, started, WEB } from '../support/service-pair.ts';
 
 const VERIFIED = { verifyCmd: 'verify' };
 const noFile = (path: string): string => `open() "${path}" failed (2: No such file or directory) in /out/x:1`;

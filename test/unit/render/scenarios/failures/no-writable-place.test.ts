@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const X = resource('x', { reloadCmd: 'reload' });
 const SETTINGS = { stateDirectory: undefined, options: { stateKind: 'unavailable' } } as const;

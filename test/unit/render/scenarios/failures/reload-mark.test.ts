@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RenderOptions } from '../../../../../src/render/model/index.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { RenderOptions } from '../../../../../src/render/model/index.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const X = resource('x', { reloadCmd: 'reload' });
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { ANY, reasonPattern } from '../../../../support/reasons.js';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { both, pair, started, WEB } from '../support/service-pair.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { ANY, reasonPattern } from '../../../../support/reasons.ts';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { both, pair, started, WEB } from '../support/service-pair.ts';
 
 describe.each<[string, Partial<Resource>]>([
   ['a verify command', { verifyCmd: 'verify' }],

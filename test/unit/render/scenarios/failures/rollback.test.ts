@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const ROLLBACK = { reloadCmd: 'reload', rollbackOnReloadFailure: true };
 

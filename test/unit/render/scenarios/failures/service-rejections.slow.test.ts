@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { UNKNOWN_DEST } from '../../../../support/messages.js';
-import { ANY, reasonPattern } from '../../../../support/reasons.js';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { both, pair, started, WEB } from '../support/service-pair.js';
+import { UNKNOWN_DEST } from '../../../../support/messages.ts';
+import { ANY, reasonPattern } from '../../../../support/reasons.ts';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { both, pair, started, WEB } from '../support/service-pair.ts';
 
 describe('contents that a service has rejected', () => {
   test("are not tried again either if that can't be saved", async () => {

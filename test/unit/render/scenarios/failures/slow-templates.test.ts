@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const TIMEOUT_MS = 10_000;
 const SITES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];

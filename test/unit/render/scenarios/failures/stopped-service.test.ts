@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { KEPT_UNTIL_START } from '../../../../support/messages.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { both, pair, started, WEB } from '../support/service-pair.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { KEPT_UNTIL_START } from '../../../../support/messages.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { both, pair, started, WEB } from '../support/service-pair.ts';
 
 const POLL_MS = 5_000;
 const KEPT = `${KEPT_UNTIL_START} until web runs`;

@@ -1,11 +1,11 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { Status_State as State } from '../../../../../src/proto/generated/render.js';
-import { Expansion } from '../../../../../src/render/desired/definitions/expansion.js';
-import { Evaluator } from '../../../../../src/render/desired/evaluator.js';
-import { KeyGuard } from '../../../../../src/render/desired/key-guard.js';
-import { Checker } from '../../../../../src/render/reconcile/commands/checker.js';
-import { KeyPairs } from '../../../../../src/render/reconcile/key-pairs.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Status_State as State } from '../../../../../src/proto/generated/render.ts';
+import { Expansion } from '../../../../../src/render/desired/definitions/expansion.ts';
+import { Evaluator } from '../../../../../src/render/desired/evaluator.ts';
+import { KeyGuard } from '../../../../../src/render/desired/key-guard.ts';
+import { Checker } from '../../../../../src/render/reconcile/commands/checker.ts';
+import { KeyPairs } from '../../../../../src/render/reconcile/key-pairs.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

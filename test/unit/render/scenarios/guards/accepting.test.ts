@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { reasonText } from '../../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { wiped } from '../support/wiped.js';
+import { reasonText } from '../../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { wiped } from '../support/wiped.ts';
 
 describe('accepting the source', () => {
   const both = [resource('x'), resource('y')];

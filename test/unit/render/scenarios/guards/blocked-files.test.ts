@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { UNKNOWN_DEST } from '../../../../support/messages.js';
-import type { MemoryFiles } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { UNKNOWN_DEST } from '../../../../support/messages.ts';
+import type { MemoryFiles } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 describe('guards', () => {
   test('never goes back to an older revision, and goes on when the source has caught up', async () => {

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/backends/index.js';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { Templates } from '../../../../../src/render/index.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { DryRun } from '../../../../../src/render/preview/dry-run.js';
-import { ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
+import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/backends/index.ts';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { Templates } from '../../../../../src/render/index.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { DryRun } from '../../../../../src/render/preview/dry-run.ts';
+import { ManualSource, Rig, resource, sourceOf } from '../support/rig.ts';
 
 const KEYS = { subtrees: ['/s', '/t', '/name'] };
 const TEMPLATE = '$/name */s/* */t/* */t/spare/*';

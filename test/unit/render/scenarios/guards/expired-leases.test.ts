@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const X = resource('x', { keepExpired: ['/s'] });
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { LayeredSource } from '../../../../../src/backends/layered/source.js';
-import { reasonPattern } from '../../../../support/reasons.js';
-import type { MemoryFiles } from '../support/memory-files.js';
-import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
+import { LayeredSource } from '../../../../../src/backends/layered/source.ts';
+import { reasonPattern } from '../../../../support/reasons.ts';
+import type { MemoryFiles } from '../support/memory-files.ts';
+import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.ts';
 
 type Keys = Readonly<Record<string, string>>;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const TEMPLATE = '$/shop/name ?/shop/max_body ?/shop/unset';
 

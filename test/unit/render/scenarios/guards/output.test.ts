@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { OutputFormat } from '../../../../../src/render/confdir/types.js';
-import { DEST_NOT_REGULAR } from '../../../../support/messages.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { OutputFormat } from '../../../../../src/render/confdir/types.ts';
+import { DEST_NOT_REGULAR } from '../../../../support/messages.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 describe('output_format', () => {
   const good: readonly (readonly [OutputFormat, string])[] = [

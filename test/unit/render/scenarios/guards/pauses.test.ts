@@ -1,8 +1,8 @@
 import { EventEmitter, once } from 'node:events';
 import { describe, expect, test } from 'vitest';
-import { UNKNOWN_DEST } from '../../../../support/messages.js';
-import { type MemoryFiles, systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { UNKNOWN_DEST } from '../../../../support/messages.ts';
+import { type MemoryFiles, systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 async function rigOf(): Promise<Rig> {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import type { Source } from '../../../../../src/backends/index.js';
-import { type Hook, NO_DEFINITIONS } from '../../../../../src/render/confdir/index.js';
-import { NO_COORDINATOR } from '../../../../../src/render/hooks/index.js';
-import { type OnceSettings, renderOnce } from '../../../../../src/render/once.js';
-import { RendererSession } from '../../../../../src/render/session.js';
-import { HistorySource, hook } from '../../hooks/rig.js';
-import type { MemoryFiles } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { Source } from '../../../../../src/backends/index.ts';
+import { type Hook, NO_DEFINITIONS } from '../../../../../src/render/confdir/index.ts';
+import { NO_COORDINATOR } from '../../../../../src/render/hooks/index.ts';
+import { type OnceSettings, renderOnce } from '../../../../../src/render/once.ts';
+import { RendererSession } from '../../../../../src/render/session.ts';
+import { HistorySource, hook } from '../../hooks/rig.ts';
+import type { MemoryFiles } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 /** A store that has had these values of `/a`, one after the other. */
 async function storeWith(origin: string, ...values: readonly string[]): Promise<HistorySource> {

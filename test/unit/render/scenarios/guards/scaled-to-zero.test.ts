@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { Status_State as State } from '../../../../../src/proto/generated/render.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.js';
-import { Previewer } from '../../../../../src/render/preview/previewer.js';
-import { terminal } from '../../../../../src/render/status/terminal.js';
-import { findingOfProposal } from '../../../../../src/success/proposal.js';
-import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.js';
-import { readOnlyDisk } from '../../../templates/support.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Status_State as State } from '../../../../../src/proto/generated/render.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.ts';
+import { Previewer } from '../../../../../src/render/preview/previewer.ts';
+import { terminal } from '../../../../../src/render/status/terminal.ts';
+import { findingOfProposal } from '../../../../../src/success/proposal.ts';
+import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.ts';
+import { readOnlyDisk } from '../../../templates/support.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const TEMPLATE = 'web={{#each web}}{{this}}{{/each}} api={{#each api}}{{this}}{{/each}}';
 const LB = resource('lb', { prefix: '/lb', subtrees: ['/lb'] });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 async function started(keys: Readonly<Record<string, string>>, template: string, more: Partial<Resource>) {
   const source = Object.assign(sourceOf(keys), { origin: 'consul:a' });

@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { STARTS_WITH_OLD_FILES } from '../../../../support/messages.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { WEB } from '../support/service-pair.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { STARTS_WITH_OLD_FILES } from '../../../../support/messages.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { WEB } from '../support/service-pair.ts';
 
 const TIMEOUT_MS = 10_000;
 

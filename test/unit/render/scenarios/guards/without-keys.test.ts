@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { RenderOptions } from '../../../../../src/render/model/options.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { WEB } from '../support/service-pair.js';
-import { wiped } from '../support/wiped.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import type { RenderOptions } from '../../../../../src/render/model/options.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { WEB } from '../support/service-pair.ts';
+import { wiped } from '../support/wiped.ts';
 
 const RELEASE = 'confetctl accept /out/x';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Activity } from '../../../../../src/render/model/events.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { Activity } from '../../../../../src/render/model/events.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 test('a one-shot tells how many files there are, which it renders, and which commands it runs', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', 'y $/a');

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { RenderOptions } from '../../../../../src/render/model/options.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { reloadFailed } from '../../../../support/reasons.js';
-import { systemError } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import type { RenderOptions } from '../../../../../src/render/model/options.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { reloadFailed } from '../../../../support/reasons.ts';
+import { systemError } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 function once(
   rig: Rig,

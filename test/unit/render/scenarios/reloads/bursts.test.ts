@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { defaultWait } from '../../../../../src/render/confdir/reloading.js';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { reloadFailed } from '../../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { defaultWait } from '../../../../../src/render/confdir/reloading.ts';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { reloadFailed } from '../../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const reload = { reloadCmd: 'reload' };
 

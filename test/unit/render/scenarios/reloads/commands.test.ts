@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { commandRunner } from '../../../../../src/lib/subprocess/run.js';
-import { RunningCommand_Kind } from '../../../../../src/proto/generated/render.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import { commandRunner } from '../../../../../src/lib/subprocess/run.ts';
+import { RunningCommand_Kind } from '../../../../../src/proto/generated/render.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 describe('check, verify and reload', () => {
   test.each([

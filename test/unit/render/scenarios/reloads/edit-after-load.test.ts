@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { WaitOptions } from '../../../../../src/render/status/waits.js';
-import { judgeChange } from '../../../../support/judged-wait.js';
-import type { Rig } from '../support/rig.js';
-import { started } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import type { WaitOptions } from '../../../../../src/render/status/waits.ts';
+import { judgeChange } from '../../../../support/judged-wait.ts';
+import type { Rig } from '../support/rig.ts';
+import { started } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const REPORT: Partial<Resource> = { onDrift: 'report' };
 const SUPERVISED: Partial<Resource> = { service: { ...SPEC, isSupervised: true } };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Rig, sourceOf } from '../support/rig.js';
-import { pair, started } from '../support/service-pair.js';
+import { Rig, sourceOf } from '../support/rig.ts';
+import { pair, started } from '../support/service-pair.ts';
 
 const OPTIONS = { intervalMs: 600_000 };
 const TWO_RESYNCS_MS = 2 * OPTIONS.intervalMs;

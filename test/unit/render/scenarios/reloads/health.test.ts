@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { sleep } from '../../../../../src/lib/io/clock.js';
-import { Status_State as State } from '../../../../../src/proto/generated/render.js';
-import type { Health } from '../../../../../src/services/types.js';
-import type { Rig } from '../support/rig.js';
-import { started } from '../support/service-pair.js';
+import { sleep } from '../../../../../src/lib/io/clock.ts';
+import { Status_State as State } from '../../../../../src/proto/generated/render.ts';
+import type { Health } from '../../../../../src/services/types.ts';
+import type { Rig } from '../support/rig.ts';
+import { started } from '../support/service-pair.ts';
 
 async function statusWhen(rig: Rig, status: Health['status']) {
   rig.service.reportedHealth = { status, reason: `it is ${status}` };

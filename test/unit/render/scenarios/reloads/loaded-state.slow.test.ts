@@ -1,11 +1,11 @@
 // What a service is known to have loaded, where that meets changes of conf.d, operators and the clock.
 
 import { describe, expect, test } from 'vitest';
-import { REASONS } from '../../../../../src/render/model/reasons/table.js';
-import { ANY, reasonPattern } from '../../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { pair, started, WEB } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import { REASONS } from '../../../../../src/render/model/reasons/table.ts';
+import { ANY, reasonPattern } from '../../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { pair, started, WEB } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const POLL_MS = 5_000;
 

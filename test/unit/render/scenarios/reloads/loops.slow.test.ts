@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 /** A renderer whose reload command changes a key while it runs, as long as `writes` says so. */
 function rigOf(): { rig: Rig; at: number[]; writes: { key: string | undefined } } {

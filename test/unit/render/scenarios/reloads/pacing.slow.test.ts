@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { SPEC } from '../support/simulated-service.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const INTERVAL_MS = 30_000;
 const WEB = { service: SPEC, minReloadIntervalMs: INTERVAL_MS };

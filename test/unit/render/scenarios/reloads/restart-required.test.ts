@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { eachReadFailing } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { pair, started, WEB } from '../support/service-pair.js';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { eachReadFailing } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { pair, started, WEB } from '../support/service-pair.ts';
 
 const RESTART_REQUIRED = {
   state: 'failed',

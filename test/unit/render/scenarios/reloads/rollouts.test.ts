@@ -1,15 +1,15 @@
 import { expect, test, vi } from 'vitest';
-import { LayeredSource } from '../../../../../src/backends/layered/source.js';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { LayeredSource } from '../../../../../src/backends/layered/source.ts';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
 import type {
   RolloutReport,
   RolloutSlots,
   SlotDecision,
   SlotRequest,
-} from '../../../../../src/render/reconcile/rollout/rollout-slots.js';
-import { reasonText } from '../../../../support/reasons.js';
-import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
-import { SPEC } from '../support/simulated-service.js';
+} from '../../../../../src/render/reconcile/rollout/rollout-slots.ts';
+import { reasonText } from '../../../../support/reasons.ts';
+import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const WEB: Partial<Resource> = {
   service: SPEC,

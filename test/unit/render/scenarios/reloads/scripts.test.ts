@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { WEB } from '../support/service-pair.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { WEB } from '../support/service-pair.ts';
 
 const SCRIPT = { ...WEB, role: 'script' };
 

@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { WarningSource } from '../../../../../src/services/types.js';
-import { NO_FINDINGS } from '../../../../support/configuration-inspector.js';
-import { started } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import type { WarningSource } from '../../../../../src/services/types.ts';
+import { NO_FINDINGS } from '../../../../support/configuration-inspector.ts';
+import { started } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const CHECK = 'web -t';
 

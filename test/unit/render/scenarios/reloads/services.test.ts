@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { ServiceStatus_Result, ServiceStep_Kind } from '../../../../../src/proto/generated/render.js';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import type { RenderOptions } from '../../../../../src/render/model/options.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import { firstLineOf, rejectedBy } from '../../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { both, pair, started, WEB } from '../support/service-pair.js';
+import { ServiceStatus_Result, ServiceStep_Kind } from '../../../../../src/proto/generated/render.ts';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import type { RenderOptions } from '../../../../../src/render/model/options.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import { firstLineOf, rejectedBy } from '../../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { both, pair, started, WEB } from '../support/service-pair.ts';
 
 describe('a service', () => {
   test('takes all files of a reconcile at once, and is then in use', async () => {

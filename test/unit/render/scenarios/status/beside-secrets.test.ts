@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RunCommand } from '../../../../../src/lib/subprocess/index.js';
-import { quotedSetting } from '../../../../../src/services/report/quotes.js';
-import { started } from '../support/service-pair.js';
+import type { RunCommand } from '../../../../../src/lib/subprocess/index.ts';
+import { quotedSetting } from '../../../../../src/services/report/quotes.ts';
+import { started } from '../support/service-pair.ts';
 
 /** Of the service's two files, only y is sensitive. */
 const isWorldReadable = (dest: string) => dest !== '/out/y';

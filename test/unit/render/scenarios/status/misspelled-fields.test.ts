@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import { Previewer } from '../../../../../src/render/preview/previewer.js';
-import { previewProposedKeys } from '../../../../../src/render/preview/proposal.js';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import { scratch } from '../../../../support/daemon.js';
-import { MemoryFiles } from '../support/memory-files.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
+import { Previewer } from '../../../../../src/render/preview/previewer.ts';
+import { previewProposedKeys } from '../../../../../src/render/preview/proposal.ts';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import { scratch } from '../../../../support/daemon.ts';
+import { MemoryFiles } from '../support/memory-files.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const TYPE = '"host=name port?=port"';
 const TYPO = '{"host":"a","prot":1}';

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { buildReport } from '../../../../../src/fleet/hosts/report.js';
+import { buildReport } from '../../../../../src/fleet/hosts/report.ts';
 import {
   Exit_Type,
   RenderReconcile_Trigger,
   ServiceStatus_Result,
   Status_State as State,
-} from '../../../../../src/proto/generated/render.js';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { started } from '../support/service-pair.js';
+} from '../../../../../src/proto/generated/render.ts';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { started } from '../support/service-pair.ts';
 
 /** A file that is up to date with `/a`. From then on, every command exits with 3. */
 async function withFailingCommands(settings: Partial<Resource>): Promise<Rig> {

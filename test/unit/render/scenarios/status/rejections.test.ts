@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/index.js';
-import { FileRenderer } from '../../../../../src/render/desired/file/file-renderer.js';
-import { FileSet } from '../../../../../src/render/desired/file/file-set.js';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import { readOnlyDisk } from '../../../templates/support.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/index.ts';
+import { FileRenderer } from '../../../../../src/render/desired/file/file-renderer.ts';
+import { FileSet } from '../../../../../src/render/desired/file/file-set.ts';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import { readOnlyDisk } from '../../../templates/support.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const SERVERS = '{{range validGets "/web/*" "ip:port"}}{{.Value}}{{end}}';
 const PORT = '{{validGetv "/port" "port" "80"}}';

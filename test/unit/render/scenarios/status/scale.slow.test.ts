@@ -1,10 +1,10 @@
 import { Session } from 'node:inspector/promises';
 import { resolve } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { MAX_ITEMS } from '../../../../../src/render/desired/definitions/expansion.js';
-import type { Template } from '../../../../../src/templates/types.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { MAX_ITEMS } from '../../../../../src/render/desired/definitions/expansion.ts';
+import type { Template } from '../../../../../src/templates/types.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 /** Each item can see the keys of all others, but reads only its own and a shared one. */
 const SITE: Template = {

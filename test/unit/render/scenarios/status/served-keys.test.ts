@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { started, WEB } from '../support/service-pair.js';
-import { SPEC } from '../support/simulated-service.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { started, WEB } from '../support/service-pair.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 async function servedAfter(rig: Rig): Promise<readonly string[]> {
   await rig.renderer.shutdown();

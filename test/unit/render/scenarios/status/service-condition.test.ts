@@ -1,11 +1,11 @@
 // What confetd says about a service comes from its latest look: nothing hides a problem, and none outlasts its cause.
 import { describe, expect, test, vi } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { renderOnce } from '../../../../../src/render/once.js';
-import type { Probe } from '../../../../../src/services/types.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { both, pair, started, WEB } from '../support/service-pair.js';
-import { SimulatedService, SPEC } from '../support/simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { renderOnce } from '../../../../../src/render/once.ts';
+import type { Probe } from '../../../../../src/services/types.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { both, pair, started, WEB } from '../support/service-pair.ts';
+import { SimulatedService, SPEC } from '../support/simulated-service.ts';
 
 const ONCE = { templates: '/c/templates', stateDirectory: '/state', signal: new AbortController().signal };
 

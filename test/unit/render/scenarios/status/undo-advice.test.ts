@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 const advisedBy = (rig: Rig) =>
   (rig.renderer.status().resources[0]?.status?.reason?.steps ?? [])

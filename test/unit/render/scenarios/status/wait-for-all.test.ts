@@ -1,9 +1,9 @@
 // A wait for all files judges them at its end, for its revision.
 import { expect, test, vi } from 'vitest';
-import type { WaitOptions } from '../../../../../src/render/status/index.js';
-import { judgeRevision } from '../../../../support/judged-wait.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { pair, started } from '../support/service-pair.js';
+import type { WaitOptions } from '../../../../../src/render/status/index.ts';
+import { judgeRevision } from '../../../../support/judged-wait.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { pair, started } from '../support/service-pair.ts';
 
 async function waitForAll(rig: Rig, revision: number, options: WaitOptions = {}, otherWork?: Promise<void>) {
   const waited = await rig.renderer.wait(

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { FILES_STAY, SOURCE_LOST } from '../../../../support/messages.js';
-import { reloadFailed } from '../../../../support/reasons.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
+import { FILES_STAY, SOURCE_LOST } from '../../../../support/messages.ts';
+import { reloadFailed } from '../../../../support/reasons.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 describe('answers', () => {
   test('waits until a revision is applied, and says what changed and how long it took', async () => {

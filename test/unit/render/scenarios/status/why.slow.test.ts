@@ -4,13 +4,13 @@ import {
   type RenderWhyResponse,
   Status_State as State,
   RenderReconcile_Trigger as Trigger,
-} from '../../../../../src/proto/generated/render.js';
-import { type Lookup, MissingLookups } from '../../../../../src/templates/lookups.js';
-import type { RenderContext } from '../../../../../src/templates/types.js';
-import { UNKNOWN_DEST } from '../../../../support/messages.js';
-import { compile } from '../../../templates/support.js';
-import { Rig, resource, sourceOf } from '../support/rig.js';
-import { SPEC } from '../support/simulated-service.js';
+} from '../../../../../src/proto/generated/render.ts';
+import { type Lookup, MissingLookups } from '../../../../../src/templates/lookups.ts';
+import type { RenderContext } from '../../../../../src/templates/types.ts';
+import { UNKNOWN_DEST } from '../../../../support/messages.ts';
+import { compile } from '../../../templates/support.ts';
+import { Rig, resource, sourceOf } from '../support/rig.ts';
+import { SPEC } from '../support/simulated-service.ts';
 
 const ask = (rig: Rig, name = 'x', limit = 100): Promise<RenderWhyResponse> =>
   rig.renderer.why(`/out/${name}`, '', limit);

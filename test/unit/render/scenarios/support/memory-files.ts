@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { Attributes, FileNow, RenderFiles } from '../../../../../src/render/disk/files.js';
+import type { Attributes, FileNow, RenderFiles } from '../../../../../src/render/disk/files.ts';
 
 interface Inode {
   isMarked?: boolean;

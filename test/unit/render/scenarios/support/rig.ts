@@ -6,25 +6,25 @@ import type {
   Source,
   SourceListener,
   SourceSubscription,
-} from '../../../../../src/backends/source.js';
-import type { Log } from '../../../../../src/lib/io/log.js';
-import type { Exit } from '../../../../../src/lib/subprocess/index.js';
-import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.js';
-import { stateName } from '../../../../../src/proto/index.js';
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { Renderer, type RendererSettings } from '../../../../../src/render/daemon.js';
-import type { Accounts } from '../../../../../src/render/disk/accounts.js';
-import type { RenderEvent } from '../../../../../src/render/model/events.js';
-import type { RolloutSlots } from '../../../../../src/render/reconcile/rollout/rollout-slots.js';
-import type { RenderDeps } from '../../../../../src/render/wiring.js';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import type { Lookup, LookupResults, Resolver } from '../../../../../src/templates/lookups.js';
-import { ManualClock } from '../../../../support/clocks.js';
-import { parsedResource } from '../../../../support/definitions.js';
-import { MemoryFiles } from './memory-files.js';
-import { SimulatedService } from './simulated-service.js';
-import { summarizeStatus, summarizeWait } from './summaries.js';
-import { WordEngine } from './word-engine.js';
+} from '../../../../../src/backends/source.ts';
+import type { Log } from '../../../../../src/lib/io/log.ts';
+import type { Exit } from '../../../../../src/lib/subprocess/index.ts';
+import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.ts';
+import { stateName } from '../../../../../src/proto/index.ts';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { Renderer, type RendererSettings } from '../../../../../src/render/daemon.ts';
+import type { Accounts } from '../../../../../src/render/disk/accounts.ts';
+import type { RenderEvent } from '../../../../../src/render/model/events.ts';
+import type { RolloutSlots } from '../../../../../src/render/reconcile/rollout/rollout-slots.ts';
+import type { RenderDeps } from '../../../../../src/render/wiring.ts';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import type { Lookup, LookupResults, Resolver } from '../../../../../src/templates/lookups.ts';
+import { ManualClock } from '../../../../support/clocks.ts';
+import { parsedResource } from '../../../../support/definitions.ts';
+import { MemoryFiles } from './memory-files.ts';
+import { SimulatedService } from './simulated-service.ts';
+import { summarizeStatus, summarizeWait } from './summaries.ts';
+import { WordEngine } from './word-engine.ts';
 
 /** A source whose snapshots and changes come from the test. */
 export class ManualSource implements Source {

@@ -1,6 +1,6 @@
-import type { Resource } from '../../../../../src/render/confdir/types.js';
-import { Rig, resource, sourceOf } from './rig.js';
-import { SPEC } from './simulated-service.js';
+import type { Resource } from '../../../../../src/render/confdir/types.ts';
+import { Rig, resource, sourceOf } from './rig.ts';
+import { SPEC } from './simulated-service.ts';
 
 export const WEB: Partial<Resource> = { service: SPEC };
 

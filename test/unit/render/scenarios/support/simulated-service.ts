@@ -1,19 +1,19 @@
 import { basename } from 'node:path';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { DeferredCheck, REFUSED } from '../../../../../src/services/activation/deferred-check.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import { DeferredCheck, REFUSED } from '../../../../../src/services/activation/deferred-check.ts';
 import {
   judgeByProbe,
   type ProbeBaseline,
   planProbes,
-} from '../../../../../src/services/proof/change-probes.js';
-import { probeKey } from '../../../../../src/services/recipe/probe-settings.js';
+} from '../../../../../src/services/proof/change-probes.ts';
+import { probeKey } from '../../../../../src/services/recipe/probe-settings.ts';
 import type {
   ActivationContext,
   ConfigurationInspector,
   Preparation,
   ProcessMonitor,
   Service,
-} from '../../../../../src/services/service.js';
+} from '../../../../../src/services/service.ts';
 import type {
   FileChange,
   Health,
@@ -24,8 +24,8 @@ import type {
   ServiceResult,
   ServiceSpec,
   ServiceStep,
-} from '../../../../../src/services/types.js';
-import type { MemoryFiles } from './memory-files.js';
+} from '../../../../../src/services/types.ts';
+import type { MemoryFiles } from './memory-files.ts';
 
 export const SPEC: ServiceSpec = {
   name: 'web',

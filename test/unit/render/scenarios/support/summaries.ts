@@ -5,9 +5,9 @@ import {
   type RenderWaitResponse,
   type ResourceStatus,
   Status_State,
-} from '../../../../../src/proto/generated/render.js';
-import { commandLine } from '../../../../../src/proto/next-steps.js';
-import { isProblem, stateName } from '../../../../../src/proto/render-status.js';
+} from '../../../../../src/proto/generated/render.ts';
+import { commandLine } from '../../../../../src/proto/next-steps.ts';
+import { isProblem, stateName } from '../../../../../src/proto/render-status.ts';
 
 export function summarizeStatus(file: ResourceStatus, nowMs: number) {
   const { reason, warnings = [], appliedRevision = 0 } = file.status ?? {};

@@ -1,4 +1,4 @@
-import { Rig, sourceOf } from './rig.js';
+import { Rig, sourceOf } from './rig.ts';
 
 /** A host whose data directory is lost, with its state: the file is there, the store is new. */
 export function wiped(

@@ -1,7 +1,7 @@
-import { MissingLookups } from '../../../../../src/templates/lookups.js';
-import type { TemplateEngine } from '../../../../../src/templates/template-engine.js';
-import type { RenderContext, Template } from '../../../../../src/templates/types.js';
-import type { MemoryFiles } from './memory-files.js';
+import { MissingLookups } from '../../../../../src/templates/lookups.ts';
+import type { TemplateEngine } from '../../../../../src/templates/template-engine.ts';
+import type { RenderContext, Template } from '../../../../../src/templates/types.ts';
+import type { MemoryFiles } from './memory-files.ts';
 
 /**
  * A toy language: each word `$KEY` is the key's value (an error if there is none), `*GLOB` the values of a glob, `@rev`

@@ -1,6 +1,6 @@
 import { status as Status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type EtcdErrorName, etcdError } from '../../../../../src/lib/etcd-errors.js';
+import { type EtcdErrorName, etcdError } from '../../../../../src/lib/etcd-errors.ts';
 import {
   ClusterService,
   DefragmentRequest,
@@ -16,8 +16,8 @@ import {
   MoveLeaderRequest,
   RangeRequest,
   StatusRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { Harness } from '../../harness.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { Harness } from '../../harness.ts';
 
 let harness: Harness;
 beforeEach(async () => {

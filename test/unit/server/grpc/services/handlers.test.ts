@@ -12,14 +12,14 @@ import {
   MaintenanceService,
   MemberListRequest,
   StatusRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
 import {
   RenderService,
   RenderStatusResponse,
   RenderWaitRequest,
   RenderWaitResponse,
-} from '../../../../../src/proto/generated/render.js';
-import { Harness } from '../../harness.js';
+} from '../../../../../src/proto/generated/render.ts';
+import { Harness } from '../../harness.ts';
 
 let harness: Harness;
 beforeEach(async () => {

@@ -1,6 +1,6 @@
 import { Metadata, status as Status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
 import {
   CompactionRequest,
   Compare,
@@ -13,8 +13,8 @@ import {
   RangeRequest,
   type RequestOp,
   type TxnRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { Harness } from '../../harness.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { Harness } from '../../harness.ts';
 
 const key = (text: string) => Buffer.from(text);
 const put = (fields: Partial<PutRequest>): PutRequest => ({ ...PutRequest.fromPartial({}), ...fields });

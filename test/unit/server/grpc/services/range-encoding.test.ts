@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
-import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
-import type { EncodedMessage } from '../../../../../src/server/grpc/call.js';
-import { encodeLongRange } from '../../../../../src/server/grpc/services/range-encoding.js';
+import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.ts';
+import type { EncodedMessage } from '../../../../../src/server/grpc/call.ts';
+import { encodeLongRange } from '../../../../../src/server/grpc/services/range-encoding.ts';
 
 function responseWith(valueSizes: readonly number[]): RangeResponse {
   return {

@@ -4,13 +4,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   HealthCheckResponse_ServingStatus,
   HealthService,
-} from '../../../../../src/proto/generated/grpc_health.js';
+} from '../../../../../src/proto/generated/grpc_health.ts';
 import {
   type ServerReflectionRequest,
   type ServerReflectionResponse,
   ServerReflectionService,
-} from '../../../../../src/proto/generated/grpc_reflection.js';
-import { Harness } from '../../harness.js';
+} from '../../../../../src/proto/generated/grpc_reflection.ts';
+import { Harness } from '../../harness.ts';
 
 let harness: Harness;
 beforeAll(async () => {

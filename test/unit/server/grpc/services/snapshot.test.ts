@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { afterEach, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { MaintenanceService, type SnapshotResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
-import type { Snapshots } from '../../../../../src/store/snapshot/snapshots.js';
-import { Harness } from '../../harness.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import { MaintenanceService, type SnapshotResponse } from '../../../../../src/proto/generated/etcd_rpc.ts';
+import type { Snapshots } from '../../../../../src/store/snapshot/snapshots.ts';
+import { Harness } from '../../harness.ts';
 
 const { path, requestSerialize, responseDeserialize } = MaintenanceService.snapshot;
 let harness: Harness | undefined;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { LeaderKey, LeaderResponse } from '../../../../../src/proto/generated/etcd_election.js';
-import { bytes, client, started, track } from './harness.js';
+import type { LeaderKey, LeaderResponse } from '../../../../../src/proto/generated/etcd_election.ts';
+import { bytes, client, started, track } from './harness.ts';
 
 const name = bytes('chief');
 

@@ -1,9 +1,9 @@
-import type { Thenable } from '../../../../../src/lib/thenable.js';
-import { RangeRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
-import { createMethodTable } from '../../../../../src/server/methods/table.js';
-import { type Caller, NO_CREDENTIALS } from '../../../../../src/store/auth/types.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { SimHost } from '../../../../sim/host.js';
+import type { Thenable } from '../../../../../src/lib/thenable.ts';
+import { RangeRequest } from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { createMethodTable } from '../../../../../src/server/methods/table.ts';
+import { type Caller, NO_CREDENTIALS } from '../../../../../src/store/auth/types.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { SimHost } from '../../../../sim/host.ts';
 
 export const bytes = (text: string): Buffer => Buffer.from(text);
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { CompactionRequest, LeaseTimeToLiveRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
-import { bytes, client, started, track } from './harness.js';
+import { CompactionRequest, LeaseTimeToLiveRequest } from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, client, started, track } from './harness.ts';
 
 const name = bytes('mutex');
 

@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import {
   findBackendsAtRisk,
   readBackendResults,
-} from '../../../../../src/services/drivers/haproxy/backend-checks.js';
-import { parseCommandLine } from '../../../../../src/services/drivers/haproxy/configuration/command-line.js';
-import { ConfigurationReader } from '../../../../../src/services/drivers/haproxy/configuration/configuration.js';
-import { CommandSocket } from '../../../../../src/services/drivers/haproxy/runtime/command-socket.js';
-import { SimulatedHost } from '../../simulated-host.js';
-import { haproxySpec } from './driver-rig.js';
+} from '../../../../../src/services/drivers/haproxy/backend-checks.ts';
+import { parseCommandLine } from '../../../../../src/services/drivers/haproxy/configuration/command-line.ts';
+import { ConfigurationReader } from '../../../../../src/services/drivers/haproxy/configuration/configuration.ts';
+import { CommandSocket } from '../../../../../src/services/drivers/haproxy/runtime/command-socket.ts';
+import { SimulatedHost } from '../../simulated-host.ts';
+import { haproxySpec } from './driver-rig.ts';
 
 const [A, B] = ['server a 10.0.0.1:80 check', 'server b 10.0.0.2:80 check'];
 const WEB = `listen web\n${A}\n${B}`;

@@ -1,11 +1,11 @@
-import { StartInspector } from '../../../../../src/services/check/inspector.js';
-import type { Analysis, Driver } from '../../../../../src/services/drivers/driver.js';
-import { haproxyDriver } from '../../../../../src/services/drivers/haproxy/driver.js';
-import type { OperatingSystem, ProcessInfo } from '../../../../../src/services/os/operating-system.js';
-import type { ProofStrategy } from '../../../../../src/services/proof/strategy.js';
-import type { StepResult } from '../../../../../src/services/report/steps.js';
-import type { FileChange, ServiceSpec } from '../../../../../src/services/types.js';
-import { webSpec } from '../../fake-web-server.js';
+import { StartInspector } from '../../../../../src/services/check/inspector.ts';
+import type { Analysis, Driver } from '../../../../../src/services/drivers/driver.ts';
+import { haproxyDriver } from '../../../../../src/services/drivers/haproxy/driver.ts';
+import type { OperatingSystem, ProcessInfo } from '../../../../../src/services/os/operating-system.ts';
+import type { ProofStrategy } from '../../../../../src/services/proof/strategy.ts';
+import type { StepResult } from '../../../../../src/services/report/steps.ts';
+import type { FileChange, ServiceSpec } from '../../../../../src/services/types.ts';
+import { webSpec } from '../../fake-web-server.ts';
 
 const forever = new AbortController().signal;
 

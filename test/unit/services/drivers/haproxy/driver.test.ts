@@ -1,17 +1,17 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { Service } from '../../../../../src/services/service.js';
-import { createServices } from '../../../../../src/services/services.js';
-import type { FileChange } from '../../../../../src/services/types.js';
-import { activate, shownConflicts } from '../../../../support/activate.js';
+import type { Service } from '../../../../../src/services/service.ts';
+import { createServices } from '../../../../../src/services/services.ts';
+import type { FileChange } from '../../../../../src/services/types.ts';
+import { activate, shownConflicts } from '../../../../support/activate.ts';
 import {
   SERVERS_UPDATED,
   SOCKET_FORBIDDEN,
   SOCKET_IN_USE,
   UPDATE_TIMED_OUT,
-} from '../../../../support/messages.js';
-import { SimulatedHost, type SimulatedProcess, systemError } from '../../simulated-host.js';
-import { DriverRig, haproxySpec, STATS } from './driver-rig.js';
-import { FakeHaproxy } from './fake-haproxy.js';
+} from '../../../../support/messages.ts';
+import { SimulatedHost, type SimulatedProcess, systemError } from '../../simulated-host.ts';
+import { DriverRig, haproxySpec, STATS } from './driver-rig.ts';
+import { FakeHaproxy } from './fake-haproxy.ts';
 
 const forever = new AbortController().signal;
 const CONFIG = '/etc/haproxy.cfg';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { parseCommandLine } from '../../../../../src/services/drivers/haproxy/configuration/command-line.js';
-import { ServerReadiness } from '../../../../../src/services/drivers/haproxy/readiness.js';
-import { CommandSocket } from '../../../../../src/services/drivers/haproxy/runtime/command-socket.js';
-import { SimulatedHost } from '../../simulated-host.js';
+import { parseCommandLine } from '../../../../../src/services/drivers/haproxy/configuration/command-line.ts';
+import { ServerReadiness } from '../../../../../src/services/drivers/haproxy/readiness.ts';
+import { CommandSocket } from '../../../../../src/services/drivers/haproxy/runtime/command-socket.ts';
+import { SimulatedHost } from '../../simulated-host.ts';
 
 const A = 'server a 10.0.0.1:80 check';
 const PASSED = 'web,a,UP,L7OK,';

@@ -1,16 +1,16 @@
-import { runToCompletion } from '../../../../../src/lib/sliced.js';
-import { allowlistOf } from '../../../../../src/services/drivers/haproxy/configuration/allowlist.js';
+import { runToCompletion } from '../../../../../src/lib/sliced.ts';
+import { allowlistOf } from '../../../../../src/services/drivers/haproxy/configuration/allowlist.ts';
 import {
   type BackendChange,
   changedBackends,
   serverChanges,
-} from '../../../../../src/services/drivers/haproxy/configuration/changes.js';
+} from '../../../../../src/services/drivers/haproxy/configuration/changes.ts';
 import {
   type Document,
   parseDocument,
   type Source,
-} from '../../../../../src/services/drivers/haproxy/configuration/document.js';
-import { parseVersion } from '../../../../../src/services/drivers/haproxy/configuration/version.js';
+} from '../../../../../src/services/drivers/haproxy/configuration/document.ts';
+import { parseVersion } from '../../../../../src/services/drivers/haproxy/configuration/version.ts';
 
 export function source(text: string, path = 'f', previous?: Document): Source {
   return { path, document: runToCompletion(parseDocument(Buffer.from(text), previous)) };

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { unlessAborted } from '../../../../../src/lib/io/index.js';
-import type { PollResult } from '../../../../../src/services/proof/strategy.js';
-import { createServices } from '../../../../../src/services/services.js';
-import { activate } from '../../../../support/activate.js';
-import { SimulatedHost, type SimulatedProcess, systemError } from '../../simulated-host.js';
-import { DriverRig, haproxySpec } from './driver-rig.js';
+import { unlessAborted } from '../../../../../src/lib/io/index.ts';
+import type { PollResult } from '../../../../../src/services/proof/strategy.ts';
+import { createServices } from '../../../../../src/services/services.ts';
+import { activate } from '../../../../support/activate.ts';
+import { SimulatedHost, type SimulatedProcess, systemError } from '../../simulated-host.ts';
+import { DriverRig, haproxySpec } from './driver-rig.ts';
 
 const forever = new AbortController().signal;
 const MASTER = '/run/haproxy-master.sock';

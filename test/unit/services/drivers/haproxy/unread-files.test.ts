@@ -1,12 +1,12 @@
 // What the driver answers if a file or a response of HAProxy is unreadable or too large.
 import { X509Certificate } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Resolver, Targets } from '../../../../../src/services/drain/targets.js';
-import type { ProcessInfo } from '../../../../../src/services/os/operating-system.js';
-import type { FileChange } from '../../../../../src/services/types.js';
-import { issueKeyPair } from '../../../../e2e/services/tls.js';
-import { SimulatedHost, systemError } from '../../simulated-host.js';
-import { DriverRig, STATS, haproxySpec as spec } from './driver-rig.js';
+import { Resolver, Targets } from '../../../../../src/services/drain/targets.ts';
+import type { ProcessInfo } from '../../../../../src/services/os/operating-system.ts';
+import type { FileChange } from '../../../../../src/services/types.ts';
+import { issueKeyPair } from '../../../../e2e/services/tls.ts';
+import { SimulatedHost, systemError } from '../../simulated-host.ts';
+import { DriverRig, STATS, haproxySpec as spec } from './driver-rig.ts';
 
 const { signal } = new AbortController();
 const COLUMNS = 'be_id be_name srv_name srv_addr srv_port srv_uweight srv_admin_state srv_check_state';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { readHaproxyWarnings } from '../../../../../src/services/drivers/haproxy/warnings.js';
+import { readHaproxyWarnings } from '../../../../../src/services/drivers/haproxy/warnings.ts';
 
 describe("HAProxy's warnings", () => {
   const rule = "a 'http-request' rule placed after a 'use_backend' rule will still be processed before.";

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { host, newHost, services, spec } from '../../service-fixture.js';
+import { host, newHost, services, spec } from '../../service-fixture.ts';
 
 test("a running `nginx -t` doesn't hide that a stopped nginx lacks a site", async () => {
   newHost();

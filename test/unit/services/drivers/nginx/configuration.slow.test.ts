@@ -1,13 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { linkSync, mkdirSync, symlinkSync, truncateSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import type { NginxConfiguration } from '../../../../../src/services/drivers/nginx/configuration.js';
-import { FileCache } from '../../../../../src/services/drivers/nginx/files.js';
-import { findListens, socketKey } from '../../../../../src/services/drivers/nginx/listeners.js';
-import { linuxFiles } from '../../../../../src/services/os/linux/files.js';
-import { removeScratch, scratch, writeFiles } from '../../../../support/daemon.js';
-import { readNginx } from '../../../../support/nginx-configuration.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import type { NginxConfiguration } from '../../../../../src/services/drivers/nginx/configuration.ts';
+import { FileCache } from '../../../../../src/services/drivers/nginx/files.ts';
+import { findListens, socketKey } from '../../../../../src/services/drivers/nginx/listeners.ts';
+import { linuxFiles } from '../../../../../src/services/os/linux/files.ts';
+import { removeScratch, scratch, writeFiles } from '../../../../support/daemon.ts';
+import { readNginx } from '../../../../support/nginx-configuration.ts';
 
 let root: string;
 let main: string;

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { StartInspector } from '../../../../../src/services/check/inspector.js';
-import type { Driver } from '../../../../../src/services/drivers/driver.js';
-import { nginxDriver, readNginxWarnings } from '../../../../../src/services/drivers/nginx/driver.js';
-import type { ProcessInfo } from '../../../../../src/services/os/operating-system.js';
-import { prove } from '../../../../../src/services/proof/prove.js';
-import type { FileChange, ServiceSpec } from '../../../../../src/services/types.js';
-import { SERVICE_RELOAD_FAILED } from '../../../../support/messages.js';
-import { SimulatedHost } from '../../simulated-host.js';
+import { StartInspector } from '../../../../../src/services/check/inspector.ts';
+import type { Driver } from '../../../../../src/services/drivers/driver.ts';
+import { nginxDriver, readNginxWarnings } from '../../../../../src/services/drivers/nginx/driver.ts';
+import type { ProcessInfo } from '../../../../../src/services/os/operating-system.ts';
+import { prove } from '../../../../../src/services/proof/prove.ts';
+import type { FileChange, ServiceSpec } from '../../../../../src/services/types.ts';
+import { SERVICE_RELOAD_FAILED } from '../../../../support/messages.ts';
+import { SimulatedHost } from '../../simulated-host.ts';
 
 const MAIN = '/etc/nginx/nginx.conf';
 const SITE = '/etc/nginx/sites/a';

@@ -1,12 +1,12 @@
 import { symlinkSync } from 'node:fs';
 import { relative } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { FileCache, Snapshot } from '../../../../../src/services/drivers/nginx/files.js';
-import { findKeyPairs } from '../../../../../src/services/drivers/nginx/key-pairs.js';
-import { linuxFiles } from '../../../../../src/services/os/linux/files.js';
-import { removeScratch, scratch, writeFiles } from '../../../../support/daemon.js';
-import { readNginx } from '../../../../support/nginx-configuration.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import { FileCache, Snapshot } from '../../../../../src/services/drivers/nginx/files.ts';
+import { findKeyPairs } from '../../../../../src/services/drivers/nginx/key-pairs.ts';
+import { linuxFiles } from '../../../../../src/services/os/linux/files.ts';
+import { removeScratch, scratch, writeFiles } from '../../../../support/daemon.ts';
+import { readNginx } from '../../../../support/nginx-configuration.ts';
 
 afterEach(removeScratch);
 

@@ -3,9 +3,9 @@ import {
   findTransition,
   isMasterTitle,
   isStopping,
-} from '../../../../../src/services/drivers/nginx/processes.js';
-import { parseCommandLine } from '../../../../../src/services/os/linux/process-start.js';
-import { SimulatedHost, type SimulatedProcess } from '../../simulated-host.js';
+} from '../../../../../src/services/drivers/nginx/processes.ts';
+import { parseCommandLine } from '../../../../../src/services/os/linux/process-start.ts';
+import { SimulatedHost, type SimulatedProcess } from '../../simulated-host.ts';
 
 let host: SimulatedHost;
 let main: SimulatedProcess;

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { readConfiguration } from '../../../../../src/services/drivers/nginx/configuration.js';
-import { FileCache, Snapshot } from '../../../../../src/services/drivers/nginx/files.js';
-import { findSites } from '../../../../../src/services/drivers/nginx/sites.js';
-import { ServedNames } from '../../../../../src/services/drivers/served-names.js';
-import { issue } from '../../../../support/certificates.js';
-import { SimulatedHost } from '../../simulated-host.js';
+import { readConfiguration } from '../../../../../src/services/drivers/nginx/configuration.ts';
+import { FileCache, Snapshot } from '../../../../../src/services/drivers/nginx/files.ts';
+import { findSites } from '../../../../../src/services/drivers/nginx/sites.ts';
+import { ServedNames } from '../../../../../src/services/drivers/served-names.ts';
+import { issue } from '../../../../support/certificates.ts';
+import { SimulatedHost } from '../../simulated-host.ts';
 
 const pem = async (hosts: string): Promise<string> => (await issue('site', { hosts: hosts.split(' ') })).crt;
 const server = (names: string, more = 'ssl_certificate /c;', listen = '443 ssl'): string =>

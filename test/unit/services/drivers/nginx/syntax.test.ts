@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { runToCompletion } from '../../../../../src/lib/index.js';
-import { parseFile } from '../../../../../src/services/drivers/nginx/syntax.js';
+import { runToCompletion } from '../../../../../src/lib/index.ts';
+import { parseFile } from '../../../../../src/services/drivers/nginx/syntax.ts';
 
 const parse = (text: string) => runToCompletion(parseFile(text));
 

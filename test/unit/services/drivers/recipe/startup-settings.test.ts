@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { compareStartupSettings } from '../../../../../src/services/drivers/recipe/startup-settings.js';
-import { webSpec } from '../../fake-web-server.js';
+import { compareStartupSettings } from '../../../../../src/services/drivers/recipe/startup-settings.ts';
+import { webSpec } from '../../fake-web-server.ts';
 
 const spec = { ...webSpec, restartFor: ['^listen .*'] };
 const change = (before: string | undefined, after: string) => ({

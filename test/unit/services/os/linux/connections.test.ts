@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { listTcpSockets } from '../../../../../src/lib/linux/tcp-sockets.js';
+import { listTcpSockets } from '../../../../../src/lib/linux/tcp-sockets.ts';
 import {
   readConnections,
   readHeldSockets,
   readTables,
   readTraffic,
-} from '../../../../../src/services/os/linux/connections.js';
-import { linuxSockets } from '../../../../../src/services/os/linux/sockets.js';
+} from '../../../../../src/services/os/linux/connections.ts';
+import { linuxSockets } from '../../../../../src/services/os/linux/sockets.ts';
 
 /** A server with so many clients in this process. */
 async function serverWith(clients: number) {

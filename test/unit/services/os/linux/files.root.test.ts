@@ -2,7 +2,7 @@ import { chmodSync, chownSync, existsSync, mkdtempSync, readFileSync, rmSync, st
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { linuxFiles } from '../../../../../src/services/os/linux/files.js';
+import { linuxFiles } from '../../../../../src/services/os/linux/files.ts';
 
 test('a file is written on behalf of a user only if that user owns it, or the directory of a new one', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'confetd-files-'));

@@ -16,10 +16,10 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { linuxOs } from '../../../../../src/services/os/linux/operating-system.js';
-import { eventually, waitForFile } from '../../../../support/daemon.js';
-import { NOT_REGULAR } from '../../../../support/messages.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import { linuxOs } from '../../../../../src/services/os/linux/operating-system.ts';
+import { eventually, waitForFile } from '../../../../support/daemon.ts';
+import { NOT_REGULAR } from '../../../../support/messages.ts';
 
 const host = linuxOs(new NodeClock());
 const forever = new AbortController().signal;

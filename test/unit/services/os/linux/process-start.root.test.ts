@@ -4,7 +4,7 @@ import { chmodSync, chownSync, copyFileSync, mkdtempSync, readFileSync, rmSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { readProcessStart } from '../../../../../src/services/os/linux/process-start.js';
+import { readProcessStart } from '../../../../../src/services/os/linux/process-start.ts';
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
 const CAP_SYS_PTRACE = 19n;

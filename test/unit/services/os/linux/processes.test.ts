@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { memoryLimit } from '../../../../../src/services/os/linux/processes.js';
+import { memoryLimit } from '../../../../../src/services/os/linux/processes.ts';
 
 test('the memory limit is the lowest of the control group, its ancestors and the host', () => {
   const root = mkdtempSync(join(tmpdir(), 'confetd-cgroup-'));

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { HttpResponse } from '../../../../../src/lib/io/http.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { type DiscoveryResult, discover } from '../../../../../src/store/cluster/discovery/discover.js';
-import { ManualClock } from '../../../../support/clocks.js';
-import { FakeService } from './fake-service.js';
+import type { HttpResponse } from '../../../../../src/lib/io/http.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { type DiscoveryResult, discover } from '../../../../../src/store/cluster/discovery/discover.ts';
+import { ManualClock } from '../../../../support/clocks.ts';
+import { FakeService } from './fake-service.ts';
 
 const URL_OF_A = 'http://a:2380';
 /** The first 8 bytes of SHA-1(peer URL + URL of the token), as in etcd. */

@@ -1,4 +1,4 @@
-import type { HttpRequest, HttpResponse, SendHttp } from '../../../../../src/lib/io/http.js';
+import type { HttpRequest, HttpResponse, SendHttp } from '../../../../../src/lib/io/http.ts';
 
 interface Entry {
   readonly value: string;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Dns, SrvTarget } from '../../../../../src/lib/io/dns.js';
-import { discoverSrv } from '../../../../../src/store/cluster/discovery/srv.js';
+import type { Dns, SrvTarget } from '../../../../../src/lib/io/dns.ts';
+import { discoverSrv } from '../../../../../src/store/cluster/discovery/srv.ts';
 
 const HTTP = '_etcd-server._tcp.example.com';
 const HTTPS = '_etcd-server-ssl._tcp.example.com';

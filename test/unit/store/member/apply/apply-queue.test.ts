@@ -1,10 +1,10 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { type Entry, EntryType } from '../../../../../src/proto/generated/raft.js';
-import { ApplyQueue } from '../../../../../src/store/member/apply/apply-queue.js';
-import type { ApplyResult } from '../../../../../src/store/member/apply/entry-applier.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+import { type Entry, EntryType } from '../../../../../src/proto/generated/raft.ts';
+import { ApplyQueue } from '../../../../../src/store/member/apply/apply-queue.ts';
+import type { ApplyResult } from '../../../../../src/store/member/apply/entry-applier.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 const APPLIED: ApplyResult = { id: undefined };
 

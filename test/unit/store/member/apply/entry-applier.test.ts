@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Entry } from '../../../../../src/proto/generated/raft.js';
-import { EntryApplier, type EntryApplierDeps } from '../../../../../src/store/member/apply/entry-applier.js';
+import type { Entry } from '../../../../../src/proto/generated/raft.ts';
+import { EntryApplier, type EntryApplierDeps } from '../../../../../src/store/member/apply/entry-applier.ts';
 
 test('an entry of a newer version halts the member, with advice', () => {
   const applier = new EntryApplier({} as EntryApplierDeps);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { MemberChange_Kind as Kind } from '../../../../../src/proto/generated/member.js';
-import { ConfChangeType } from '../../../../../src/proto/generated/raft.js';
-import { getMember, isRemoved, listMembers, type Member } from '../../../../../src/store/cluster/members.js';
-import { applyMemberChange } from '../../../../../src/store/member/apply/membership.js';
-import { toConfChange } from '../../../../../src/store/member/log/entry-codec.js';
-import { entry, openStore } from '../../mvcc/harness.js';
+import { MemberChange_Kind as Kind } from '../../../../../src/proto/generated/member.ts';
+import { ConfChangeType } from '../../../../../src/proto/generated/raft.ts';
+import { getMember, isRemoved, listMembers, type Member } from '../../../../../src/store/cluster/members.ts';
+import { applyMemberChange } from '../../../../../src/store/member/apply/membership.ts';
+import { toConfChange } from '../../../../../src/store/member/log/entry-codec.ts';
+import { entry, openStore } from '../../mvcc/harness.ts';
 
 const member = (id: bigint, more: Partial<Member> = {}): Member => ({
   id,

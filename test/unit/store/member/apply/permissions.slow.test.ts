@@ -1,18 +1,18 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { Permission_Type } from '../../../../../src/proto/generated/etcd_auth.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { Permission_Type } from '../../../../../src/proto/generated/etcd_auth.ts';
 import {
   AuthUserAddRequest,
   DeleteRangeRequest,
   type RequestOp,
   TxnRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { ChangesRequest } from '../../../../../src/proto/generated/history.js';
-import { createMethodTable, type MethodTable } from '../../../../../src/server/methods/table.js';
-import { ANONYMOUS_CALLER, type Caller, INTERNAL_PRINCIPAL } from '../../../../../src/store/auth/types.js';
-import { bytes, put, started } from '../single-member.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { ChangesRequest } from '../../../../../src/proto/generated/history.ts';
+import { createMethodTable, type MethodTable } from '../../../../../src/server/methods/table.ts';
+import { ANONYMOUS_CALLER, type Caller, INTERNAL_PRINCIPAL } from '../../../../../src/store/auth/types.ts';
+import { bytes, put, started } from '../single-member.ts';
 
 const as = (certificate: string): Caller => ({
   ...ANONYMOUS_CALLER,

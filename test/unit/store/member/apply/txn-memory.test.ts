@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runToCompletion } from '../../../../../src/lib/sliced.js';
+import { runToCompletion } from '../../../../../src/lib/sliced.ts';
 import {
   Compare,
   Compare_CompareResult,
@@ -8,11 +8,11 @@ import {
   RangeRequest,
   type RequestOp,
   TxnRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { mayBeLong } from '../../../../../src/store/member/apply/apply.js';
-import type { ApplyContext } from '../../../../../src/store/member/apply/context.js';
-import { applyTxn } from '../../../../../src/store/member/apply/txn.js';
-import { entry, openStore, put } from '../../mvcc/harness.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { mayBeLong } from '../../../../../src/store/member/apply/apply.ts';
+import type { ApplyContext } from '../../../../../src/store/member/apply/context.ts';
+import { applyTxn } from '../../../../../src/store/member/apply/txn.ts';
+import { entry, openStore, put } from '../../mvcc/harness.ts';
 
 const span = (key: string, end: string) => ({ key: Buffer.from(key), rangeEnd: Buffer.from(end) });
 const remove = (key: string, end = ''): RequestOp => ({

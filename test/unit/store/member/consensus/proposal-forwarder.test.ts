@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { PutRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
-import { type Message, MessageType } from '../../../../../src/proto/generated/raft.js';
-import { ANONYMOUS } from '../../../../../src/store/auth/types.js';
-import { ProposalForwarder } from '../../../../../src/store/member/consensus/proposal-forwarder.js';
-import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.js';
-import { decodeRequest } from '../../../../../src/store/member/log/entry-codec.js';
-import type { RaftStatus } from '../../../../../src/store/raft/rawnode.js';
-import type { ProposalRejection } from '../../../../../src/store/raft/types.js';
+import { PutRequest } from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { type Message, MessageType } from '../../../../../src/proto/generated/raft.ts';
+import { ANONYMOUS } from '../../../../../src/store/auth/types.ts';
+import { ProposalForwarder } from '../../../../../src/store/member/consensus/proposal-forwarder.ts';
+import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.ts';
+import { decodeRequest } from '../../../../../src/store/member/log/entry-codec.ts';
+import type { RaftStatus } from '../../../../../src/store/raft/rawnode.ts';
+import type { ProposalRejection } from '../../../../../src/store/raft/types.ts';
 
 /** A fake of raft: the leader, the term, and the proposals that it has accepted. */
 class FakeRaft {

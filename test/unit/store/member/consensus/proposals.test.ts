@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { etcdError } from '../../../../../src/lib/etcd-errors.js';
-import { PutRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
-import { ANONYMOUS } from '../../../../../src/store/auth/types.js';
-import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.js';
+import { etcdError } from '../../../../../src/lib/etcd-errors.ts';
+import { PutRequest } from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { ANONYMOUS } from '../../../../../src/store/auth/types.ts';
+import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.ts';
 
 const kind = { $case: 'put', value: PutRequest.fromPartial({ key: Buffer.from('a') }) } as const;
 

@@ -3,10 +3,10 @@ import {
   DeleteRangeRequest,
   PutRequest,
   type RequestOp,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { Quota } from '../../../../../src/store/member/consensus/quota.js';
-import type { RequestKind } from '../../../../../src/store/member/log/entry-codec.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { Quota } from '../../../../../src/store/member/consensus/quota.ts';
+import type { RequestKind } from '../../../../../src/store/member/log/entry-codec.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 const put: RequestKind = { $case: 'put', value: PutRequest.fromPartial({}) };
 

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { enumName } from '../../../../../src/proto/enum-name.js';
-import { type Message, MessageType } from '../../../../../src/proto/generated/raft.js';
-import { INTERNAL_PRINCIPAL } from '../../../../../src/store/auth/index.js';
-import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.js';
-import { RaftLoop, type RaftLoopDeps } from '../../../../../src/store/member/consensus/raft-loop.js';
-import { RawNode } from '../../../../../src/store/raft/rawnode.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { config, confState, entries, message } from '../../raft/harness.js';
-import { TestStorage } from '../../raft/storage.js';
+import { enumName } from '../../../../../src/proto/enum-name.ts';
+import { type Message, MessageType } from '../../../../../src/proto/generated/raft.ts';
+import { INTERNAL_PRINCIPAL } from '../../../../../src/store/auth/index.ts';
+import { PendingProposals } from '../../../../../src/store/member/consensus/proposals.ts';
+import { RaftLoop, type RaftLoopDeps } from '../../../../../src/store/member/consensus/raft-loop.ts';
+import { RawNode } from '../../../../../src/store/raft/rawnode.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { config, confState, entries, message } from '../../raft/harness.ts';
+import { TestStorage } from '../../raft/storage.ts';
 
 const APPLY_MS = 0.5;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MAX_READS, ReadIndexQueue } from '../../../../../src/store/member/consensus/read-index-queue.js';
+import { MAX_READS, ReadIndexQueue } from '../../../../../src/store/member/consensus/read-index-queue.ts';
 
 const TIMEOUT_MS = 7_000;
 const RETRY_MS = 1_000;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Message, MessageType } from '../../../../../src/proto/generated/raft.js';
-import { Statistics } from '../../../../../src/store/member/consensus/statistics.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+import { Message, MessageType } from '../../../../../src/proto/generated/raft.ts';
+import { Statistics } from '../../../../../src/store/member/consensus/statistics.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 const identity = { memberId: 1n, clusterId: 9n, directoryId: 5n, name: 'one' };
 const entry = { data: Buffer.alloc(100) };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Log, silentLog } from '../../../../../src/lib/io/log.js';
-import { DiskMonitor } from '../../../../../src/store/member/directory/disk-monitor.js';
-import { DISK_FULL } from '../../../../support/messages.js';
+import { type Log, silentLog } from '../../../../../src/lib/io/log.ts';
+import { DiskMonitor } from '../../../../../src/store/member/directory/disk-monitor.ts';
+import { DISK_FULL } from '../../../../support/messages.ts';
 
 test('logs the directory whose disk is full, and when it has space again', () => {
   const lines: unknown[] = [];

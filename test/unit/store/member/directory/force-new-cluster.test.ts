@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest';
-import { isSameHistory } from '../../../../../src/lib/store-history.js';
-import { MemberChange_Kind as Kind } from '../../../../../src/proto/generated/member.js';
+import { isSameHistory } from '../../../../../src/lib/store-history.ts';
+import { MemberChange_Kind as Kind } from '../../../../../src/proto/generated/member.ts';
 import {
   ConfChange,
   type ConfState,
   type Entry,
   EntryType,
-} from '../../../../../src/proto/generated/raft.js';
-import { listMembers, type Member } from '../../../../../src/store/cluster/members.js';
-import { applyMemberChange } from '../../../../../src/store/member/apply/membership.js';
-import { forceNewCluster } from '../../../../../src/store/member/directory/force-new-cluster.js';
-import { toConfChange } from '../../../../../src/store/member/log/entry-codec.js';
-import type { Store } from '../../../../../src/store/mvcc/store.js';
-import { nextConfState } from '../../../../../src/store/raft/confchange.js';
-import { MEMBER_REMOVED } from '../../../../support/messages.js';
-import { openStore } from '../../mvcc/harness.js';
-import { createLog, machine, openLog, state } from '../../wal/harness.js';
+} from '../../../../../src/proto/generated/raft.ts';
+import { listMembers, type Member } from '../../../../../src/store/cluster/members.ts';
+import { applyMemberChange } from '../../../../../src/store/member/apply/membership.ts';
+import { forceNewCluster } from '../../../../../src/store/member/directory/force-new-cluster.ts';
+import { toConfChange } from '../../../../../src/store/member/log/entry-codec.ts';
+import type { Store } from '../../../../../src/store/mvcc/store.ts';
+import { nextConfState } from '../../../../../src/store/raft/confchange.ts';
+import { MEMBER_REMOVED } from '../../../../support/messages.ts';
+import { openStore } from '../../mvcc/harness.ts';
+import { createLog, machine, openLog, state } from '../../wal/harness.ts';
 
 const member = (id: bigint, isLearner = false): Member => ({
   id,

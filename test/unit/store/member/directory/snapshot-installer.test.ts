@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { NodeRandom } from '../../../../../src/lib/node/random.js';
-import { AuthState } from '../../../../../src/store/auth/state.js';
-import { Lessor } from '../../../../../src/store/lease/lessor.js';
-import { Alarms } from '../../../../../src/store/member/apply/alarms.js';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import { NodeRandom } from '../../../../../src/lib/node/random.ts';
+import { AuthState } from '../../../../../src/store/auth/state.ts';
+import { Lessor } from '../../../../../src/store/lease/lessor.ts';
+import { Alarms } from '../../../../../src/store/member/apply/alarms.ts';
 import {
   SnapshotInstaller,
   type SnapshotInstallerDeps,
-} from '../../../../../src/store/member/directory/snapshot-installer.js';
-import { quickAuthProviders } from '../../../../support/auth-providers.js';
-import { currentPair } from '../../../../support/current-pair.js';
-import { MemoryBackend } from '../../../../support/memory-backend.js';
-import { Cluster } from '../../auth/harness.js';
-import { openStore, put } from '../../mvcc/harness.js';
+} from '../../../../../src/store/member/directory/snapshot-installer.ts';
+import { quickAuthProviders } from '../../../../support/auth-providers.ts';
+import { currentPair } from '../../../../support/current-pair.ts';
+import { MemoryBackend } from '../../../../support/memory-backend.ts';
+import { Cluster } from '../../auth/harness.ts';
+import { openStore, put } from '../../mvcc/harness.ts';
 
 test('the permissions of a snapshot apply as soon as its keys can be read', async () => {
   const leader = new Cluster();

@@ -1,18 +1,18 @@
 import { expect } from 'vitest';
-import { type Disk, readFile } from '../../../../../src/lib/io/disk.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { ConfState } from '../../../../../src/proto/generated/raft.js';
+import { type Disk, readFile } from '../../../../../src/lib/io/disk.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { ConfState } from '../../../../../src/proto/generated/raft.ts';
 import {
   LOCAL_META_ROWS,
   StateDirectory,
   type StateDirectoryDeps,
-} from '../../../../../src/store/member/directory/state-directory.js';
-import type { Backend } from '../../../../../src/store/mvcc/backend/backend.js';
-import { encodeApplied } from '../../../../../src/store/mvcc/meta.js';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { SimBackends } from '../../../../sim/backend.js';
-import { SimDisk } from '../../../../sim/disk.js';
-import { MemoryBackend } from '../../../../support/memory-backend.js';
+} from '../../../../../src/store/member/directory/state-directory.ts';
+import type { Backend } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { encodeApplied } from '../../../../../src/store/mvcc/meta.ts';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { SimBackends } from '../../../../sim/backend.ts';
+import { SimDisk } from '../../../../sim/disk.ts';
+import { MemoryBackend } from '../../../../support/memory-backend.ts';
 
 export const SNAP = '/data/snap';
 const RECORD = '/data/record';

@@ -2,18 +2,18 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { ConfState } from '../../../../../src/proto/generated/raft.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { ConfState } from '../../../../../src/proto/generated/raft.ts';
 import {
   StateDirectory,
   type StateDirectoryDeps,
-} from '../../../../../src/store/member/directory/state-directory.js';
-import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
-import { currentPair } from '../../../../support/current-pair.js';
-import { openFiles } from '../../../../support/open-files.js';
-import { sqliteOptions } from '../../mvcc/backends.js';
-import { entry, openStore, put, query, Recorder } from '../../mvcc/harness.js';
+} from '../../../../../src/store/member/directory/state-directory.ts';
+import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.ts';
+import { currentPair } from '../../../../support/current-pair.ts';
+import { openFiles } from '../../../../support/open-files.ts';
+import { sqliteOptions } from '../../mvcc/backends.ts';
+import { entry, openStore, put, query, Recorder } from '../../mvcc/harness.ts';
 
 describe('state directory with SQLite', () => {
   test('replaces the state during reads and watches, and releases the previous one', async () => {

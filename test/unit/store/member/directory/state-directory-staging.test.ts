@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
+import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.ts';
 
 describe('staging a snapshot', () => {
   test('keeps one staged state: a newer one replaces it, unless the WAL may refer to it', async () => {

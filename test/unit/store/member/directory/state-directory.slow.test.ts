@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { repeats } from '../../../../support/nightly.js';
-import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { repeats } from '../../../../support/nightly.ts';
+import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.ts';
 
 describe('state directory', () => {
   test("installs a snapshot with the metadata that it contains, and keeps this member's local rows", async () => {

@@ -10,10 +10,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import type { Disk } from '../../../../../src/lib/io/disk.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { resolveWalDirectory } from '../../../../../src/store/member/directory/wal-directory.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
+import type { Disk } from '../../../../../src/lib/io/disk.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { resolveWalDirectory } from '../../../../../src/store/member/directory/wal-directory.ts';
 
 let root: string;
 let data: string;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { ANONYMOUS } from '../../../../../src/store/auth/types.js';
-import { decodeRequest, encodeRequest } from '../../../../../src/store/member/log/entry-codec.js';
+import { ANONYMOUS } from '../../../../../src/store/auth/types.ts';
+import { decodeRequest, encodeRequest } from '../../../../../src/store/member/log/entry-codec.ts';
 
 const ID = { member: 2n ** 64n - 1n, boot: 2, sequence: 2 ** 40 };
 const ORIGIN = { timeMs: 5, user: '', certificate: '', authRevision: 0, byMember: false };

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Entry } from '../../../../../src/proto/generated/raft.js';
-import { RaftLogStorage } from '../../../../../src/store/member/log/log-storage.js';
-import { ENTRY_OVERHEAD_BYTES } from '../../../../../src/store/raft/memory-storage.js';
-import type { Wal } from '../../../../../src/store/wal/wal.js';
-import { createLog, entries, entry, machine, openLog, state } from '../../wal/harness.js';
+import type { Entry } from '../../../../../src/proto/generated/raft.ts';
+import { RaftLogStorage } from '../../../../../src/store/member/log/log-storage.ts';
+import { ENTRY_OVERHEAD_BYTES } from '../../../../../src/store/raft/memory-storage.ts';
+import type { Wal } from '../../../../../src/store/wal/wal.ts';
+import { createLog, entries, entry, machine, openLog, state } from '../../wal/harness.ts';
 
 const ALL = Number.MAX_SAFE_INTEGER;
 const ENTRY_BYTES = 40 + ENTRY_OVERHEAD_BYTES;

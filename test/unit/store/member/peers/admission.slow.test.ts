@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { HandshakeResult, Hello } from '../../../../../src/proto/generated/peer.js';
-import { StoredMember } from '../../../../../src/proto/generated/store.js';
-import { LocalState } from '../../../../../src/store/member/directory/local-state.js';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { HandshakeResult, Hello } from '../../../../../src/proto/generated/peer.ts';
+import { StoredMember } from '../../../../../src/proto/generated/store.ts';
+import { LocalState } from '../../../../../src/store/member/directory/local-state.ts';
 import {
   LOG_VERSION,
   MIN_LOG_VERSION,
   PeerAdmission,
   peersKeepMessages,
-} from '../../../../../src/store/member/peers/admission.js';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { SimDisk } from '../../../../sim/disk.js';
+} from '../../../../../src/store/member/peers/admission.ts';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { SimDisk } from '../../../../sim/disk.ts';
 
 const hello = (memberId: bigint, instance: bigint, more: Partial<Hello> = {}): Hello =>
   Hello.fromPartial({ clusterId: 7n, memberId, instance, protocol: 1, logVersion: LOG_VERSION, ...more });

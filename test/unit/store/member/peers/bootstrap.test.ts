@@ -1,19 +1,19 @@
 import { describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { type Log, silentLog } from '../../../../../src/lib/io/log.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import { type Log, silentLog } from '../../../../../src/lib/io/log.ts';
 import {
   type Description,
   HandshakeResult,
   type PeerRequest,
   type PeerResponse,
-} from '../../../../../src/proto/generated/peer.js';
-import { formatId, hashClusterToken } from '../../../../../src/store/cluster/identity.js';
-import { parseInitialCluster } from '../../../../../src/store/cluster/initial-cluster.js';
-import type { Member } from '../../../../../src/store/cluster/members.js';
-import type { MemberOptions } from '../../../../../src/store/member/options.js';
-import { bootstrap } from '../../../../../src/store/member/peers/bootstrap.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { MEMBER_REMOVED } from '../../../../support/messages.js';
+} from '../../../../../src/proto/generated/peer.ts';
+import { formatId, hashClusterToken } from '../../../../../src/store/cluster/identity.ts';
+import { parseInitialCluster } from '../../../../../src/store/cluster/initial-cluster.ts';
+import type { Member } from '../../../../../src/store/cluster/members.ts';
+import type { MemberOptions } from '../../../../../src/store/member/options.ts';
+import { bootstrap } from '../../../../../src/store/member/peers/bootstrap.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { MEMBER_REMOVED } from '../../../../support/messages.ts';
 
 const A = 'http://10.0.0.1:2380';
 const B = 'http://10.0.0.2:2380';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { parseInitialCluster } from '../../../../../src/store/cluster/initial-cluster.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { SimHost } from '../../../../sim/host.js';
-import { started } from '../single-member.js';
+import { parseInitialCluster } from '../../../../../src/store/cluster/initial-cluster.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { SimHost } from '../../../../sim/host.ts';
+import { started } from '../single-member.ts';
 
 const NO_LISTENER = { peerListener: 'none' } as const;
 const LEARNER = { peerURLs: ['http://10.0.0.2:2380'], isLearner: true };

@@ -1,19 +1,19 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
 import {
   MemberAddRequest,
   MemberPromoteRequest,
   MemberRemoveRequest,
   MemberUpdateRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { MemberChange_Kind as Kind, type MemberChange } from '../../../../../src/proto/generated/member.js';
-import type { PeerRequest, PeerResponse } from '../../../../../src/proto/generated/peer.js';
-import { memberId } from '../../../../../src/store/cluster/identity.js';
-import type { Member } from '../../../../../src/store/cluster/members.js';
-import { Leadership, type LeadershipDeps } from '../../../../../src/store/member/consensus/leadership.js';
-import { Membership, type MembershipDeps } from '../../../../../src/store/member/services/membership.js';
-import type { FollowerStatus, RaftStatus } from '../../../../../src/store/raft/rawnode.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { MemberChange_Kind as Kind, type MemberChange } from '../../../../../src/proto/generated/member.ts';
+import type { PeerRequest, PeerResponse } from '../../../../../src/proto/generated/peer.ts';
+import { memberId } from '../../../../../src/store/cluster/identity.ts';
+import type { Member } from '../../../../../src/store/cluster/members.ts';
+import { Leadership, type LeadershipDeps } from '../../../../../src/store/member/consensus/leadership.ts';
+import { Membership, type MembershipDeps } from '../../../../../src/store/member/services/membership.ts';
+import type { FollowerStatus, RaftStatus } from '../../../../../src/store/raft/rawnode.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 const NOT_ENOUGH = 'etcdserver: re-configuration failed due to not enough started members';
 const UNHEALTHY = 'etcdserver: unhealthy cluster';

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import type { Thenable } from '../../../../../src/lib/thenable.js';
+import type { Thenable } from '../../../../../src/lib/thenable.ts';
 import {
   CompactionRequest,
   DeleteRangeRequest,
   PutRequest,
   RangeRequest,
   type RangeResponse,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { SimHost } from '../../../../sim/host.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { SimHost } from '../../../../sim/host.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 

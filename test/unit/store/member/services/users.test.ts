@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { NodeRandom } from '../../../../../src/lib/node/random.js';
-import { MemberAuthenticator } from '../../../../../src/store/auth/authenticator.js';
-import { Users, type UsersDeps } from '../../../../../src/store/member/services/users.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { quickAuthProviders } from '../../../../support/auth-providers.js';
-import { Cluster } from '../../auth/harness.js';
+import { NodeRandom } from '../../../../../src/lib/node/random.ts';
+import { MemberAuthenticator } from '../../../../../src/store/auth/authenticator.ts';
+import { Users, type UsersDeps } from '../../../../../src/store/member/services/users.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { quickAuthProviders } from '../../../../support/auth-providers.ts';
+import { Cluster } from '../../auth/harness.ts';
 
 test('excess failed logins are rejected without a read index, but a client that has logged in before is not', async () => {
   const clock = new VirtualClock();

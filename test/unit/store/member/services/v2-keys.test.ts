@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Thenable } from '../../../../../src/lib/thenable.js';
+import type { Thenable } from '../../../../../src/lib/thenable.ts';
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -9,14 +9,14 @@ import {
   RangeRequest,
   type RequestOp,
   TxnRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { V2Request_Kind } from '../../../../../src/proto/generated/member.js';
-import type { Member } from '../../../../../src/store/member/member.js';
-import { ttlLease } from '../../../../../src/store/mvcc/ttl-leases.js';
-import type { V2Event } from '../../../../../src/store/v2/types.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { SimHost } from '../../../../sim/host.js';
-import { type Options, showEvent, toRequest } from '../../v2/harness.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { V2Request_Kind } from '../../../../../src/proto/generated/member.ts';
+import type { Member } from '../../../../../src/store/member/member.ts';
+import { ttlLease } from '../../../../../src/store/mvcc/ttl-leases.ts';
+import type { V2Event } from '../../../../../src/store/v2/types.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { SimHost } from '../../../../sim/host.ts';
+import { type Options, showEvent, toRequest } from '../../v2/harness.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const set = (path: string, options: Options) => toRequest(V2Request_Kind.SET, path, options);

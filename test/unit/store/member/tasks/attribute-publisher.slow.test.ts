@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { World } from '../../../../sim/world.js';
+import { World } from '../../../../sim/world.ts';
 
 const ELECTION_MS = 1_000;
 

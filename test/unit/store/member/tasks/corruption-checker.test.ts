@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import { etcdError } from '../../../../../src/lib/etcd-errors.js';
-import { silentLog } from '../../../../../src/lib/io/log.js';
+import { etcdError } from '../../../../../src/lib/etcd-errors.ts';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
 import {
   type AlarmRequest,
   AlarmRequest_AlarmAction,
   AlarmType,
   type HashKVResponse,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
 import {
   CorruptionChecker,
   type CorruptionCheckerDeps,
-} from '../../../../../src/store/member/tasks/corruption-checker.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+} from '../../../../../src/store/member/tasks/corruption-checker.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 const HOUR = 3_600_000;
 

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { silentLog, sleep } from '../../../../../src/lib/io/index.js';
-import { Departure } from '../../../../../src/store/member/tasks/departure.js';
-import type { RaftStatus } from '../../../../../src/store/raft/rawnode.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+import { silentLog, sleep } from '../../../../../src/lib/io/index.ts';
+import { Departure } from '../../../../../src/store/member/tasks/departure.ts';
+import type { RaftStatus } from '../../../../../src/store/raft/rawnode.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 function removedMember(leader: bigint, drainMs: number) {
   const clock = new VirtualClock();

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../../src/lib/io/log.js';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
 import {
   ElectionMonitor,
   type ElectionMonitorDeps,
-} from '../../../../../src/store/member/tasks/election-monitor.js';
-import { VirtualClock } from '../../../../sim/clock.js';
+} from '../../../../../src/store/member/tasks/election-monitor.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
 
 test("logs the loss and the recovery of the quorum once each, with the members' names", () => {
   const clock = new VirtualClock();

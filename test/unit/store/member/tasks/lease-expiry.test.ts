@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { V2Request } from '../../../../../src/proto/generated/member.js';
-import { Proposer } from '../../../../../src/store/member/consensus/proposer.js';
-import { World } from '../../../../sim/world.js';
-import { bytes, put, started, textAt } from '../single-member.js';
+import { V2Request } from '../../../../../src/proto/generated/member.ts';
+import { Proposer } from '../../../../../src/store/member/consensus/proposer.ts';
+import { World } from '../../../../sim/world.ts';
+import { bytes, put, started, textAt } from '../single-member.ts';
 
 const TTL = 10;
 

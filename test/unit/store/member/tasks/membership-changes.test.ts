@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { StoredMember } from '../../../../../src/proto/generated/store.js';
-import { PeerUpdater } from '../../../../../src/store/member/tasks/membership-changes.js';
-import type { RawNode } from '../../../../../src/store/raft/rawnode.js';
+import { StoredMember } from '../../../../../src/proto/generated/store.ts';
+import { PeerUpdater } from '../../../../../src/store/member/tasks/membership-changes.ts';
+import type { RawNode } from '../../../../../src/store/raft/rawnode.ts';
 
 const REQUEST_TIMEOUT_MS = 7_000;
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { RevisionAges } from '../../../../../src/store/member/tasks/revision-ages.js';
+import { RevisionAges } from '../../../../../src/store/member/tasks/revision-ages.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import type { DiskWait } from '../../../../../src/store/member/consensus/raft-loop.js';
-import { DiskMonitor } from '../../../../../src/store/member/directory/disk-monitor.js';
-import { StallMonitor } from '../../../../../src/store/member/tasks/stall-monitor.js';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import type { DiskWait } from '../../../../../src/store/member/consensus/raft-loop.ts';
+import { DiskMonitor } from '../../../../../src/store/member/directory/disk-monitor.ts';
+import { StallMonitor } from '../../../../../src/store/member/tasks/stall-monitor.ts';
 
 function setUp() {
   const loop = { appliedIndex: 0, diskWait: undefined as DiskWait | undefined, failReads() {} };

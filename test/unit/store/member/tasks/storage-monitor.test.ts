@@ -6,8 +6,8 @@ import {
   CompactionRequest,
   DeleteRangeRequest,
   RangeRequest,
-} from '../../../../../src/proto/generated/etcd_rpc.js';
-import { bytes, put, started, textAt } from '../single-member.js';
+} from '../../../../../src/proto/generated/etcd_rpc.ts';
+import { bytes, put, started, textAt } from '../single-member.ts';
 
 describe('quota', () => {
   test('raises NOSPACE when it is reached: until that is disarmed, puts are rejected, but deletes and compactions are not', async () => {

@@ -2,12 +2,12 @@ import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
-import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
-import { TableReader } from '../../../../../src/store/mvcc/backend/sqlite/table-reader.js';
-import { openFiles } from '../../../../support/open-files.js';
-import { sqliteOptions } from '../backends.js';
-import { createDatabase, inChunks, inThisThread, keyOf, rowsOf } from './databases.js';
+import type { Write } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.ts';
+import { TableReader } from '../../../../../src/store/mvcc/backend/sqlite/table-reader.ts';
+import { openFiles } from '../../../../support/open-files.ts';
+import { sqliteOptions } from '../backends.ts';
+import { createDatabase, inChunks, inThisThread, keyOf, rowsOf } from './databases.ts';
 
 const UNAVAILABLE = { code: 'unavailable' };
 /** A step of a verification or a copy reads about a megabyte, so this database takes 20 steps. */

@@ -5,13 +5,13 @@ import {
   type RowRange,
   type TableName,
   type Write,
-} from '../../../../../src/store/mvcc/backend/backend.js';
-import { CachedBackend } from '../../../../../src/store/mvcc/backend/cached-backend.js';
-import { VirtualClock } from '../../../../sim/clock.js';
-import { MemoryBackend } from '../../../../support/memory-backend.js';
-import { repeats } from '../../../../support/nightly.js';
-import { openStore, put, query } from '../harness.js';
-import { ALL, keyOf, rowsOf } from './databases.js';
+} from '../../../../../src/store/mvcc/backend/backend.ts';
+import { CachedBackend } from '../../../../../src/store/mvcc/backend/cached-backend.ts';
+import { VirtualClock } from '../../../../sim/clock.ts';
+import { MemoryBackend } from '../../../../support/memory-backend.ts';
+import { repeats } from '../../../../support/nightly.ts';
+import { openStore, put, query } from '../harness.ts';
+import { ALL, keyOf, rowsOf } from './databases.ts';
 
 /** A backend whose batch advances only when the test says so, which lets reads come between all of its stages. */
 class SteppedBackend extends MemoryBackend {

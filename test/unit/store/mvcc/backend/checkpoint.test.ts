@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { SqliteReader } from '../../../../../src/store/mvcc/backend/sqlite/reader.js';
-import { encodeBatch } from '../../../../../src/store/mvcc/backend/sqlite/row-format.js';
-import { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.js';
-import { BALLAST, rowsOf, temporaryDirectory } from './databases.js';
+import { SqliteReader } from '../../../../../src/store/mvcc/backend/sqlite/reader.ts';
+import { encodeBatch } from '../../../../../src/store/mvcc/backend/sqlite/row-format.ts';
+import { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.ts';
+import { BALLAST, rowsOf, temporaryDirectory } from './databases.ts';
 
 test('a checkpoint that a reader has held up is made before the next batch takes more space', async () => {
   const directory = await temporaryDirectory();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ALL, createDatabase, keyOf, rowsOf } from './databases.js';
+import { ALL, createDatabase, keyOf, rowsOf } from './databases.ts';
 
 test('a closing or closed database rejects all calls', async () => {
   const backend = await (await createDatabase(rowsOf(1, 1))).open();

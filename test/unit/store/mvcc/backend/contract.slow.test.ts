@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import type { Backend, BackendCopy, Write } from '../../../../../src/store/mvcc/backend/backend.js';
-import { BACKENDS, createTempDir, removeTempDir, type TempDir } from '../backends.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import type { Backend, BackendCopy, Write } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { BACKENDS, createTempDir, removeTempDir, type TempDir } from '../backends.ts';
 
 const put = (key: string, value: string | Buffer = key): Write => ({
   table: 'latest',

@@ -1,8 +1,8 @@
 import { truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { DamagedStateError } from '../../../../../src/store/mvcc/backend/backend.js';
-import { createDatabase, openDatabase, PAGE_BYTES, rowsOf, temporaryDirectory } from './databases.js';
+import { DamagedStateError } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { createDatabase, openDatabase, PAGE_BYTES, rowsOf, temporaryDirectory } from './databases.ts';
 
 test.each([
   ['by its last page', (size: number) => size - PAGE_BYTES],

@@ -2,11 +2,11 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { MessageChannel, type Worker } from 'node:worker_threads';
 import { onTestFinished } from 'vitest';
-import type { RowRange, Write } from '../../../../../src/store/mvcc/backend/backend.js';
-import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
-import { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.js';
-import { serveWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer-thread.js';
-import { createTempDir, removeTempDir, type SqliteOptions, sqliteOptions } from '../backends.js';
+import type { RowRange, Write } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.ts';
+import { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.ts';
+import { serveWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer-thread.ts';
+import { createTempDir, removeTempDir, type SqliteOptions, sqliteOptions } from '../backends.ts';
 
 export const PAGE_BYTES = 4_096;
 export const ALL: RowRange = { start: '', end: undefined, limit: 100_000 };

@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { startStateThread } from '../../../../../src/main/adapters/start-thread.js';
-import { toFatalError } from '../../../../../src/store/member/halt.js';
-import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
-import { openFiles } from '../../../../support/open-files.js';
-import { ALL, createDatabase, rowsOf } from './databases.js';
+import { startStateThread } from '../../../../../src/main/adapters/start-thread.ts';
+import { toFatalError } from '../../../../../src/store/member/halt.ts';
+import type { Write } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { openFiles } from '../../../../support/open-files.ts';
+import { ALL, createDatabase, rowsOf } from './databases.ts';
 
 const ADVICE = /the database in .* has failed: the thread that writes it has ended .*start again/;
 

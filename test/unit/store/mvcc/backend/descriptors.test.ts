@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
-import { openFiles } from '../../../../support/open-files.js';
-import { sqliteOptions } from '../backends.js';
-import { ALL, createDatabase, keyOf, rowsOf } from './databases.js';
+import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.ts';
+import { openFiles } from '../../../../support/open-files.ts';
+import { sqliteOptions } from '../backends.ts';
+import { ALL, createDatabase, keyOf, rowsOf } from './databases.ts';
 
 /** A database and a received copy of it, which have both been read and written. */
 async function openTwo() {

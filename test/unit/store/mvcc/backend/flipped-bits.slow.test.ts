@@ -5,14 +5,14 @@ import {
   type Backend,
   DamagedStateError,
   type Write,
-} from '../../../../../src/store/mvcc/backend/backend.js';
-import { isCorruption } from '../../../../../src/store/mvcc/backend/sqlite/errors.js';
-import { SqliteReader } from '../../../../../src/store/mvcc/backend/sqlite/reader.js';
-import { HEADER_BYTES } from '../../../../../src/store/mvcc/backend/sqlite/row-format.js';
-import { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.js';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { NIGHTLY, repeats, SEED } from '../../../../support/nightly.js';
-import { ALL, BALLAST, createDatabase, inThisThread, keyOf, PAGE_BYTES, rowsOf } from './databases.js';
+} from '../../../../../src/store/mvcc/backend/backend.ts';
+import { isCorruption } from '../../../../../src/store/mvcc/backend/sqlite/errors.ts';
+import { SqliteReader } from '../../../../../src/store/mvcc/backend/sqlite/reader.ts';
+import { HEADER_BYTES } from '../../../../../src/store/mvcc/backend/sqlite/row-format.ts';
+import { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.ts';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { NIGHTLY, repeats, SEED } from '../../../../support/nightly.ts';
+import { ALL, BALLAST, createDatabase, inThisThread, keyOf, PAGE_BYTES, rowsOf } from './databases.ts';
 
 const ADVICE = /is damaged.*`confetctl member remove`.*`confetctl snapshot restore`/;
 const FILE_HEADER_BYTES = 100;

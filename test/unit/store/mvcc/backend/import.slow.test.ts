@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Backend, TABLES } from '../../../../../src/store/mvcc/backend/backend.js';
-import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { repeats, SEED } from '../../../../support/nightly.js';
-import { openFiles } from '../../../../support/open-files.js';
-import { sqliteOptions } from '../backends.js';
-import { ALL, createDatabase, inChunks, inThisThread, PAGE_BYTES } from './databases.js';
+import { type Backend, TABLES } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.ts';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { repeats, SEED } from '../../../../support/nightly.ts';
+import { openFiles } from '../../../../support/open-files.ts';
+import { sqliteOptions } from '../backends.ts';
+import { ALL, createDatabase, inChunks, inThisThread, PAGE_BYTES } from './databases.ts';
 
 const contents = (backend: Backend) => TABLES.map((table) => backend.range(table, ALL));
 

@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
-import { ALL, createDatabase, rowsOf } from './databases.js';
+import type { Write } from '../../../../../src/store/mvcc/backend/backend.ts';
+import { ALL, createDatabase, rowsOf } from './databases.ts';
 
 const row = (at: number, bytes = 5): Write => ({
   table: 'latest',

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { inThisThread, keyOf, openDatabase, rowsOf, temporaryDirectory } from './databases.js';
+import { inThisThread, keyOf, openDatabase, rowsOf, temporaryDirectory } from './databases.ts';
 
 interface Files {
   readonly database: Buffer;

@@ -1,4 +1,4 @@
-import type { Backend, Write } from '../../../../../src/store/mvcc/backend/backend.js';
+import type { Backend, Write } from '../../../../../src/store/mvcc/backend/backend.ts';
 
 /** The batch with a number, from 1 on. Every fourth is larger than SQLite's cache, and causes a checkpoint. */
 export function batchOf(batch: number): Write[] {

@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { build } from 'rolldown';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PACKAGE_ROOT } from '../../../../../src/lib/package.js';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { run } from '../../../../support/child.js';
-import { type DiskOperation, FaultyDisk, hasCompiler } from '../../../../support/faulty-disk.js';
-import { repeats, SEED } from '../../../../support/nightly.js';
-import { ALL, inThisThread, openDatabase, PAGE_BYTES, temporaryDirectory } from './databases.js';
-import { batchOf, lastBatchIn } from './numbered-batches.js';
+import { PACKAGE_ROOT } from '../../../../../src/lib/package.ts';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { run } from '../../../../support/child.ts';
+import { type DiskOperation, FaultyDisk, hasCompiler } from '../../../../support/faulty-disk.ts';
+import { repeats, SEED } from '../../../../support/nightly.ts';
+import { ALL, inThisThread, openDatabase, PAGE_BYTES, temporaryDirectory } from './databases.ts';
+import { batchOf, lastBatchIn } from './numbered-batches.ts';
 
 /** The files that outlast a power loss. */
 const FILES = ['state.db', 'state.db-wal', 'state.db-journal'];

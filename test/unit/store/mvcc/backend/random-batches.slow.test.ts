@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { Prng } from '../../../../../src/store/raft/prng.js';
-import { repeats, SEED } from '../../../../support/nightly.js';
-import { createDatabase } from './databases.js';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
+import { repeats, SEED } from '../../../../support/nightly.ts';
+import { createDatabase } from './databases.ts';
 
 const BATCHES = repeats(400);
 const KEYS = 4_000;

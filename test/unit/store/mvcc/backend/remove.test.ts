@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
-import type { Disk, DiskFile } from '../../../../../src/lib/io/disk.js';
-import { removeDatabase } from '../../../../../src/store/mvcc/backend/remove-database.js';
-import { createTempDir, removeTempDir, type TempDir } from '../backends.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
+import type { Disk, DiskFile } from '../../../../../src/lib/io/disk.ts';
+import { removeDatabase } from '../../../../../src/store/mvcc/backend/remove-database.ts';
+import { createTempDir, removeTempDir, type TempDir } from '../backends.ts';
 
 const MiB = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { keyChecksum, rowChecksum } from '../../../../../src/store/mvcc/backend/sqlite/row-format.js';
+import { keyChecksum, rowChecksum } from '../../../../../src/store/mvcc/backend/sqlite/row-format.ts';
 
 test('a row of any length has the CRC-32 of its table, key and value', () => {
   const key = '/a\0\xff';

@@ -1,9 +1,9 @@
 // A program that power-loss.slow.test.ts runs on a `FaultyDisk`. Its arguments are a directory and a number. It opens
 // the database, and continues to write the batches of `batchOf` up to that number.
 import { openSync, writeSync } from 'node:fs';
-import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.js';
-import { sqliteOptions } from '../backends.js';
-import { batchOf, lastBatchIn } from './numbered-batches.js';
+import { SqliteBackend } from '../../../../../src/store/mvcc/backend/sqlite/sqlite-backend.ts';
+import { sqliteOptions } from '../backends.ts';
+import { batchOf, lastBatchIn } from './numbered-batches.ts';
 
 const [directory = '', last] = process.argv.slice(2);
 const acknowledged = openSync(`${directory}.acknowledged`, 'w');

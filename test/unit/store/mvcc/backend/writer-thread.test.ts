@@ -1,8 +1,8 @@
 import { MessageChannel, type Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Slice } from '../../../../../src/store/mvcc/backend/sqlite/row-format.js';
-import type { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.js';
-import { serveWriter, WriterThread } from '../../../../../src/store/mvcc/backend/sqlite/writer-thread.js';
+import type { Slice } from '../../../../../src/store/mvcc/backend/sqlite/row-format.ts';
+import type { SqliteWriter } from '../../../../../src/store/mvcc/backend/sqlite/writer.ts';
+import { serveWriter, WriterThread } from '../../../../../src/store/mvcc/backend/sqlite/writer-thread.ts';
 
 test('the writing thread keeps no memory of a slice that it has written', async () => {
   const { port1, port2 } = new MessageChannel();

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import type { Store } from '../../../../../src/store/mvcc/store.js';
-import { MemoryBackend } from '../../../../support/memory-backend.js';
-import { entry, openStore, put, query, remove } from '../harness.js';
+import type { Store } from '../../../../../src/store/mvcc/store.ts';
+import { MemoryBackend } from '../../../../support/memory-backend.ts';
+import { entry, openStore, put, query, remove } from '../harness.ts';
 
 const name = (at: number): string => `k${String(at).padStart(5, '0')}`;
 

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { RevisionScan } from '../../../../../src/store/mvcc/read/revision-scan.js';
-import { decodeRecord } from '../../../../../src/store/mvcc/record.js';
-import { openStore, put, query, remove, show } from '../harness.js';
-import { Model } from '../model.js';
+import { RevisionScan } from '../../../../../src/store/mvcc/read/revision-scan.ts';
+import { decodeRecord } from '../../../../../src/store/mvcc/record.ts';
+import { openStore, put, query, remove, show } from '../harness.ts';
+import { Model } from '../model.ts';
 
 const key = fc.constantFrom('a', 'a\0', 'a\0\u00ff', 'b', 'c', '\0', '\u00ff');
 /** No puts delete the key; many fill its runs. */

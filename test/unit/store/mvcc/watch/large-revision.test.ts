@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import type { Store } from '../../../../../src/store/mvcc/store.js';
-import type { WatchBatch, Watcher, WatchSpec } from '../../../../../src/store/mvcc/types.js';
-import { MemoryBackend } from '../../../../support/memory-backend.js';
-import { entry, openStore, put, Recorder } from '../harness.js';
+import type { Store } from '../../../../../src/store/mvcc/store.ts';
+import type { WatchBatch, Watcher, WatchSpec } from '../../../../../src/store/mvcc/types.ts';
+import { MemoryBackend } from '../../../../support/memory-backend.ts';
+import { entry, openStore, put, Recorder } from '../harness.ts';
 
 const KEYS = 60;
 const SLICE = 5;

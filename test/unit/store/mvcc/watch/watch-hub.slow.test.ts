@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { runToCompletion } from '../../../../../src/lib/sliced.js';
-import type { WatchSpec } from '../../../../../src/store/mvcc/types.js';
-import { entry, openStore, put, Recorder, remove, show } from '../harness.js';
+import { runToCompletion } from '../../../../../src/lib/sliced.ts';
+import type { WatchSpec } from '../../../../../src/store/mvcc/types.ts';
+import { entry, openStore, put, Recorder, remove, show } from '../harness.ts';
 
 const spec = (key: string, end = '', options: Partial<WatchSpec> = {}): WatchSpec => ({
   key,

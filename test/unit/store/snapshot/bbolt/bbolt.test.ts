@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { BoltReader } from '../../../../../src/store/snapshot/bbolt/reader.js';
-import { BoltWriter } from '../../../../../src/store/snapshot/bbolt/writer.js';
-import { MemoryFile } from './memory-file.js';
+import { BoltReader } from '../../../../../src/store/snapshot/bbolt/reader.ts';
+import { BoltWriter } from '../../../../../src/store/snapshot/bbolt/writer.ts';
+import { MemoryFile } from './memory-file.ts';
 
 type Contents = ReadonlyMap<string, readonly (readonly [string, string])[]>;
 

@@ -1,4 +1,4 @@
-import type { DiskFile } from '../../../../../src/lib/io/disk.js';
+import type { DiskFile } from '../../../../../src/lib/io/disk.ts';
 
 /** A file in memory. */
 export class MemoryFile implements DiskFile {

@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { silentLog } from '../../../../../src/lib/io/log.js';
-import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
-import { Templates } from '../../../../../src/render/desired/definitions/templates.js';
-import { UNKNOWN_TEMPLATE } from '../../../../support/messages.js';
-import { renderContext } from '../../support.js';
+import { silentLog } from '../../../../../src/lib/io/log.ts';
+import { NodeClock } from '../../../../../src/lib/node/clock.ts';
+import { renderDeps } from '../../../../../src/main/adapters/render-deps.ts';
+import { Templates } from '../../../../../src/render/desired/definitions/templates.ts';
+import { UNKNOWN_TEMPLATE } from '../../../../support/messages.ts';
+import { renderContext } from '../../support.ts';
 
 let directory: string;
 beforeEach(() => {

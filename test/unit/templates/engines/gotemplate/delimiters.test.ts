@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import type { Delimiters } from '../../../../../src/templates/types.js';
-import { readOnlyDisk, renderContext } from '../../support.js';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import type { Delimiters } from '../../../../../src/templates/types.ts';
+import { readOnlyDisk, renderContext } from '../../support.ts';
 
 const files = { '/t/part.tmpl': '{{<% . %>}}', '/t/bad.tmpl': '\n  <% getv "/none" %>' };
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { LookupCache } from '../../../../../src/templates/lookups.js';
-import { plain } from '../../../../../src/templates/phrase.js';
-import { UNKNOWN_TEMPLATE } from '../../../../support/messages.js';
-import { renderContext } from '../../support.js';
-import { compile, render, renderError } from './support.js';
+import { LookupCache } from '../../../../../src/templates/lookups.ts';
+import { plain } from '../../../../../src/templates/phrase.ts';
+import { UNKNOWN_TEMPLATE } from '../../../../support/messages.ts';
+import { renderContext } from '../../support.ts';
+import { compile, render, renderError } from './support.ts';
 
 // The comparison with Go's own text/template is in test/compat/confd/gotemplate.test.ts.
 

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import { goFunctions } from '../../../../../src/templates/engines/gotemplate/functions.js';
-import type { GoType } from '../../../../../src/templates/engines/gotemplate/signature.js';
-import { MissingLookups } from '../../../../../src/templates/lookups.js';
-import { anyText } from '../../../../support/any-text.js';
-import { readOnlyDisk, renderContext } from '../../support.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import { goFunctions } from '../../../../../src/templates/engines/gotemplate/functions.ts';
+import type { GoType } from '../../../../../src/templates/engines/gotemplate/signature.ts';
+import { MissingLookups } from '../../../../../src/templates/lookups.ts';
+import { anyText } from '../../../../support/any-text.ts';
+import { readOnlyDisk, renderContext } from '../../support.ts';
 
 const keys = { '/key': 'v', '/up/a': '1', '/up/b': '{"a":[1,null,{"b":"x"}]}' };
 

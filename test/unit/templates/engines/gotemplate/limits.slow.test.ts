@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Disk } from '../../../../../src/lib/io/disk.js';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import { renderContext } from '../../support.js';
-import { compile, render, renderError } from './support.js';
+import type { Disk } from '../../../../../src/lib/io/disk.ts';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import { renderContext } from '../../support.ts';
+import { compile, render, renderError } from './support.ts';
 
 /** A clock that advances by a millisecond at each reading; the deadline is at 1000. */
 const ticking = { clock: Array.from({ length: 1100 }, (_, index) => index) };

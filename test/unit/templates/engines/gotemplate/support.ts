@@ -1,6 +1,6 @@
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.js';
-import type { Template } from '../../../../../src/templates/types.js';
-import { type RenderSetup, readOnlyDisk, renderContext } from '../../support.js';
+import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
+import type { Template } from '../../../../../src/templates/types.ts';
+import { type RenderSetup, readOnlyDisk, renderContext } from '../../support.ts';
 
 /** Compiles `source` as `templates/t.tmpl`. */
 export async function compile(source: string, setup: RenderSetup = {}): Promise<Template> {

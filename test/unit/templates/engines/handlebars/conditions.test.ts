@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { LOST_VALUE } from '../../../../support/messages.js';
-import { compileError, render, renderResult } from '../../support.js';
+import { LOST_VALUE } from '../../../../support/messages.ts';
+import { compileError, render, renderResult } from '../../support.ts';
 
 describe.each(['false', 'Off', 'NO', '0'])('the value %s', (word) => {
   const setup = {

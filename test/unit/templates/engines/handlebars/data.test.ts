@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
-import { selectorOf } from '../../../../../src/render/desired/keys/selector.js';
-import { NEVER_MATCHES } from '../../../../support/messages.js';
+import { selectorOf } from '../../../../../src/render/desired/keys/selector.ts';
+import { NEVER_MATCHES } from '../../../../support/messages.ts';
 import {
   compile,
   compileError,
@@ -8,7 +8,7 @@ import {
   render,
   renderContext,
   renderError,
-} from '../../support.js';
+} from '../../support.ts';
 
 const rules = Object.fromEntries(Array.from({ length: 12 }, (_, at) => [`/rules/${at}`, `r${at}`]));
 const keys = {

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { Handlebars } from '../../../../../src/templates/engines/handlebars/parse.js';
-import { functions } from '../../../../../src/templates/functions/registry.js';
-import { MissingLookups } from '../../../../../src/templates/lookups.js';
-import { compile, type RenderSetup, render, renderContext, renderError } from '../../support.js';
+import { ConfetdError } from '../../../../../src/lib/errors.ts';
+import { Handlebars } from '../../../../../src/templates/engines/handlebars/parse.ts';
+import { functions } from '../../../../../src/templates/functions/registry.ts';
+import { MissingLookups } from '../../../../../src/templates/lookups.ts';
+import { compile, type RenderSetup, render, renderContext, renderError } from '../../support.ts';
 
 describe('the deadline', () => {
   const expiredClock = { clock: [0, 0, 2000] };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { render, renderError } from '../../support.js';
-import * as go from '../gotemplate/support.js';
+import { render, renderError } from '../../support.ts';
+import * as go from '../gotemplate/support.ts';
 
 /** Both are rounded to the same float. */
 const ID = '1519540354020417537';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { compile, compileError, renderContext } from '../../support.js';
+import { compile, compileError, renderContext } from '../../support.ts';
 
 const setup = {
   keys: {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { functions } from '../../../../../src/templates/functions/registry.js';
-import { FIELD_AND_FUNCTION } from '../../../../support/messages.js';
-import { compileError, render, renderError } from '../../support.js';
+import { functions } from '../../../../../src/templates/functions/registry.ts';
+import { FIELD_AND_FUNCTION } from '../../../../support/messages.ts';
+import { compileError, render, renderError } from '../../support.ts';
 
 describe('a field with the name of a function', () => {
   const names = [...functions.values()].filter(({ arity }) => arity.min > 0).map(({ name }) => name);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { compile, compileError, render, renderContext, renderError } from '../../support.js';
+import { compile, compileError, render, renderContext, renderError } from '../../support.ts';
 
 const files = {
   'server.hbs': 'server {{value}}; # {{base key}}',

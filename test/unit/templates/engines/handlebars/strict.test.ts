@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { COMPARED_WITH_NUMBER } from '../../../../support/messages.js';
-import { compileError, render, renderError, renderResult } from '../../support.js';
+import { COMPARED_WITH_NUMBER } from '../../../../support/messages.ts';
+import { compileError, render, renderError, renderResult } from '../../support.ts';
 
 const keys = {
   '/services/web/a': '127.0.0.1:8001',

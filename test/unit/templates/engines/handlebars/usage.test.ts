@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Usage } from '../../../../../src/templates/engines/handlebars/usage.js';
+import { Usage } from '../../../../../src/templates/engines/handlebars/usage.ts';
 
 test('a use in a partial is found after any number of calls of other partials', () => {
   const [file, other, list] = [new Usage(), new Usage(), new Usage()];

@@ -1,16 +1,16 @@
-import { bytesOf, plural } from '../../../../../lib/text/index.js';
-import { EXIT, ExitError } from '../../../../exit-error.js';
-import { textOrJson } from '../../../../output/printer.js';
-import { submitChange } from '../../../change/submit.js';
-import { validateWaitFlags } from '../../../change/wait-flags.js';
-import { badArguments, command } from '../../../invocation/command.js';
-import { revisionsText } from '../../../keys/bulk.js';
-import { rejectLeased } from '../../../keys/plan.js';
-import { APPLY_FLAGS } from './flags.js';
-import { readInput } from './input.js';
-import { replaceLists } from './lists.js';
-import { changeOf, countsText, limitsOf, planList, proposePlan, writeWithProgress } from './steps.js';
-import { undoAdvice } from './undo.js';
+import { bytesOf, plural } from '../../../../../lib/text/index.ts';
+import { EXIT, ExitError } from '../../../../exit-error.ts';
+import { textOrJson } from '../../../../output/printer.ts';
+import { submitChange } from '../../../change/submit.ts';
+import { validateWaitFlags } from '../../../change/wait-flags.ts';
+import { badArguments, command } from '../../../invocation/command.ts';
+import { revisionsText } from '../../../keys/bulk.ts';
+import { rejectLeased } from '../../../keys/plan.ts';
+import { APPLY_FLAGS } from './flags.ts';
+import { readInput } from './input.ts';
+import { replaceLists } from './lists.ts';
+import { changeOf, countsText, limitsOf, planList, proposePlan, writeWithProgress } from './steps.ts';
+import { undoAdvice } from './undo.ts';
 
 export const apply = command({
   synopsis: '[flags] PATH… | [flags] -- COMMAND',
@@ -29,7 +29,7 @@ export const apply = command({
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
     validateWaitFlags(flags, origins);
     if (flags.follow || origins.interval !== 'default') {
-      const { followSource } = await import('./follow/follow.js');
+      const { followSource } = await import('./follow/follow.ts');
       return await followSource(invocation, { flags, origins });
     }
     if (origins.ttl !== 'default')

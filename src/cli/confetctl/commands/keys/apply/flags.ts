@@ -1,9 +1,9 @@
-import { type FlagValues, flag } from '../../../../../lib/flags/index.js';
-import { EXIT } from '../../../../exit-error.js';
-import { MESSAGE_FLAG } from '../../../change/message.js';
-import { REVEAL_FLAG } from '../../../change/reveal.js';
-import { WAIT_FLAGS } from '../../../change/wait-flags.js';
-import { MAX_TXN_OPS_FLAG } from '../../../keys/bulk.js';
+import { type FlagValues, flag } from '../../../../../lib/flags/index.ts';
+import { EXIT } from '../../../../exit-error.ts';
+import { MESSAGE_FLAG } from '../../../change/message.ts';
+import { REVEAL_FLAG } from '../../../change/reveal.ts';
+import { WAIT_FLAGS } from '../../../change/wait-flags.ts';
+import { MAX_TXN_OPS_FLAG } from '../../../keys/bulk.ts';
 
 export const APPLY_FLAGS = {
   prefix: flag.string('refuse a file that has keys outside of this path'),

@@ -6,13 +6,13 @@ import {
   mergeKeysFiles,
   parseKeysFile,
   skippedBackup,
-} from '../../../../../backends/index.js';
-import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../../../../lib/documents/index.js';
-import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../../lib/index.js';
-import { decodeText, goQuote, printableLine } from '../../../../../lib/text/index.js';
-import { failure } from '../../../../exit-error.js';
-import type { CliDeps } from '../../../invocation/deps.js';
-import { isUnder } from '../../../keys/bulk.js';
+} from '../../../../../backends/index.ts';
+import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../../../../lib/documents/index.ts';
+import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../../lib/index.ts';
+import { decodeText, goQuote, printableLine } from '../../../../../lib/text/index.ts';
+import { failure } from '../../../../exit-error.ts';
+import type { CliDeps } from '../../../invocation/deps.ts';
+import { isUnder } from '../../../keys/bulk.ts';
 
 type InputDeps = Pick<CliDeps, 'stdin' | 'stderr' | 'streamFile' | 'listKeyFiles'>;
 

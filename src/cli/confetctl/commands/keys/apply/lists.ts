@@ -1,11 +1,11 @@
-import { enclosingItems, type KeysAndLists } from '../../../../../backends/index.js';
-import type { Client } from '../../../../../client/index.js';
-import { codeOf, messageOf } from '../../../../../lib/index.js';
-import { bytesOf, byteText, truncatedList } from '../../../../../lib/text/index.js';
-import { failure } from '../../../../exit-error.js';
-import type { TransactionLimits } from '../../../keys/bulk.js';
-import { type Plan, readInBatches } from '../../../keys/plan.js';
-import { explainLimit } from '../../../keys/write.js';
+import { enclosingItems, type KeysAndLists } from '../../../../../backends/index.ts';
+import type { Client } from '../../../../../client/index.ts';
+import { codeOf, messageOf } from '../../../../../lib/index.ts';
+import { bytesOf, byteText, truncatedList } from '../../../../../lib/text/index.ts';
+import { failure } from '../../../../exit-error.ts';
+import type { TransactionLimits } from '../../../keys/bulk.ts';
+import { type Plan, readInBatches } from '../../../keys/plan.ts';
+import { explainLimit } from '../../../keys/write.ts';
 
 /**
  * Adds the deletions after which the file's lists have nothing but its items: of the items that are numbered

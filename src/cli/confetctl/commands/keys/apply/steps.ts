@@ -1,11 +1,11 @@
 // The steps that apply one list of keys, whether it is a file or comes from a source that is followed.
 
-import { plural } from '../../../../../lib/text/index.js';
-import { progressBar } from '../../../../progress.js';
-import { DISABLED, type Proposal, tooLargeToCheck } from '../../../change/review.js';
-import type { Invocation } from '../../../invocation/command.js';
-import { explainPrefixDenial, rangesUnder } from '../../../keys/bulk.js';
-import { type KeyOwner, type Plan, planChanges } from '../../../keys/plan.js';
+import { plural } from '../../../../../lib/text/index.ts';
+import { progressBar } from '../../../../progress.ts';
+import { DISABLED, type Proposal, tooLargeToCheck } from '../../../change/review.ts';
+import type { Invocation } from '../../../invocation/command.ts';
+import { explainPrefixDenial, rangesUnder } from '../../../keys/bulk.ts';
+import { type KeyOwner, type Plan, planChanges } from '../../../keys/plan.ts';
 import {
   explainLimit,
   type Transactions,
@@ -13,9 +13,9 @@ import {
   transactionLimits,
   type WriteDeps,
   write,
-} from '../../../keys/write.js';
-import type { RequestedChange } from '../../../wait/change.js';
-import type { ApplyFlags } from './flags.js';
+} from '../../../keys/write.ts';
+import type { RequestedChange } from '../../../wait/change.ts';
+import type { ApplyFlags } from './flags.ts';
 
 export function limitsOf({ globals }: Invocation, flags: ApplyFlags) {
   return transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);

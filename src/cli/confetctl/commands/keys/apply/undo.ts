@@ -1,6 +1,6 @@
-import { byteText, shellOperand, shellQuote } from '../../../../../lib/text/index.js';
-import { asLines } from '../../../../output/text.js';
-import { type ConnectionSettings, connectionFlags } from '../../../invocation/suggestions.js';
+import { byteText, shellOperand, shellQuote } from '../../../../../lib/text/index.ts';
+import { asLines } from '../../../../output/text.ts';
+import { type ConnectionSettings, connectionFlags } from '../../../invocation/suggestions.ts';
 
 const MAX_COMMANDS = 10;
 

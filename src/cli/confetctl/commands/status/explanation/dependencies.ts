@@ -1,6 +1,6 @@
 /** The paragraph of a file's explanation that lists what its template has read. */
-import { oneLine, plural } from '../../../../../lib/text/index.js';
-import type { RenderWhyResponse } from '../../../../../proto/generated/render.js';
+import { oneLine, plural } from '../../../../../lib/text/index.ts';
+import type { RenderWhyResponse } from '../../../../../proto/generated/render.ts';
 
 export function dependencyLines(response: RenderWhyResponse): string[] {
   const { known, subtrees, keys, globs, directories, others, hasRevisions } = response;

@@ -1,14 +1,14 @@
 /** Asks a daemon about one file or hook, for `confetctl why`. */
 import { resolve } from 'node:path';
-import { groupByCause, problemOf } from '../../../../../fleet/index.js';
-import type { Clock } from '../../../../../lib/io/index.js';
-import { type GoJsonObject, printableLine } from '../../../../../lib/text/index.js';
-import { RenderService, type RenderStatusResponse } from '../../../../../proto/generated/render.js';
-import { snakeCase } from '../../../../output/json-line.js';
-import { sourceLine } from '../files/status-text.js';
-import type { AskedDaemon } from '../hosts/overview.js';
-import { fileJson, hookWhyJson } from './json.js';
-import { fileText, hookText } from './text.js';
+import { groupByCause, problemOf } from '../../../../../fleet/index.ts';
+import type { Clock } from '../../../../../lib/io/index.ts';
+import { type GoJsonObject, printableLine } from '../../../../../lib/text/index.ts';
+import { RenderService, type RenderStatusResponse } from '../../../../../proto/generated/render.ts';
+import { snakeCase } from '../../../../output/json-line.ts';
+import { sourceLine } from '../files/status-text.ts';
+import type { AskedDaemon } from '../hosts/overview.ts';
+import { fileJson, hookWhyJson } from './json.ts';
+import { fileText, hookText } from './text.ts';
 
 /** Explains one file or hook of a daemon. */
 export async function explain(

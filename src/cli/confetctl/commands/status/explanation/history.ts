@@ -1,5 +1,5 @@
 /** The paragraph of a file's explanation that says what has happened to the file. */
-import { oneLine } from '../../../../../lib/text/index.js';
+import { oneLine } from '../../../../../lib/text/index.ts';
 import {
   type CommandStatus,
   type RenderCause,
@@ -9,13 +9,13 @@ import {
   ServiceStatus_Result,
   type ServiceStep,
   ServiceStep_Kind,
-} from '../../../../../proto/generated/render.js';
-import { describeTrigger, stateName, stateText } from '../../../../../proto/index.js';
-import { messageLines } from '../../../../output/change-message.js';
-import { formatAge, formatTimestamp, formatTook } from '../../../../output/time.js';
-import { enumJson } from '../../../files/json.js';
-import { describeAuthor, hasKnownFiles } from '../files/status-text.js';
-import { field, outputLines, timing } from './layout.js';
+} from '../../../../../proto/generated/render.ts';
+import { describeTrigger, stateName, stateText } from '../../../../../proto/index.ts';
+import { messageLines } from '../../../../output/change-message.ts';
+import { formatAge, formatTimestamp, formatTook } from '../../../../output/time.ts';
+import { enumJson } from '../../../files/json.ts';
+import { describeAuthor, hasKnownFiles } from '../files/status-text.ts';
+import { field, outputLines, timing } from './layout.ts';
 
 /**
  * Describes the last changes, the reconcile (render, check, swap, reload) that they

@@ -1,5 +1,5 @@
 /** The explanation of a file or a hook as JSON. Times are in RFC 3339, and names match the fields of the response. */
-import type { GoJson, GoJsonObject } from '../../../../../lib/text/index.js';
+import type { GoJson, GoJsonObject } from '../../../../../lib/text/index.ts';
 import {
   type HookStatus,
   type RenderCause,
@@ -7,12 +7,12 @@ import {
   RenderReconcile_Trigger,
   type RenderWhyResponse,
   RenderWhyResponse_DiffOutcome,
-} from '../../../../../proto/generated/render.js';
-import { stateName } from '../../../../../proto/index.js';
-import { snakeCase, snakeCaseExcept } from '../../../../output/json-line.js';
-import { hookJson } from '../../../files/hooks.js';
-import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from '../../../files/json.js';
-import { describeAuthor } from '../files/status-text.js';
+} from '../../../../../proto/generated/render.ts';
+import { stateName } from '../../../../../proto/index.ts';
+import { snakeCase, snakeCaseExcept } from '../../../../output/json-line.ts';
+import { hookJson } from '../../../files/hooks.ts';
+import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from '../../../files/json.ts';
+import { describeAuthor } from '../files/status-text.ts';
 
 /** The fields of a file's status that `fileJson` converts itself, or takes from the response, and those that it omits. */
 const CONVERTED = [

@@ -1,6 +1,6 @@
 /** The layout that all paragraphs of an explanation share. */
-import type { CommandStatus } from '../../../../../proto/generated/render.js';
-import { formatAge, formatTook } from '../../../../output/time.js';
+import type { CommandStatus } from '../../../../../proto/generated/render.ts';
+import { formatAge, formatTook } from '../../../../output/time.ts';
 
 export function field(name: string, value: string): string {
   return `  ${name.padEnd(10)}  ${value}`;

@@ -1,19 +1,19 @@
 /** The explanation of a file or a hook as text. */
-import { oneLine, plural, printableLines } from '../../../../../lib/text/index.js';
+import { oneLine, plural, printableLines } from '../../../../../lib/text/index.ts';
 import {
   type HookStatus,
   type Reason,
   type RenderWhyResponse,
   RenderWhyResponse_DiffOutcome,
   type ResourceStatus,
-} from '../../../../../proto/generated/render.js';
-import { stateName, stateText, warningLabel } from '../../../../../proto/index.js';
-import { enumJson } from '../../../files/json.js';
-import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
-import { describeNextStep } from '../files/status-text.js';
-import { dependencyLines } from './dependencies.js';
-import { historyLines } from './history.js';
-import { field, fieldLines, outputLines, timing } from './layout.js';
+} from '../../../../../proto/generated/render.ts';
+import { stateName, stateText, warningLabel } from '../../../../../proto/index.ts';
+import { enumJson } from '../../../files/json.ts';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.ts';
+import { describeNextStep } from '../files/status-text.ts';
+import { dependencyLines } from './dependencies.ts';
+import { historyLines } from './history.ts';
+import { field, fieldLines, outputLines, timing } from './layout.ts';
 
 /** A paragraph for the file, one for its last render, and one for each kind of dependency. */
 export function fileText(response: RenderWhyResponse, nowMs: number, connection: ConnectionContext): string {

@@ -1,10 +1,10 @@
 // The entries of a daemon's list of problems that have no other place in the output.
 
-import { isStaleList } from '../../../../../fleet/index.js';
-import type { Problem, RenderStatusResponse } from '../../../../../proto/generated/render.js';
-import { isHalt, mainSteps } from '../../../../../proto/index.js';
-import { wrap } from '../../../../output/layout.js';
-import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
+import { isStaleList } from '../../../../../fleet/index.ts';
+import type { Problem, RenderStatusResponse } from '../../../../../proto/generated/render.ts';
+import { isHalt, mainSteps } from '../../../../../proto/index.ts';
+import { wrap } from '../../../../output/layout.ts';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.ts';
 
 /** The status has fields of its own for these, and for the stale lists. */
 const SHOWN_CODES = ['SourceLost', 'ConfigInvalid', 'HostWarning'];

@@ -1,11 +1,11 @@
 // How a daemon's status shows the prefixes that no list sync keeps current.
 
-import type { GoJson } from '../../../../../lib/text/index.js';
-import type { RenderStatusResponse, StaleList } from '../../../../../proto/generated/render.js';
-import { snakeCaseExcept } from '../../../../output/json-line.js';
-import { wrap } from '../../../../output/layout.js';
-import { reasonJson } from '../../../files/json.js';
-import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
+import type { GoJson } from '../../../../../lib/text/index.ts';
+import type { RenderStatusResponse, StaleList } from '../../../../../proto/generated/render.ts';
+import { snakeCaseExcept } from '../../../../output/json-line.ts';
+import { wrap } from '../../../../output/layout.ts';
+import { reasonJson } from '../../../files/json.ts';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.ts';
 
 export function staleListLines(
   { staleLists }: RenderStatusResponse,

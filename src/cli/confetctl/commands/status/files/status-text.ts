@@ -1,4 +1,4 @@
-import { groupByCause, problemOf } from '../../../../../fleet/index.js';
+import { groupByCause, problemOf } from '../../../../../fleet/index.ts';
 import {
   authorText,
   groupEqualFiles,
@@ -7,7 +7,7 @@ import {
   printableLines,
   truncatedList,
   withoutVolatile,
-} from '../../../../../lib/text/index.js';
+} from '../../../../../lib/text/index.ts';
 import {
   type ChangedKey,
   type HookStatus,
@@ -18,16 +18,16 @@ import {
   type ResourceStatus,
   RunningCommand_Kind,
   type Status,
-} from '../../../../../proto/generated/render.js';
-import { isProblem, mainSteps, type Step, stateName, warningLabel } from '../../../../../proto/index.js';
-import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
-import { formatAge, formatTimestamp } from '../../../../output/time.js';
-import { abbreviateList } from '../../../../progress.js';
-import { maxDisplayWidth, padToWidth } from '../../../../width.js';
-import { shortenPath, shortenPathsIn } from '../../../files/paths.js';
-import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.js';
-import { problemLines } from './other-problems.js';
-import { staleListLines } from './stale-lists.js';
+} from '../../../../../proto/generated/render.ts';
+import { isProblem, mainSteps, type Step, stateName, warningLabel } from '../../../../../proto/index.ts';
+import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.ts';
+import { formatAge, formatTimestamp } from '../../../../output/time.ts';
+import { abbreviateList } from '../../../../progress.ts';
+import { maxDisplayWidth, padToWidth } from '../../../../width.ts';
+import { shortenPath, shortenPathsIn } from '../../../files/paths.ts';
+import { type ConnectionContext, stepLines } from '../../../invocation/suggestions.ts';
+import { problemLines } from './other-problems.ts';
+import { staleListLines } from './stale-lists.ts';
 
 /** Maximum number of changed keys that are named for a file. */
 const MAX_KEYS = 3;

@@ -1,26 +1,26 @@
 // The status of one daemon as a table, as JSON and as fields.
 
-import { type GoJsonObject, oneLine, printableLines } from '../../../../../lib/text/index.js';
+import { type GoJsonObject, oneLine, printableLines } from '../../../../../lib/text/index.ts';
 import {
   type CommandStatus,
   type Problem,
   Reason,
   RenderStatusResponse,
   type ResourceStatus,
-} from '../../../../../proto/generated/render.js';
-import { stateName, stateText } from '../../../../../proto/index.js';
-import type { Columns } from '../../../../output/columns.js';
-import { fieldLine } from '../../../../output/fields.js';
-import { snakeCaseExcept } from '../../../../output/json-line.js';
-import { listTable } from '../../../../output/table.js';
-import { goQuote } from '../../../../output/text.js';
-import { formatAge, formatTimestamp } from '../../../../output/time.js';
-import { hookJson, hookSummary } from '../../../files/hooks.js';
-import { commandJson, serviceJson, statusJson, stepsJson, timeJson } from '../../../files/json.js';
-import type { ConnectionContext } from '../../../invocation/suggestions.js';
-import { problemLine, problemLines } from './other-problems.js';
-import { staleListLines, staleListsJson } from './stale-lists.js';
-import { describeNextStep, sourceLine, unlistedFilesNote } from './status-text.js';
+} from '../../../../../proto/generated/render.ts';
+import { stateName, stateText } from '../../../../../proto/index.ts';
+import type { Columns } from '../../../../output/columns.ts';
+import { fieldLine } from '../../../../output/fields.ts';
+import { snakeCaseExcept } from '../../../../output/json-line.ts';
+import { listTable } from '../../../../output/table.ts';
+import { goQuote } from '../../../../output/text.ts';
+import { formatAge, formatTimestamp } from '../../../../output/time.ts';
+import { hookJson, hookSummary } from '../../../files/hooks.ts';
+import { commandJson, serviceJson, statusJson, stepsJson, timeJson } from '../../../files/json.ts';
+import type { ConnectionContext } from '../../../invocation/suggestions.ts';
+import { problemLine, problemLines } from './other-problems.ts';
+import { staleListLines, staleListsJson } from './stale-lists.ts';
+import { describeNextStep, sourceLine, unlistedFilesNote } from './status-text.ts';
 
 const columns = (nowMs: number): Columns<ResourceStatus> => ({
   resource: ({ name }) => name,

@@ -1,6 +1,6 @@
 // The halted rollouts in the hosts' reports.
 
-import type { Client } from '../../../../../client/index.js';
+import type { Client } from '../../../../../client/index.ts';
 import {
   type HostRecords,
   haltOf,
@@ -8,7 +8,7 @@ import {
   listRollouts,
   ROLLOUTS_PREFIX,
   toEntry,
-} from '../../../../../fleet/index.js';
+} from '../../../../../fleet/index.ts';
 
 /**
  * Names the rollouts whose halts have ended. A host may answer the wait for a correction before the failed host ends the

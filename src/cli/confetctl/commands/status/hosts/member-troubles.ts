@@ -1,15 +1,15 @@
 // The problems that the store's members report, with the commands that depend on this user's flags and on the hosts.
 
-import type { Client } from '../../../../../client/index.js';
-import { type Host, type HostProblem, isHostOf, type Problem } from '../../../../../fleet/index.js';
-import { codeOf, groupsOf } from '../../../../../lib/index.js';
-import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.js';
-import type { Member } from '../../../../../proto/generated/etcd_rpc.js';
-import { describeLostMajority, downMembers, type Step } from '../../../../../proto/index.js';
-import { fails } from '../../../../../success/index.js';
-import type { Invocation } from '../../../invocation/command.js';
-import { readClusterView } from '../../../invocation/majority.js';
-import { type ConnectionContext, forgetCommand, suggest } from '../../../invocation/suggestions.js';
+import type { Client } from '../../../../../client/index.ts';
+import { type Host, type HostProblem, isHostOf, type Problem } from '../../../../../fleet/index.ts';
+import { codeOf, groupsOf } from '../../../../../lib/index.ts';
+import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.ts';
+import type { Member } from '../../../../../proto/generated/etcd_rpc.ts';
+import { describeLostMajority, downMembers, type Step } from '../../../../../proto/index.ts';
+import { fails } from '../../../../../success/index.ts';
+import type { Invocation } from '../../../invocation/command.ts';
+import { readClusterView } from '../../../invocation/majority.ts';
+import { type ConnectionContext, forgetCommand, suggest } from '../../../invocation/suggestions.ts';
 
 const TIMEOUT_MS = 1_000;
 const ABOUT_OTHERS = ['NoLeader', 'MemberDown', 'MemberNotStarted'];

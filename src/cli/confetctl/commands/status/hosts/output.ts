@@ -6,20 +6,20 @@ import {
   type HostDetails,
   type Variant,
   variantsOf,
-} from '../../../../../fleet/index.js';
-import { type GoJsonObject, plural, printableLine, printableLines } from '../../../../../lib/text/index.js';
-import { type EveryField, stateText } from '../../../../../proto/index.js';
-import { fieldLine } from '../../../../output/fields.js';
-import { snakeCaseExcept } from '../../../../output/json-line.js';
-import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.js';
-import { listTable } from '../../../../output/table.js';
-import { goQuote } from '../../../../output/text.js';
-import { abbreviateList } from '../../../../progress.js';
-import { maxDisplayWidth, padToWidth } from '../../../../width.js';
-import { reportedReasonJson } from '../../../hosts/reports.js';
-import type { HostStatus } from './overview.js';
-import type { Problems } from './problems.js';
-import type { StoreSpace } from './store-space.js';
+} from '../../../../../fleet/index.ts';
+import { type GoJsonObject, plural, printableLine, printableLines } from '../../../../../lib/text/index.ts';
+import { type EveryField, stateText } from '../../../../../proto/index.ts';
+import { fieldLine } from '../../../../output/fields.ts';
+import { snakeCaseExcept } from '../../../../output/json-line.ts';
+import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.ts';
+import { listTable } from '../../../../output/table.ts';
+import { goQuote } from '../../../../output/text.ts';
+import { abbreviateList } from '../../../../progress.ts';
+import { maxDisplayWidth, padToWidth } from '../../../../width.ts';
+import { reportedReasonJson } from '../../../hosts/reports.ts';
+import type { HostStatus } from './overview.ts';
+import type { Problems } from './problems.ts';
+import type { StoreSpace } from './store-space.ts';
 
 /** Of more hosts, those with the same state and details share a line. */
 const MAX_HOST_LINES = 20;

@@ -1,6 +1,6 @@
 // Collects what `status` and `why` know: the status of the daemon that is asked, and the reports of all hosts.
 
-import type { Client } from '../../../../../client/index.js';
+import type { Client } from '../../../../../client/index.ts';
 import {
   bySeverity,
   type Fleet,
@@ -19,21 +19,21 @@ import {
   readResources,
   variantsOf,
   withPresence,
-} from '../../../../../fleet/index.js';
-import { codeOf, messageOf } from '../../../../../lib/index.js';
-import type { ClusterViewResponse } from '../../../../../proto/generated/cluster_view.js';
-import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
-import { downMembers } from '../../../../../proto/index.js';
-import { failure } from '../../../../exit-error.js';
-import { askEndpoints, printSections, type Section, showEndpoints } from '../../../files/endpoints.js';
-import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../../hosts/reports.js';
-import { findScope, findStore } from '../../../hosts/scope.js';
-import type { Invocation } from '../../../invocation/command.js';
-import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.js';
-import { endedHalts } from './halts.js';
-import { type Members, memberTroubles, readMembers, readOwnView, requireMembers } from './member-troubles.js';
-import { checkEtcdSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
-import { troublesJson, troublesText } from './troubles.js';
+} from '../../../../../fleet/index.ts';
+import { codeOf, messageOf } from '../../../../../lib/index.ts';
+import type { ClusterViewResponse } from '../../../../../proto/generated/cluster_view.ts';
+import type { RenderStatusResponse } from '../../../../../proto/generated/render.ts';
+import { downMembers } from '../../../../../proto/index.ts';
+import { failure } from '../../../../exit-error.ts';
+import { askEndpoints, printSections, type Section, showEndpoints } from '../../../files/endpoints.ts';
+import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../../hosts/reports.ts';
+import { findScope, findStore } from '../../../hosts/scope.ts';
+import type { Invocation } from '../../../invocation/command.ts';
+import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.ts';
+import { endedHalts } from './halts.ts';
+import { type Members, memberTroubles, readMembers, readOwnView, requireMembers } from './member-troubles.ts';
+import { checkEtcdSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.ts';
+import { troublesJson, troublesText } from './troubles.ts';
 
 /** The daemon that has answered. */
 export interface AskedDaemon {

@@ -11,23 +11,23 @@ import {
   headingOf,
   isHaltedRollout,
   isStaleList,
-} from '../../../../../fleet/index.js';
-import { type GoJson, type GoJsonObject, printableLines } from '../../../../../lib/text/index.js';
-import type { RenderStatusResponse } from '../../../../../proto/generated/render.js';
-import { isHalt } from '../../../../../proto/index.js';
-import { fails } from '../../../../../success/index.js';
-import { INDENT, wrap } from '../../../../output/layout.js';
-import { abbreviateList } from '../../../../progress.js';
-import { reportedReasonJson } from '../../../hosts/reports.js';
+} from '../../../../../fleet/index.ts';
+import { type GoJson, type GoJsonObject, printableLines } from '../../../../../lib/text/index.ts';
+import type { RenderStatusResponse } from '../../../../../proto/generated/render.ts';
+import { isHalt } from '../../../../../proto/index.ts';
+import { fails } from '../../../../../success/index.ts';
+import { INDENT, wrap } from '../../../../output/layout.ts';
+import { abbreviateList } from '../../../../progress.ts';
+import { reportedReasonJson } from '../../../hosts/reports.ts';
 import {
   type ConnectionContext,
   causeLines,
   forgetCommand,
   stepLines,
   suggest,
-} from '../../../invocation/suggestions.js';
-import { type HostStatus, hidesSomething, type Overview } from './overview.js';
-import type { Selection } from './selection.js';
+} from '../../../invocation/suggestions.ts';
+import { type HostStatus, hidesSomething, type Overview } from './overview.ts';
+import type { Selection } from './selection.ts';
 
 export interface Problems {
   readonly causes: readonly Cause[];

@@ -1,10 +1,10 @@
 // What the arguments of `status` and `why` name among the hosts, their files and their hooks.
 
 import { resolve } from 'node:path';
-import type { HostProblem } from '../../../../../fleet/index.js';
-import { failure } from '../../../../exit-error.js';
-import { matchFiles, requireFiles } from '../../../files/selection.js';
-import type { HostStatus, Overview } from './overview.js';
+import type { HostProblem } from '../../../../../fleet/index.ts';
+import { failure } from '../../../../exit-error.ts';
+import { matchFiles, requireFiles } from '../../../files/selection.ts';
+import type { HostStatus, Overview } from './overview.ts';
 
 export interface Selection {
   /** The hosts that are named, or that may have a named file or hook. */

@@ -1,11 +1,11 @@
 // Whether an external etcd has room for the hosts' records; confetd's members report that themselves. Most of these calls need the role root, so their errors are ignored.
 
-import type { Client } from '../../../../../client/index.js';
-import { codeOf, RESERVED_DIRECTORY } from '../../../../../lib/index.js';
-import { humanBytes } from '../../../../../lib/text/index.js';
-import { AlarmType } from '../../../../../proto/generated/etcd_rpc.js';
-import { ChangesRequest, HistoryService } from '../../../../../proto/generated/history.js';
-import { utf8 } from '../../../invocation/arguments.js';
+import type { Client } from '../../../../../client/index.ts';
+import { codeOf, RESERVED_DIRECTORY } from '../../../../../lib/index.ts';
+import { humanBytes } from '../../../../../lib/text/index.ts';
+import { AlarmType } from '../../../../../proto/generated/etcd_rpc.ts';
+import { ChangesRequest, HistoryService } from '../../../../../proto/generated/history.ts';
+import { utf8 } from '../../../invocation/arguments.ts';
 
 export interface StoreSpace {
   /** The NOSPACE alarm is raised. */

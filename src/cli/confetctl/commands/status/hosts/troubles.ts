@@ -1,12 +1,12 @@
 // Formats what is wrong with the cluster as a whole. `status` and `why` print it before anything else. Unlike in the hosts'
 // reports, a step's command is a whole line, which confetctl itself has written.
 
-import type { Problem } from '../../../../../fleet/index.js';
-import { type GoJson, printableLines } from '../../../../../lib/text/index.js';
-import { fieldLine } from '../../../../output/fields.js';
-import { wrap } from '../../../../output/layout.js';
-import { goQuote } from '../../../../output/text.js';
-import { adviceLines } from '../../../invocation/suggestions.js';
+import type { Problem } from '../../../../../fleet/index.ts';
+import { type GoJson, printableLines } from '../../../../../lib/text/index.ts';
+import { fieldLine } from '../../../../output/fields.ts';
+import { wrap } from '../../../../output/layout.ts';
+import { goQuote } from '../../../../output/text.ts';
+import { adviceLines } from '../../../invocation/suggestions.ts';
 
 export function troublesText(troubles: readonly Problem[], format: string): string {
   if (format === 'fields')

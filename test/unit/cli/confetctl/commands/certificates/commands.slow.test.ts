@@ -13,8 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readConfig } from '../../../../../../src/config/config.js';
-import { confetctl } from '../../../../../support/confetctl.js';
+import { readConfig } from '../../../../../../src/config/config.ts';
+import { confetctl } from '../../../../../support/confetctl.ts';
 
 let directory: string;
 beforeEach(() => {

@@ -7,9 +7,9 @@ import {
   HistoryService,
   KeyChange,
   KeyChange_Kind,
-} from '../../../../../../src/proto/generated/history.js';
-import { confetctl } from '../../../../../support/confetctl.js';
-import { serve } from '../../../../client/servers.js';
+} from '../../../../../../src/proto/generated/history.ts';
+import { confetctl } from '../../../../../support/confetctl.ts';
+import { serve } from '../../../../client/servers.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const origin = ChangeOrigin.fromPartial({

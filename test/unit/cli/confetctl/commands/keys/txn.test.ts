@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseCompare } from '../../../../../../src/cli/confetctl/commands/keys/txn.js';
+import { parseCompare } from '../../../../../../src/cli/confetctl/commands/keys/txn.ts';
 
 test.each([
   ['mod("k") > "0"', { target: 2, result: 1, targetUnion: { $case: 'modRevision', value: 0 } }],

@@ -1,8 +1,8 @@
 import type { sendUnaryData } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { KVService, RangeResponse, WatchService } from '../../../../../../src/proto/generated/etcd_rpc.js';
-import { RunningCommand } from '../../../../../support/confetctl.js';
-import { closeLater, header, serve } from '../../../../client/servers.js';
+import { KVService, RangeResponse, WatchService } from '../../../../../../src/proto/generated/etcd_rpc.ts';
+import { RunningCommand } from '../../../../../support/confetctl.ts';
+import { closeLater, header, serve } from '../../../../client/servers.ts';
 
 test('Ctrl-C is not lost if it arrives between reading the leader and watching it', async () => {
   const range = (_call: unknown, callback: sendUnaryData<RangeResponse>): void => {

@@ -2,11 +2,11 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { NodeClock } from '../../../../../../src/lib/node/clock.js';
-import type { OperatingSystem } from '../../../../../../src/services/os/operating-system.js';
-import { type Run, RunningCommand } from '../../../../../support/confetctl.js';
-import { UNKNOWN_RECIPE } from '../../../../../support/messages.js';
-import { SimulatedHost } from '../../../../services/simulated-host.js';
+import { NodeClock } from '../../../../../../src/lib/node/clock.ts';
+import type { OperatingSystem } from '../../../../../../src/services/os/operating-system.ts';
+import { type Run, RunningCommand } from '../../../../../support/confetctl.ts';
+import { UNKNOWN_RECIPE } from '../../../../../support/messages.ts';
+import { SimulatedHost } from '../../../../services/simulated-host.ts';
 
 let confdir: string;
 let host: SimulatedHost;

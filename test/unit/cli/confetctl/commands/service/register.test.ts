@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { StopRequests } from '../../../../../../src/cli/confetctl/commands/service/register.js';
-import { VirtualClock } from '../../../../../sim/clock.js';
-import { confetctl } from '../../../../../support/confetctl.js';
+import { StopRequests } from '../../../../../../src/cli/confetctl/commands/service/register.ts';
+import { VirtualClock } from '../../../../../sim/clock.ts';
+import { confetctl } from '../../../../../support/confetctl.ts';
 
 test.each([
   [['register', '/a'], 'register needs a key and a value'],

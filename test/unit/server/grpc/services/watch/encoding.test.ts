@@ -1,16 +1,16 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { toBytes } from '../../../../../../src/lib/bytes.js';
-import { type Event, Event_EventType as EventType } from '../../../../../../src/proto/generated/etcd_kv.js';
-import { type ResponseHeader, WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
+import { toBytes } from '../../../../../../src/lib/bytes.ts';
+import { type Event, Event_EventType as EventType } from '../../../../../../src/proto/generated/etcd_kv.ts';
+import { type ResponseHeader, WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.ts';
 import {
   EventCache,
   encodeWatchId,
   joinResponse,
-} from '../../../../../../src/server/grpc/services/watch/encoding.js';
-import { ResponseHeaders } from '../../../../../../src/server/methods/response-headers.js';
-import { clientLease } from '../../../../../../src/store/mvcc/ttl-leases.js';
-import type { KeyValue, StoreEvent } from '../../../../../../src/store/mvcc/types.js';
+} from '../../../../../../src/server/grpc/services/watch/encoding.ts';
+import { ResponseHeaders } from '../../../../../../src/server/methods/response-headers.ts';
+import { clientLease } from '../../../../../../src/store/mvcc/ttl-leases.ts';
+import type { KeyValue, StoreEvent } from '../../../../../../src/store/mvcc/types.ts';
 
 const count = fc.oneof(
   fc.nat(300),

@@ -8,9 +8,9 @@ import {
   type WatchRequest,
   WatchResponse,
   WatchService,
-} from '../../../../../../src/proto/generated/etcd_rpc.js';
-import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.js';
-import { Harness } from '../../../harness.js';
+} from '../../../../../../src/proto/generated/etcd_rpc.ts';
+import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.ts';
+import { Harness } from '../../../harness.ts';
 
 /** A watch stream whose responses are read one by one. */
 class WatchClient {

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { runToCompletion } from '../../../../../../src/lib/sliced.js';
-import { WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
-import type { StreamCall } from '../../../../../../src/server/grpc/call.js';
-import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.js';
+import { runToCompletion } from '../../../../../../src/lib/sliced.ts';
+import { WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.ts';
+import type { StreamCall } from '../../../../../../src/server/grpc/call.ts';
+import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.ts';
 import {
   WatchOutput,
   WatchSubscription,
-} from '../../../../../../src/server/grpc/services/watch/subscription.js';
-import { Throttle } from '../../../../../../src/server/grpc/services/watch/throttle.js';
-import type { StoreEvent, WatchBatch } from '../../../../../../src/store/mvcc/types.js';
-import { ManualClock } from '../../../../../support/clocks.js';
+} from '../../../../../../src/server/grpc/services/watch/subscription.ts';
+import { Throttle } from '../../../../../../src/server/grpc/services/watch/throttle.ts';
+import type { StoreEvent, WatchBatch } from '../../../../../../src/store/mvcc/types.ts';
+import { ManualClock } from '../../../../../support/clocks.ts';
 
 test('replays a revision with more events than a call can have arguments', () => {
   const sent: Buffer[] = [];

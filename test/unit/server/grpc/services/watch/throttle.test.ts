@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { silentLog } from '../../../../../../src/lib/io/log.js';
-import { WatchRequest, WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
-import type { StreamCall, StreamHandler } from '../../../../../../src/server/grpc/call.js';
-import { watchHandler } from '../../../../../../src/server/grpc/services/watch/stream.js';
-import { DEFAULT_API_LIMITS } from '../../../../../../src/server/methods/limits.js';
-import type { StreamMethods } from '../../../../../../src/server/methods/method.js';
-import { ResponseHeaders } from '../../../../../../src/server/methods/response-headers.js';
-import type { StoreEvent, WatchSink, WatchSpec } from '../../../../../../src/store/mvcc/types.js';
-import { ManualClock } from '../../../../../support/clocks.js';
+import { silentLog } from '../../../../../../src/lib/io/log.ts';
+import { WatchRequest, WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.ts';
+import type { StreamCall, StreamHandler } from '../../../../../../src/server/grpc/call.ts';
+import { watchHandler } from '../../../../../../src/server/grpc/services/watch/stream.ts';
+import { DEFAULT_API_LIMITS } from '../../../../../../src/server/methods/limits.ts';
+import type { StreamMethods } from '../../../../../../src/server/methods/method.ts';
+import { ResponseHeaders } from '../../../../../../src/server/methods/response-headers.ts';
+import type { StoreEvent, WatchSink, WatchSpec } from '../../../../../../src/store/mvcc/types.ts';
+import { ManualClock } from '../../../../../support/clocks.ts';
 
 /** The pause after a response to each of 500 watchers. */
 const PAUSE_MS = 5;

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { messageOf } from '../../../../../../src/lib/index.js';
-import { allowlistOf } from '../../../../../../src/services/drivers/haproxy/configuration/allowlist.js';
+import { messageOf } from '../../../../../../src/lib/index.ts';
+import { allowlistOf } from '../../../../../../src/services/drivers/haproxy/configuration/allowlist.ts';
 import {
   changedBackends,
   serverChanges,
-} from '../../../../../../src/services/drivers/haproxy/configuration/changes.js';
-import { parseVersion } from '../../../../../../src/services/drivers/haproxy/configuration/version.js';
-import { changesBetween, source } from '../sources.js';
+} from '../../../../../../src/services/drivers/haproxy/configuration/changes.ts';
+import { parseVersion } from '../../../../../../src/services/drivers/haproxy/configuration/version.ts';
+import { changesBetween, source } from '../sources.ts';
 
 /** Returns what changes in the form `+added ~altered -removed`, or else the cause of the reload. */
 function changes(...args: Parameters<typeof changesBetween>): string {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimulatedHost } from '../../../simulated-host.js';
-import { DriverRig } from '../driver-rig.js';
+import { SimulatedHost } from '../../../simulated-host.ts';
+import { DriverRig } from '../driver-rig.ts';
 
 async function warningsOf(before: string, after: string): Promise<readonly string[]> {
   const host = new SimulatedHost();

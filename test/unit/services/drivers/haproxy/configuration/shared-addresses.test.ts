@@ -1,8 +1,8 @@
 // The cases that need privileges, or an HAProxy with QUIC. test/e2e/services/shared-addresses.test.ts has the others.
 
 import { expect, test } from 'vitest';
-import { parseDocument } from '../../../../../../src/services/drivers/haproxy/configuration/document.js';
-import { findSharedAddresses } from '../../../../../../src/services/drivers/haproxy/configuration/shared-addresses.js';
+import { parseDocument } from '../../../../../../src/services/drivers/haproxy/configuration/document.ts';
+import { findSharedAddresses } from '../../../../../../src/services/drivers/haproxy/configuration/shared-addresses.ts';
 
 function isRefused(first: string, second: string, isAssumed = false): boolean {
   const after = Buffer.from(`frontend a\n bind ${first}\nfrontend b\n bind ${second}\n`);

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { tokenize } from '../../../../../../src/lib/syntax/index.js';
-import { parseCommandLine } from '../../../../../../src/services/drivers/haproxy/configuration/command-line.js';
-import { parseDocument } from '../../../../../../src/services/drivers/haproxy/configuration/document.js';
-import { findListeners } from '../../../../../../src/services/drivers/haproxy/configuration/listeners.js';
-import { source } from '../sources.js';
+import { tokenize } from '../../../../../../src/lib/syntax/index.ts';
+import { parseCommandLine } from '../../../../../../src/services/drivers/haproxy/configuration/command-line.ts';
+import { parseDocument } from '../../../../../../src/services/drivers/haproxy/configuration/document.ts';
+import { findListeners } from '../../../../../../src/services/drivers/haproxy/configuration/listeners.ts';
+import { source } from '../sources.ts';
 
 // test/compat/haproxy/listeners.random.test.ts compares the results with a real HAProxy.
 const VARIABLES: Readonly<Record<string, string>> = { A: '1', LIST: 'x y' };

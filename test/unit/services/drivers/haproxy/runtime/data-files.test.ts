@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { runToCompletion } from '../../../../../../src/lib/sliced.js';
-import { CommandSocket } from '../../../../../../src/services/drivers/haproxy/runtime/command-socket.js';
-import { parsePatterns } from '../../../../../../src/services/drivers/haproxy/runtime/patterns.js';
-import type { ProcessInfo } from '../../../../../../src/services/os/operating-system.js';
-import { createServices } from '../../../../../../src/services/services.js';
-import type { FileChange } from '../../../../../../src/services/types.js';
-import { issueKeyPair, type KeyPair } from '../../../../../e2e/services/tls.js';
-import { activate } from '../../../../../support/activate.js';
-import { NO_PRIVATE_KEY, SOCKET_FORBIDDEN, UPDATE_TIMED_OUT } from '../../../../../support/messages.js';
-import { SimulatedHost, systemError } from '../../../simulated-host.js';
-import { DriverRig, haproxySpec, STATS as SOCKET } from '../driver-rig.js';
+import { runToCompletion } from '../../../../../../src/lib/sliced.ts';
+import { CommandSocket } from '../../../../../../src/services/drivers/haproxy/runtime/command-socket.ts';
+import { parsePatterns } from '../../../../../../src/services/drivers/haproxy/runtime/patterns.ts';
+import type { ProcessInfo } from '../../../../../../src/services/os/operating-system.ts';
+import { createServices } from '../../../../../../src/services/services.ts';
+import type { FileChange } from '../../../../../../src/services/types.ts';
+import { issueKeyPair, type KeyPair } from '../../../../../e2e/services/tls.ts';
+import { activate } from '../../../../../support/activate.ts';
+import { NO_PRIVATE_KEY, SOCKET_FORBIDDEN, UPDATE_TIMED_OUT } from '../../../../../support/messages.ts';
+import { SimulatedHost, systemError } from '../../../simulated-host.ts';
+import { DriverRig, haproxySpec, STATS as SOCKET } from '../driver-rig.ts';
 
 // test/compat/haproxy compares the results with a real HAProxy. These are the failures that it can't produce at will.
 const forever = new AbortController().signal;

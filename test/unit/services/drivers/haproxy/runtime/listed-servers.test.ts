@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimulatedHost } from '../../../simulated-host.js';
-import { DriverRig, haproxySpec } from '../driver-rig.js';
+import { SimulatedHost } from '../../../simulated-host.ts';
+import { DriverRig, haproxySpec } from '../driver-rig.ts';
 
 const states = (address: string): string =>
   `1\n# be_id be_name srv_name srv_addr srv_fqdn srv_port\n1 web a ${address} Web1 80\n`;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimulatedHost } from '../../../simulated-host.js';
-import { DriverRig } from '../driver-rig.js';
+import { SimulatedHost } from '../../../simulated-host.ts';
+import { DriverRig } from '../driver-rig.ts';
 
 /** The warnings for a reload of an HAProxy whose oldest worker has outlived some reloads. */
 async function warnings(version: string, reloads: number, global = '') {

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { BackendChange } from '../../../../../../src/services/drivers/haproxy/configuration/changes.js';
-import { CommandSocket } from '../../../../../../src/services/drivers/haproxy/runtime/command-socket.js';
-import { DrainingServers } from '../../../../../../src/services/drivers/haproxy/runtime/draining-servers.js';
-import { ServerUpdate } from '../../../../../../src/services/drivers/haproxy/runtime/update.js';
-import type { StepResult } from '../../../../../../src/services/report/steps.js';
-import { VirtualClock } from '../../../../../sim/clock.js';
-import { SERVERS_UPDATED, UPDATE_FAILED } from '../../../../../support/messages.js';
-import { FakeHaproxy, type FakeServer } from '../fake-haproxy.js';
-import { changesBetween } from '../sources.js';
+import type { BackendChange } from '../../../../../../src/services/drivers/haproxy/configuration/changes.ts';
+import { CommandSocket } from '../../../../../../src/services/drivers/haproxy/runtime/command-socket.ts';
+import { DrainingServers } from '../../../../../../src/services/drivers/haproxy/runtime/draining-servers.ts';
+import { ServerUpdate } from '../../../../../../src/services/drivers/haproxy/runtime/update.ts';
+import type { StepResult } from '../../../../../../src/services/report/steps.ts';
+import { VirtualClock } from '../../../../../sim/clock.ts';
+import { SERVERS_UPDATED, UPDATE_FAILED } from '../../../../../support/messages.ts';
+import { FakeHaproxy, type FakeServer } from '../fake-haproxy.ts';
+import { changesBetween } from '../sources.ts';
 
 type State = Readonly<Record<string, Omit<FakeServer, 'connections'>>>;
 

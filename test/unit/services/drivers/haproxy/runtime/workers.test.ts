@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { runToCompletion } from '../../../../../../src/lib/index.js';
-import { parseActivity } from '../../../../../../src/services/drivers/haproxy/runtime/workers.js';
+import { runToCompletion } from '../../../../../../src/lib/index.ts';
+import { parseActivity } from '../../../../../../src/services/drivers/haproxy/runtime/workers.ts';
 
 // Shortened lines of HAProxy 2.6. Those of 3.4 have more fields after each `fd`.
 const stream = (backend: string, front: number, state: number, back: number, more = '') =>

@@ -8,19 +8,19 @@ import {
   ListSyncReporter,
   PrefixClaim,
   ProcessLeases,
-} from '../../../../../../fleet/index.js';
-import { type Backoff, backoffMs } from '../../../../../../lib/index.js';
-import { sleep, unlessAborted } from '../../../../../../lib/io/index.js';
-import { failure } from '../../../../../exit-error.js';
-import { changeMessage } from '../../../../change/message.js';
-import type { Invocation } from '../../../../invocation/command.js';
-import { findLostMajority } from '../../../../invocation/majority.js';
-import { followLog } from './log.js';
-import { Ownership } from './ownership.js';
-import { type FollowSettings, sourceCommand } from './settings.js';
-import { ListSource } from './source.js';
-import { Waits } from './waits.js';
-import { ListWriter } from './writer.js';
+} from '../../../../../../fleet/index.ts';
+import { type Backoff, backoffMs } from '../../../../../../lib/index.ts';
+import { sleep, unlessAborted } from '../../../../../../lib/io/index.ts';
+import { failure } from '../../../../../exit-error.ts';
+import { changeMessage } from '../../../../change/message.ts';
+import type { Invocation } from '../../../../invocation/command.ts';
+import { findLostMajority } from '../../../../invocation/majority.ts';
+import { followLog } from './log.ts';
+import { Ownership } from './ownership.ts';
+import { type FollowSettings, sourceCommand } from './settings.ts';
+import { ListSource } from './source.ts';
+import { Waits } from './waits.ts';
+import { ListWriter } from './writer.ts';
 
 /** How often the store is compared with the whole list, to undo the changes of others. */
 const RESYNC_MS = 10_000;

@@ -1,7 +1,7 @@
-import { MAX_DOCUMENT_BYTES } from '../../../../../../lib/documents/index.js';
-import { decodeText } from '../../../../../../lib/text/index.js';
-import { failure } from '../../../../../exit-error.js';
-import { parseKeys } from '../input.js';
+import { MAX_DOCUMENT_BYTES } from '../../../../../../lib/documents/index.ts';
+import { decodeText } from '../../../../../../lib/text/index.ts';
+import { failure } from '../../../../../exit-error.ts';
+import { parseKeys } from '../input.ts';
 
 /** Of the lines that arrive together, only the last ones are parsed, so that a flood doesn't block the process. */
 const MAX_LINES = 100;

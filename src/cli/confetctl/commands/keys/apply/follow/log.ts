@@ -1,5 +1,5 @@
-import { printableLine, truncated, withoutVolatile } from '../../../../../../lib/text/index.js';
-import type { CliDeps } from '../../../../invocation/deps.js';
+import { printableLine, truncated, withoutVolatile } from '../../../../../../lib/text/index.ts';
+import type { CliDeps } from '../../../../invocation/deps.ts';
 
 const MAX_LINES = 20;
 const MAX_LINE_LENGTH = 1_000;

@@ -1,9 +1,9 @@
-import { CLAIM_TTL_MS, type KeyLease, type PrefixClaim } from '../../../../../../fleet/index.js';
-import { lacksPermission, messageOf } from '../../../../../../lib/index.js';
-import { type Clock, sleep, unlessAborted, withTimeout } from '../../../../../../lib/io/index.js';
-import { shellQuote } from '../../../../../../lib/text/index.js';
-import type { Compare } from '../../../../../../proto/generated/etcd_rpc.js';
-import { type FollowLog, RecurringProblem } from './log.js';
+import { CLAIM_TTL_MS, type KeyLease, type PrefixClaim } from '../../../../../../fleet/index.ts';
+import { lacksPermission, messageOf } from '../../../../../../lib/index.ts';
+import { type Clock, sleep, unlessAborted, withTimeout } from '../../../../../../lib/io/index.ts';
+import { shellQuote } from '../../../../../../lib/text/index.ts';
+import type { Compare } from '../../../../../../proto/generated/etcd_rpc.ts';
+import { type FollowLog, RecurringProblem } from './log.ts';
 
 const RETRY_MS = 500;
 const RELEASE_TIMEOUT_MS = 2_000;

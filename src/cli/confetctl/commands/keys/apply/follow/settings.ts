@@ -1,6 +1,6 @@
-import type { FlagOrigin } from '../../../../../../lib/flags/index.js';
-import { badArguments, type Invocation } from '../../../../invocation/command.js';
-import { APPLY_FLAGS, type ApplyFlags } from '../flags.js';
+import type { FlagOrigin } from '../../../../../../lib/flags/index.ts';
+import { badArguments, type Invocation } from '../../../../invocation/command.ts';
+import { APPLY_FLAGS, type ApplyFlags } from '../flags.ts';
 
 const MAX_TTL_MS = 24 * 3_600_000;
 

@@ -1,14 +1,14 @@
-import { backoffMs, formatDuration, messageOf } from '../../../../../../lib/index.js';
-import { type Clock, sleep } from '../../../../../../lib/io/index.js';
+import { backoffMs, formatDuration, messageOf } from '../../../../../../lib/index.ts';
+import { type Clock, sleep } from '../../../../../../lib/io/index.ts';
 import {
   describeExit,
   type RunCommand,
   uninheritedVariables,
-} from '../../../../../../lib/subprocess/index.js';
-import { goQuote, truncated, truncatedList } from '../../../../../../lib/text/index.js';
-import type { ApplyFlags } from '../flags.js';
-import { type List, ListBuffer, parseList } from './list.js';
-import { type FollowLog, RecurringProblem } from './log.js';
+} from '../../../../../../lib/subprocess/index.ts';
+import { goQuote, truncated, truncatedList } from '../../../../../../lib/text/index.ts';
+import type { ApplyFlags } from '../flags.ts';
+import { type List, ListBuffer, parseList } from './list.ts';
+import { type FollowLog, RecurringProblem } from './log.ts';
 
 /** The time in which a command must deliver a list, unless --interval is longer. */
 const LIST_TIMEOUT_MS = 30_000;

@@ -1,15 +1,15 @@
-import { MAX_DRAIN_ADDRESSES } from '../../../../../../fleet/index.js';
-import { messageOf } from '../../../../../../lib/index.js';
-import { addressesInValue } from '../../../../../../lib/text/index.js';
-import { abbreviateList } from '../../../../../progress.js';
-import { prepareWait } from '../../../../change/submit.js';
-import { compareAddresses } from '../../../../drain/addresses.js';
-import type { Invocation } from '../../../../invocation/command.js';
-import type { Plan } from '../../../../keys/plan.js';
-import type { RequestedChange } from '../../../../wait/change.js';
-import type { List } from './list.js';
-import type { FollowLog } from './log.js';
-import type { FollowSettings } from './settings.js';
+import { MAX_DRAIN_ADDRESSES } from '../../../../../../fleet/index.ts';
+import { messageOf } from '../../../../../../lib/index.ts';
+import { addressesInValue } from '../../../../../../lib/text/index.ts';
+import { abbreviateList } from '../../../../../progress.ts';
+import { prepareWait } from '../../../../change/submit.ts';
+import { compareAddresses } from '../../../../drain/addresses.ts';
+import type { Invocation } from '../../../../invocation/command.ts';
+import type { Plan } from '../../../../keys/plan.ts';
+import type { RequestedChange } from '../../../../wait/change.ts';
+import type { List } from './list.ts';
+import type { FollowLog } from './log.ts';
+import type { FollowSettings } from './settings.ts';
 
 const MAX_RUNNING = 32;
 

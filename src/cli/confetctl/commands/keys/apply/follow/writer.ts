@@ -1,24 +1,24 @@
-import type { ChangeMessage } from '../../../../../../client/index.js';
-import { messageOf } from '../../../../../../lib/index.js';
-import { byteText, plural, truncatedList } from '../../../../../../lib/text/index.js';
-import type { Compare } from '../../../../../../proto/generated/etcd_rpc.js';
-import { quotedIfNeeded } from '../../../../../output/value-change.js';
-import { signOf } from '../../../../change/review-output.js';
-import type { Invocation } from '../../../../invocation/command.js';
-import { revisionsText } from '../../../../keys/bulk.js';
+import type { ChangeMessage } from '../../../../../../client/index.ts';
+import { messageOf } from '../../../../../../lib/index.ts';
+import { byteText, plural, truncatedList } from '../../../../../../lib/text/index.ts';
+import type { Compare } from '../../../../../../proto/generated/etcd_rpc.ts';
+import { quotedIfNeeded } from '../../../../../output/value-change.ts';
+import { signOf } from '../../../../change/review-output.ts';
+import type { Invocation } from '../../../../invocation/command.ts';
+import { revisionsText } from '../../../../keys/bulk.ts';
 import {
   isForeign,
   type KeyOwner,
   type Plan,
   type PlannedKeyChange,
   planChanges,
-} from '../../../../keys/plan.js';
-import { toTransactions, type WriteDeps, write } from '../../../../keys/write.js';
-import type { ApplyFlags } from '../flags.js';
-import { changeOf, countsText, limitsOf, notAtomicWarning, planList } from '../steps.js';
-import type { List } from './list.js';
-import { type FollowLog, RecurringProblem } from './log.js';
-import type { Waits } from './waits.js';
+} from '../../../../keys/plan.ts';
+import { toTransactions, type WriteDeps, write } from '../../../../keys/write.ts';
+import type { ApplyFlags } from '../flags.ts';
+import { changeOf, countsText, limitsOf, notAtomicWarning, planList } from '../steps.ts';
+import type { List } from './list.ts';
+import { type FollowLog, RecurringProblem } from './log.ts';
+import type { Waits } from './waits.ts';
 
 const MAX_NAMED_KEYS = 5;
 

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { readInput } from '../../../../../../../src/cli/confetctl/commands/keys/apply/input.js';
+import { readInput } from '../../../../../../../src/cli/confetctl/commands/keys/apply/input.ts';
 
 /** Reads files with these texts, each as an argument of its own. */
 function read(...texts: readonly string[]) {

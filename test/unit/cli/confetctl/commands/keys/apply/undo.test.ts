@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { undoAdvice } from '../../../../../../../src/cli/confetctl/commands/keys/apply/undo.js';
+import { undoAdvice } from '../../../../../../../src/cli/confetctl/commands/keys/apply/undo.ts';
 
 const LOCAL = {
   endpoints: ['127.0.0.1:2379'],

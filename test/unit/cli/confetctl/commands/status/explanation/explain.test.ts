@@ -12,11 +12,11 @@ import {
   ServiceStatus_Result,
   ServiceStep_Kind,
   Status_State,
-} from '../../../../../../../src/proto/generated/render.js';
-import { confetctl } from '../../../../../../support/confetctl.js';
-import { blocked, failed, UNVERIFIED } from '../../../../../../support/file-status.js';
-import { freezeDate } from '../../../../../../support/frozen-date.js';
-import { serve } from '../../../../../client/servers.js';
+} from '../../../../../../../src/proto/generated/render.ts';
+import { confetctl } from '../../../../../../support/confetctl.ts';
+import { blocked, failed, UNVERIFIED } from '../../../../../../support/file-status.ts';
+import { freezeDate } from '../../../../../../support/frozen-date.ts';
+import { serve } from '../../../../../client/servers.ts';
 
 const NOW = freezeDate();
 

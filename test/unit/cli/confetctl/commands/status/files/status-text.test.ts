@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { statusText } from '../../../../../../../src/cli/confetctl/commands/status/files/status-text.js';
+import { statusText } from '../../../../../../../src/cli/confetctl/commands/status/files/status-text.ts';
 import {
   ASCII_INDICATORS,
   isUtf8Locale,
   UNICODE_INDICATORS,
-} from '../../../../../../../src/cli/output/layout.js';
+} from '../../../../../../../src/cli/output/layout.ts';
 import {
   ChangedKey,
   RenderStatusResponse,
@@ -12,7 +12,7 @@ import {
   RunningCommand_Kind,
   ServiceStatus,
   ServiceStatus_Result,
-} from '../../../../../../../src/proto/generated/render.js';
+} from '../../../../../../../src/proto/generated/render.ts';
 import {
   blocked,
   failed,
@@ -21,7 +21,7 @@ import {
   START_WOULD_FAIL,
   UNVERIFIED,
   upToDate,
-} from '../../../../../../support/file-status.js';
+} from '../../../../../../support/file-status.ts';
 
 const cwd = process.cwd();
 

@@ -7,9 +7,9 @@ import {
   RenderStatusResponse,
   ResourceStatus,
   type Status,
-} from '../../../../../../../src/proto/generated/render.js';
-import { listProblems } from '../../../../../../../src/render/index.js';
-import { confetctl } from '../../../../../../support/confetctl.js';
+} from '../../../../../../../src/proto/generated/render.ts';
+import { listProblems } from '../../../../../../../src/render/index.ts';
+import { confetctl } from '../../../../../../support/confetctl.ts';
 import {
   blocked,
   failed,
@@ -17,10 +17,10 @@ import {
   pending,
   UNVERIFIED,
   upToDate,
-} from '../../../../../../support/file-status.js';
-import { freezeDate } from '../../../../../../support/frozen-date.js';
-import { NO_RENDERER, UNKNOWN_DEST } from '../../../../../../support/messages.js';
-import { type FakeServer, serve, UNREACHABLE } from '../../../../../client/servers.js';
+} from '../../../../../../support/file-status.ts';
+import { freezeDate } from '../../../../../../support/frozen-date.ts';
+import { NO_RENDERER, UNKNOWN_DEST } from '../../../../../../support/messages.ts';
+import { type FakeServer, serve, UNREACHABLE } from '../../../../../client/servers.ts';
 
 const NOW = freezeDate();
 

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import {
   type Members,
   memberTroubles,
-} from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.js';
-import { type Host, joinHosts } from '../../../../../../../src/fleet/index.js';
-import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.js';
-import { Member } from '../../../../../../../src/proto/generated/etcd_rpc.js';
-import { problemOf } from '../../../../../../../src/server/problems/reasons.js';
+} from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.ts';
+import { type Host, joinHosts } from '../../../../../../../src/fleet/index.ts';
+import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.ts';
+import { Member } from '../../../../../../../src/proto/generated/etcd_rpc.ts';
+import { problemOf } from '../../../../../../../src/server/problems/reasons.ts';
 
 function troublesOf(members: Members, hosts: readonly Host[] = [], isLocal = false) {
   const { problems } = joinHosts({ reports: [], members: [members.view, ...members.others] });

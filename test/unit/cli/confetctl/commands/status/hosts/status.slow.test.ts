@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { Problem } from '../../../../../../../src/fleet/index.js';
-import { blankRecord } from '../../../../../../../src/fleet/rollout/record.js';
-import { Mutex } from '../../../../../../../src/lib/index.js';
+import type { Problem } from '../../../../../../../src/fleet/index.ts';
+import { blankRecord } from '../../../../../../../src/fleet/rollout/record.ts';
+import { Mutex } from '../../../../../../../src/lib/index.ts';
 import {
   ClusterViewResponse,
   ClusterViewService,
-} from '../../../../../../../src/proto/generated/cluster_view.js';
+} from '../../../../../../../src/proto/generated/cluster_view.ts';
 import {
   AlarmResponse,
   AlarmType,
@@ -21,23 +21,23 @@ import {
   StatusResponse,
   type TxnRequest,
   TxnResponse,
-} from '../../../../../../../src/proto/generated/etcd_rpc.js';
+} from '../../../../../../../src/proto/generated/etcd_rpc.ts';
 import {
   RenderHostResponse,
   RenderService,
   RenderStatusResponse,
   RenderWhyResponse,
   Status_State,
-} from '../../../../../../../src/proto/generated/render.js';
-import { putOp } from '../../../../../../../src/proto/index.js';
-import { problemOf } from '../../../../../../../src/server/problems/reasons.js';
-import { confetctl } from '../../../../../../support/confetctl.js';
-import { reportedFile } from '../../../../../../support/file-status.js';
-import { type FakeHost, fakeKeys } from '../../../../../../support/fleet-records.js';
-import { STORE_FULL } from '../../../../../../support/messages.js';
-import { serve } from '../../../../../client/servers.js';
-import { fleetStore } from '../../../../../fleet/support.js';
-import { put } from '../../../../../store/member/single-member.js';
+} from '../../../../../../../src/proto/generated/render.ts';
+import { putOp } from '../../../../../../../src/proto/index.ts';
+import { problemOf } from '../../../../../../../src/server/problems/reasons.ts';
+import { confetctl } from '../../../../../../support/confetctl.ts';
+import { reportedFile } from '../../../../../../support/file-status.ts';
+import { type FakeHost, fakeKeys } from '../../../../../../support/fleet-records.ts';
+import { STORE_FULL } from '../../../../../../support/messages.ts';
+import { serve } from '../../../../../client/servers.ts';
+import { fleetStore } from '../../../../../fleet/support.ts';
+import { put } from '../../../../../store/member/single-member.ts';
 
 const LEASE = 7n;
 const FILES = ['/a', '/b', '/c', '/d'];

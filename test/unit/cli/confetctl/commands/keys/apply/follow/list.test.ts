@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import {
   ListBuffer,
   parseList,
-} from '../../../../../../../../src/cli/confetctl/commands/keys/apply/follow/list.js';
-import { DUPLICATE_IN_LINE } from '../../../../../../../support/messages.js';
+} from '../../../../../../../../src/cli/confetctl/commands/keys/apply/follow/list.ts';
+import { DUPLICATE_IN_LINE } from '../../../../../../../support/messages.ts';
 
 const parse = async (text: string, name: 'line' | 'output' = 'output') =>
   Object.fromEntries(await parseList(Buffer.from(text), '/w/', name, () => {}));

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { ListSource } from '../../../../../../../../src/cli/confetctl/commands/keys/apply/follow/source.js';
-import type { RunCommand } from '../../../../../../../../src/lib/subprocess/index.js';
-import { ManualClock } from '../../../../../../../support/clocks.js';
+import { ListSource } from '../../../../../../../../src/cli/confetctl/commands/keys/apply/follow/source.ts';
+import type { RunCommand } from '../../../../../../../../src/lib/subprocess/index.ts';
+import { ManualClock } from '../../../../../../../support/clocks.ts';
 
 /** Plays runs for some virtual seconds, and repeats the last one. A run without an exit code hangs. */
 async function play(follow: boolean, seconds: number, ...runs: (readonly [stdout: string, code?: number])[]) {
