@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { NIGHTLY, SEED } from '../support/nightly.ts';
 import { PLANTED_BUGS } from './planted/all.ts';
 import { HOOK_INVARIANTS, INVARIANTS } from './renderer/check/invariants.ts';
@@ -36,14 +36,10 @@ const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 /** A larger young generation saves time, for the same traces. */
 const NODE_FLAGS = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
 
-async function compile(): Promise<void> {
-  await run(process.execPath, ['test/sim/build.mjs'], { cwd: ROOT });
-}
-
 /** Runs the simulator like `npm run sim`, on all cores. The output contains the lines of failing seeds. */
 async function simulate(...args: readonly string[]): Promise<{ output: string; failed: boolean }> {
   try {
-    const { stdout } = await run(process.execPath, [...NODE_FLAGS, 'dist/.sim/main.js', ...args], {
+    const { stdout } = await run(process.execPath, [...NODE_FLAGS, 'test/sim/main.ts', ...args], {
       cwd: ROOT,
       maxBuffer: MAX_OUTPUT_BYTES,
     });
@@ -53,8 +49,6 @@ async function simulate(...args: readonly string[]): Promise<{ output: string; f
     return { output: stdout + stderr, failed: true };
   }
 }
-
-beforeAll(compile, TIMEOUT_MS);
 
 type Simulated = Awaited<ReturnType<typeof simulate>>;
 
