@@ -1,4 +1,4 @@
-// Keeps the code that presents problems from grading them by their codes, which only src/success/table.ts may do.
+// Keeps the code that presents problems from grading them by their codes, which only src/grading/table.ts may do.
 // In these directories of the current one, the code of a reason may be written only to raise that reason.
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseSync, Visitor } from 'rolldown/utils';
@@ -7,9 +7,9 @@ import { parse } from 'yaml';
 const DIRECTORIES = ['cli', 'fleet', 'server', 'ui'];
 const EXCEPTIONS = '.ci/grading.yaml';
 
-const table = readFileSync('src/success/table.ts', 'utf8');
+const table = readFileSync('src/grading/table.ts', 'utf8');
 const codes = new Set(table.match(/(?<=^ {2})[A-Z]\w+(?=: +\[)/gm));
-if (codes.size === 0) throw new Error('src/success/table.ts has no rows');
+if (codes.size === 0) throw new Error('src/grading/table.ts has no rows');
 
 /** The codes that a file has as strings, other than in `{ code: 'X' }` and `problemOf('X')`. */
 function mentionsIn(file) {
@@ -42,7 +42,7 @@ const problems = [
     .filter((mention) => lacks(allowed, mention))
     .map(
       ({ file, line, code }) =>
-        `src/${file}:${line}: '${code}': ask fails() in src/success/, or explain in ${EXCEPTIONS} why this is no grading`,
+        `src/${file}:${line}: '${code}': ask fails() in src/grading/, or explain in ${EXCEPTIONS} why this is no grading`,
     ),
   ...allowed
     .filter((exception) => lacks(mentions, exception))

@@ -15,7 +15,7 @@ layers:
     - store/ render/
     - services/ templates/
     - backends/
-    - client/ success/
+    - client/ grading/
     - proto/
     - lib/
 
@@ -134,15 +134,15 @@ layers:
 # Directories that may import less than the layers allow: besides lib/, only the modules that are named here, with their
 # parts. A directory without a line follows the line of the nearest directory around it.
 only:
-  ui/: fleet/ render/ backends/ success/ proto/
-  config/: cli/ server/ store/ render/ services/ backends/ client/ success/ proto/
-  cli/: fleet/ render/ services/ backends/ client/ success/ proto/
-  fleet/: render/ services/ backends/ client/ success/ proto/
+  ui/: fleet/ render/ backends/ grading/ proto/
+  config/: cli/ server/ store/ render/ services/ backends/ client/ grading/ proto/
+  cli/: fleet/ render/ services/ backends/ client/ grading/ proto/
+  fleet/: render/ services/ backends/ client/ grading/ proto/
 
-  server/: store/ success/ proto/
+  server/: store/ grading/ proto/
   # The protocols call the method table, never the member behind it.
   server/grpc/: store/auth/ store/mvcc/ proto/
-  server/http/: store/auth/ success/ proto/
+  server/http/: store/auth/ grading/ proto/
   server/json-gateway/: store/auth/ proto/
 
   store/: store/ proto/
@@ -153,9 +153,9 @@ only:
   store/v2/: store/auth/ store/lease/ store/mvcc/ proto/
 
   render/: render/daemon/ render/status/ render/reconcile/ render/hooks/ render/desired/ render/disk/ render/model/
-    render/releases/ render/confdir/ templates/ render/guards/ services/ backends/ success/ proto/
+    render/releases/ render/confdir/ templates/ render/guards/ services/ backends/ grading/ proto/
   render/preview/: render/status/ render/reconcile/ render/desired/ render/disk/ render/model/ render/confdir/
-    templates/ services/ backends/ success/ proto/
+    templates/ services/ backends/ grading/ proto/
   render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/confdir/ render/guards/
     services/ backends/ proto/
   render/reconcile/: render/ services/ templates/ backends/ proto/
@@ -163,7 +163,7 @@ only:
   render/hooks/: render/model/ render/confdir/ render/guards/ backends/
   render/desired/: render/ services/ templates/ backends/ proto/
   render/disk/: render/model/ render/confdir/ services/
-  render/model/: render/confdir/ services/ success/ proto/
+  render/model/: render/confdir/ services/ grading/ proto/
   render/confdir/: services/
   render/guards/: backends/
 

@@ -1,6 +1,6 @@
-// Fills in what src/success/table.ts decides in docs/reference/states.md: each reason's severity and what it fails, the
+// Fills in what src/grading/table.ts decides in docs/reference/states.md: each reason's severity and what it fails, the
 // exceptions, and the outcomes of a change. The descriptions are written in the page itself.
-import { REASONS } from '../../src/render/model/index.ts';
+
 import {
   FINDINGS,
   fails,
@@ -9,11 +9,12 @@ import {
   QUESTIONS,
   type Question,
   TABLE,
-} from '../../src/success/index.ts';
-import { type Cell, EXCEPTIONS } from '../../src/success/table.ts';
+} from '../../src/grading/index.ts';
+import { type Cell, EXCEPTIONS } from '../../src/grading/table.ts';
+import { REASONS } from '../../src/render/model/index.ts';
 
 const CODES = Object.keys(TABLE);
-const BEGIN = '<!-- Generated from src/success/table.ts by `npm run docs`. -->';
+const BEGIN = '<!-- Generated from src/grading/table.ts by `npm run docs`. -->';
 const END = '<!-- End of the generated part. -->';
 
 const QUESTION_NAMES: Readonly<Record<Question, string>> = {

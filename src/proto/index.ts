@@ -36,12 +36,6 @@ export {
 } from './next-steps.ts';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.ts';
 export {
-  abridgeProblems,
-  problemsOfStatus,
-  referenceStep,
-  type Severity,
-} from './problems.ts';
-export {
   type BriefStatus,
   countFiles,
   describeTrigger,

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { cleanKey } from '../../backends/index.ts';
+import { keysMeantForUnloadable } from '../../grading/index.ts';
 import { type Backoff, backoffMs, isBug, messageOf } from '../../lib/index.ts';
 import { type Log, logUnexpected, sleep, type Timer } from '../../lib/io/index.ts';
 import { bytesOf, printableLine, truncated } from '../../lib/text/index.ts';
 import type { Member } from '../../proto/generated/etcd_rpc.ts';
 import { fitsInWait, putOp } from '../../proto/index.ts';
 import type { AwaitedHosts, HookCoordinator, HostsQuestion, HostsVerdict } from '../../render/hooks/index.ts';
-import { keysMeantForUnloadable } from '../../success/index.ts';
 import { type Entry, isUnreachable, singleKey } from '../api.ts';
 import type { Host } from '../hosts/list.ts';
 import { isHostOf, removedMembers } from '../hosts/members.ts';

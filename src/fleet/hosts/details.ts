@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { caveatOf, fails } from '../../grading/index.ts';
 import { withoutVolatile } from '../../lib/text/index.ts';
 import type {
   Author,
@@ -17,7 +18,6 @@ import {
   type State,
   stateName,
 } from '../../proto/index.ts';
-import { caveatOf, fails } from '../../success/index.ts';
 import { RevisionSchema, TimeSchema } from '../records/parse.ts';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.ts';
 import { daemonProblem, encodeProblem, isTolerated, type Problem, ProblemSchema } from './problem.ts';

@@ -1,7 +1,7 @@
 // Limits a host's report to what that host's status shows to a user.
 
+import { fails } from '../../grading/index.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
-import { fails } from '../../success/index.ts';
 import { buildDetails, type HostDetails, problemsOfDetails } from './details.ts';
 import { isHaltedRollout, type Problem } from './problem.ts';
 

@@ -1,9 +1,9 @@
 // The one shape of what is wrong, for the hosts' records and answers, for confetctl and for the page.
 
 import * as v from 'valibot';
+import { fails, findingOf, type Graded } from '../../grading/index.ts';
 import { type Status, Status_State } from '../../proto/generated/render.ts';
 import { isHalt, type State, stateName } from '../../proto/index.ts';
-import { fails, findingOf, type Graded } from '../../success/index.ts';
 import { abridgeReason, type CommonReason, NO_REASON, ReasonSchema } from './reason.ts';
 import { CountSchema } from './summary.ts';
 

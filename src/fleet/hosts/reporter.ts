@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { abridgeProblems } from '../../grading/index.ts';
 import {
   type Backoff,
   backoffMs,
@@ -10,7 +11,7 @@ import {
 } from '../../lib/index.ts';
 import { sleep, unlessAborted, withTimeout } from '../../lib/io/index.ts';
 import { type Problem, RenderStatusResponse } from '../../proto/generated/render.ts';
-import { abridgeProblems, type BriefStatus } from '../../proto/index.ts';
+import type { BriefStatus } from '../../proto/index.ts';
 import { isUnreachable } from '../api.ts';
 import { PERMISSION_HINT } from '../keys.ts';
 import { awaitFirstWrite, RESTORE_DELAY_MS } from './first-write.ts';

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { cleanKey } from '../../backends/index.ts';
+import { FINDINGS } from '../../grading/index.ts';
 import { parseServerAddress } from '../../lib/index.ts';
 import type { PossibleReads } from '../../proto/generated/render.ts';
 import { fitsInWait } from '../../proto/index.ts';
 import type { KeyReads } from '../../render/hooks/index.ts';
-import { FINDINGS } from '../../success/index.ts';
 import type { Entry } from '../api.ts';
 import { isHostPattern } from '../hosts/host-pattern.ts';
 import { ProblemSchema } from '../hosts/problem.ts';

@@ -1,9 +1,9 @@
 import { isAbsolute } from 'node:path';
+import { isWarning, verdictOf } from '../../grading/index.ts';
 import { truncated } from '../../lib/text/index.ts';
 import type { Problem as DaemonProblem, RenderWaitResponse } from '../../proto/generated/render.ts';
 import { stateName } from '../../proto/index.ts';
 import type { SessionWaitOptions } from '../../render/index.ts';
-import { isWarning, verdictOf } from '../../success/index.ts';
 import { encodeProblem, type Problem, problemOf } from '../hosts/problem.ts';
 import { bitmapOfNames, encodeReads, type FleetAnswer, type FleetRequest } from './records.ts';
 

@@ -1,4 +1,5 @@
 import type { Snapshot } from '../../backends/index.ts';
+import { fails } from '../../grading/index.ts';
 import { silentLog } from '../../lib/io/index.ts';
 import { writeStderr } from '../../lib/log/index.ts';
 import { isPrinted } from '../../render/confdir/index.ts';
@@ -10,7 +11,6 @@ import {
   terminal,
 } from '../../render/index.ts';
 import { problemOf, type RenderCommandOutput } from '../../render/preview/index.ts';
-import { fails } from '../../success/index.ts';
 
 /**
  * Writes the OUT of each `--template IN:OUT` as a one-shot run would, but only if all templates have rendered. Returns

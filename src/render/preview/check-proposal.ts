@@ -1,4 +1,5 @@
 import { combinedSubtrees, type Snapshot, type Subtree } from '../../backends/index.ts';
+import { findingOfProposal } from '../../grading/index.ts';
 import { groupsOf } from '../../lib/index.ts';
 import { changedLines } from '../../lib/text/index.ts';
 import {
@@ -8,7 +9,6 @@ import {
   type RenderPreviewResponse,
   FileCheck_Result as Result,
 } from '../../proto/generated/render.ts';
-import { findingOfProposal } from '../../success/index.ts';
 import { BLIND_CHECK, type Resource } from '../confdir/index.ts';
 import { discard, sharingGroups, unredacted } from '../desired/index.ts';
 import type { RenderOptions } from '../model/index.ts';

@@ -1,8 +1,8 @@
+import { fails } from '../../grading/index.ts';
 import { messageOf } from '../../lib/index.ts';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.ts';
 import { hasPrivateKey, withoutVolatile } from '../../lib/text/index.ts';
 import { type FileChange, redactQuotes } from '../../services/index.ts';
-import { fails } from '../../success/index.ts';
 import { inRole, type Resource, withUsedRole } from '../confdir/index.ts';
 import { type Redact, sharingGroups, unredacted } from '../desired/index.ts';
 import { tryReadDestination } from '../disk/index.ts';

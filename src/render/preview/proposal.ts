@@ -9,12 +9,12 @@ import {
   updatesOf,
   withStoreChanges,
 } from '../../backends/index.ts';
+import { fails } from '../../grading/index.ts';
 import {
   PreviewedFile_Effect as Effect,
   type PreviewedFile,
   type RenderPreviewResponse,
 } from '../../proto/generated/render.ts';
-import { fails } from '../../success/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import {
   findOwnRefusal,

@@ -5,8 +5,8 @@ import { compareRevisions, compareWithDisk, type Difference, explainProblem } fr
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
 import { type Snapshot, type Source, subtreesToRequest } from '../../backends/index.ts';
+import { fails } from '../../grading/index.ts';
 import { writeStderr, writeStdout } from '../../lib/log/index.ts';
-import { fails } from '../../success/index.ts';
 import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.ts';
 import { documentProblems, fileDocument } from './document.ts';
 import { formatContents, formatDifferences } from './format.ts';

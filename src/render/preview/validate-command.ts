@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../../backends/index.ts';
+import { type Finding, fails } from '../../grading/index.ts';
 import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.ts';
 import { writeStdout } from '../../lib/log/index.ts';
 import { commandText } from '../../lib/subprocess/index.ts';
 import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.ts';
-import { type Finding, fails } from '../../success/index.ts';
 import {
   type Configuration,
   fileProblem,

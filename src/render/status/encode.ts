@@ -1,6 +1,6 @@
+import { carriedGrades } from '../../grading/index.ts';
 import { describeExit, type Exit } from '../../lib/subprocess/index.ts';
 import * as api from '../../proto/generated/render.ts';
-import { carriedGrades } from '../../success/index.ts';
 import {
   describeReason,
   nextSteps,

@@ -204,7 +204,7 @@ function reasonOfHook(report: HookReport): Reason | undefined {
   return reason && graded(reason, hook);
 }
 
-/** Adds what the table in `success/` needs to know about the hook. */
+/** Adds what the table in `grading/` needs to know about the hook. */
 function graded<One extends Reason | Warning>(reason: One, { optional }: HookReport['hook']): One {
   return optional ? { ...reason, isOptional: true } : reason;
 }

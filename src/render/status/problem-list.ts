@@ -1,7 +1,8 @@
 // The renderer's part of a daemon's list of problems. The list is derived from a status, so the two can't disagree.
 
+import { problemsOfStatus } from '../../grading/index.ts';
 import type { Problem, RenderStatusResponse } from '../../proto/generated/render.ts';
-import { type BriefStatus, problemsOfStatus } from '../../proto/index.ts';
+import type { BriefStatus } from '../../proto/index.ts';
 import { encodeReason } from './encode.ts';
 
 /** Lists the problems of the files, the hooks, the list syncs, the rollouts, conf.d, the source and the daemon's setup. */

@@ -1,5 +1,5 @@
+import { keysMeantForUnloadable } from '../../grading/index.ts';
 import type { RenderWaitResponse } from '../../proto/generated/render.ts';
-import { keysMeantForUnloadable } from '../../success/index.ts';
 import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.ts';
 import type { FilesVerdict, VerdictOptions } from '../hooks/index.ts';
 import { isLeftover } from '../model/index.ts';

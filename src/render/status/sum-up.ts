@@ -1,13 +1,13 @@
-// Sums up a wait on this host, as the table in `success/` grades its problems. Whoever passes the response on may hide or
+// Sums up a wait on this host, as the table in `grading/` grades its problems. Whoever passes the response on may hide or
 // shorten its messages, but not change its verdict.
 
+import { fails, findingOf, isWarning, type Question, sortedBySeverity } from '../../grading/index.ts';
 import {
   Problem,
   type RenderStatusResponse,
   type RenderWaitResponse,
   Status_State,
 } from '../../proto/generated/render.ts';
-import { fails, findingOf, isWarning, type Question, sortedBySeverity } from '../../success/index.ts';
 import { REASONS } from '../model/index.ts';
 import type { RawProblem } from './encode.ts';
 import type { WaitOptions } from './waits.ts';

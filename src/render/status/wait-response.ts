@@ -2,9 +2,9 @@
 // `includesEarlier` of all files. The `notices` are the warnings of the same files, and what is wrong with others.
 // `sum-up.ts` grades them.
 
+import { fails, isWarning, type Question } from '../../grading/index.ts';
 import { groupsOf } from '../../lib/index.ts';
 import type { Problem, RenderWaitResponse } from '../../proto/generated/render.ts';
-import { fails, isWarning, type Question } from '../../success/index.ts';
 import {
   type ConfigError,
   isKeyWarning,

@@ -1,7 +1,7 @@
+import { fails } from '../../grading/index.ts';
 import { printable } from '../../lib/text/index.ts';
 import type { ResourceStatus } from '../../proto/generated/render.ts';
 import { type BriefStatus, stateName } from '../../proto/index.ts';
-import { fails } from '../../success/index.ts';
 import { type Reply, text } from './response.ts';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
@@ -9,7 +9,7 @@ const MAX_LINES = 1_000;
 
 /**
  * `/readyz/render`: status 200 unless a problem of a file, a hook, the key source, conf.d or a template fails the column
- * `ready` of the table in `success/`. Otherwise 503 with a line for each file that
+ * `ready` of the table in `grading/`. Otherwise 503 with a line for each file that
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. Of many pending
  * files, only the first ones have a line. `?dest=PATH` checks only one file and its configuration, with status 404
  * if no resource has this destination; `?verbose` lists all files.

@@ -1,4 +1,6 @@
 // Removes from the renderer's responses what `maySee` denies to their caller.
+
+import { caveatOf, isWarning, problemsOfStatus, sortedBySeverity } from '../../grading/index.ts';
 import { REPORTS_PERMISSION } from '../../lib/index.ts';
 import {
   type CommandStatus,
@@ -18,8 +20,7 @@ import {
   ServiceStatus_Result,
   type Status,
 } from '../../proto/generated/render.ts';
-import { isHalt, problemsOfStatus } from '../../proto/index.ts';
-import { caveatOf, isWarning, sortedBySeverity } from '../../success/index.ts';
+import { isHalt } from '../../proto/index.ts';
 import { type ContentOrigin, maySee, REPORTS, type Viewer, WHOLE_HOST } from '../authorization/visibility.ts';
 import type { Explanation, FileOrigins } from './render-control.ts';
 

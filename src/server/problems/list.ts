@@ -1,5 +1,5 @@
+import { abridgeProblems } from '../../grading/index.ts';
 import type { Problem } from '../../proto/generated/render.ts';
-import { abridgeProblems } from '../../proto/index.ts';
 import { problemOf } from './reasons.ts';
 
 /** Looks for the problems that don't come from the renderer: those of the member, and of the daemon's certificates. */

@@ -1,15 +1,10 @@
 // Derives a member's present problems from a look at it. Nothing here needs a majority.
 
+import { abridgeProblems } from '../../grading/index.ts';
 import type { Clock } from '../../lib/io/index.ts';
 import { AlarmRequest, AlarmType, type Member } from '../../proto/generated/etcd_rpc.ts';
 import type { Problem } from '../../proto/generated/render.ts';
-import {
-  abridgeProblems,
-  type ClusterView,
-  describeDown,
-  describeLostMajority,
-  downMembers,
-} from '../../proto/index.ts';
+import { type ClusterView, describeDown, describeLostMajority, downMembers } from '../../proto/index.ts';
 import type { MemberService } from '../../store/index.ts';
 import type { OwnProblems } from './list.ts';
 import { problemOf } from './reasons.ts';

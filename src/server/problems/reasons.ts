@@ -1,9 +1,9 @@
 // Every problem that the main thread finds: those of a member, of the daemon's certificates, and a renderer that fails as a
-// whole. The renderer's own reasons are in render/model/reasons/. To add one, add a row here and in success/table.ts.
+// whole. The renderer's own reasons are in render/model/reasons/. To add one, add a row here and in grading/table.ts.
 
+import { type Code, carriedGrades } from '../../grading/index.ts';
 import { humanBytes, plural } from '../../lib/text/index.ts';
 import { Problem } from '../../proto/generated/render.ts';
-import { type Code, carriedGrades } from '../../success/index.ts';
 
 interface Row<Fields> {
   /** A fixed phrase that quotes nothing. */

@@ -1,3 +1,4 @@
+import { type Finding, fails, findingsOfCheck } from '../../grading/index.ts';
 import {
   FileCheck_Result,
   PreviewedFile_Effect,
@@ -10,7 +11,6 @@ import {
   Status_State,
 } from '../../proto/generated/render.ts';
 import { type State, stateName } from '../../proto/index.ts';
-import { type Finding, fails, findingsOfCheck } from '../../success/index.ts';
 import { toBase64 } from './bytes.ts';
 import { decode } from './decode.ts';
 import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.ts';

@@ -9,10 +9,10 @@ import {
   isOfHost,
   problemsOfDetails,
 } from '../../fleet/index.ts';
+import { fails } from '../../grading/index.ts';
 import { plural } from '../../lib/text/index.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
 import { warningLabel } from '../../proto/index.ts';
-import { fails } from '../../success/index.ts';
 import { type HostView, isCritical } from './host.ts';
 import { baseName, capitalize, shortPath } from './text.ts';
 

@@ -1,8 +1,8 @@
 import { inKeyRanges, inSubtrees } from '../../backends/index.ts';
 import { type HostProblem, isUnconfirmed, missedSubtrees } from '../../fleet/index.ts';
+import { fails, findingOf } from '../../grading/index.ts';
 import type { ByteString } from '../../lib/index.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
-import { fails, findingOf } from '../../success/index.ts';
 import { decodeUtf8 } from '../api/bytes.ts';
 import { type HostView, readsKey } from './host.ts';
 import { findFile } from './paths.ts';

@@ -1,5 +1,5 @@
+import { fails } from '../../grading/index.ts';
 import { stateName } from '../../proto/index.ts';
-import { fails } from '../../success/index.ts';
 import { decodeUtf8, displayOutput } from '../api/bytes.ts';
 import { fetchChangedFiles } from '../changed-files.ts';
 import { hostsThatSkip } from '../model/host.ts';

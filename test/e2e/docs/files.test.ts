@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { carriedGrades } from '../../../src/grading/index.ts';
 import { STATES, stateText } from '../../../src/proto/render-status.ts';
 import { REASONS, type Reason, stateOf } from '../../../src/render/model/index.ts';
 import { DAEMON_REASONS } from '../../../src/server/problems/reasons.ts';
-import { carriedGrades } from '../../../src/success/index.ts';
 
 const page = readFileSync('docs/reference/states.md', 'utf8');
 

@@ -7,7 +7,7 @@ import { directoryWith, removeScratch } from '../../support/daemon.ts';
 /** Sources that follow the rule. */
 const SOURCES = {
   '.ci/grading.yaml': 'ui/icon.tsx: Modified',
-  'src/success/table.ts': readFileSync('src/success/table.ts', 'utf8'),
+  'src/grading/table.ts': readFileSync('src/grading/table.ts', 'utf8'),
   'src/ui/icon.tsx': "code === 'Modified' ? <Pen /> : null;",
   'src/cli/a.ts': "code === 'ENOENT';",
   'src/fleet/a.ts': "raise({ code: 'RolloutHalted' });",

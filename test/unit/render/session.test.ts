@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
 import { buildReport, buildReportFromBrief } from '../../../src/fleet/hosts/report.ts';
+import { fails, keysMeantForUnloadable } from '../../../src/grading/index.ts';
 import { Status_State } from '../../../src/proto/generated/render.ts';
 import type { FileSelection } from '../../../src/proto/index.ts';
 import { type Configuration, type Hook, NO_DEFINITIONS } from '../../../src/render/confdir/index.ts';
@@ -13,7 +14,6 @@ import {
 } from '../../../src/render/session.ts';
 import type { WaitOptions } from '../../../src/render/status/index.ts';
 import { formatRenderReadiness } from '../../../src/server/http/render-readiness.ts';
-import { fails, keysMeantForUnloadable } from '../../../src/success/index.ts';
 import { briefOf } from '../../support/brief-status.ts';
 import { hook } from './hooks/rig.ts';
 import { Rig, resource, sourceOf } from './scenarios/support/rig.ts';

@@ -1,9 +1,9 @@
 // The review of a change before it is written: shows the keys, and has a host check its files with them.
 
 import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.ts';
+import { type Finding, findingsOfCheck, type Strictness } from '../../../grading/index.ts';
 import { codeOf, messageOf } from '../../../lib/index.ts';
 import { humanBytes } from '../../../lib/text/index.ts';
-import { type Finding, findingsOfCheck, type Strictness } from '../../../success/index.ts';
 import { failure } from '../../exit-error.ts';
 import { colorsOf } from '../../output/colors.ts';
 import { formatElapsed } from '../../progress.ts';

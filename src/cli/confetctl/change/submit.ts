@@ -1,10 +1,10 @@
 // The steps of `put`, `del`, `txn`, `apply` and `rollback`. Only those that the flags ask for load their modules.
 
 import type { Client } from '../../../client/index.ts';
+import type { Strictness } from '../../../grading/index.ts';
 import { messageOf } from '../../../lib/index.ts';
 import type { GoJsonObject } from '../../../lib/text/index.ts';
 import type { ProposedKey } from '../../../proto/generated/render.ts';
-import type { Strictness } from '../../../success/index.ts';
 import { ExitError, exitCodeOf, failure } from '../../exit-error.ts';
 import type { Output } from '../../output/printer.ts';
 import { goQuote } from '../../output/text.ts';

@@ -1,5 +1,5 @@
+import type { Strictness } from '../../../grading/index.ts';
 import { type FlagOrigin, type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.ts';
-import type { Strictness } from '../../../success/index.ts';
 import { HOST_FLAGS, validateHostFlags } from '../hosts/flags.ts';
 import { badArguments } from '../invocation/command.ts';
 

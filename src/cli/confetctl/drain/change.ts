@@ -1,6 +1,6 @@
+import { fails, type Strictness } from '../../../grading/index.ts';
 import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
-import { fails, type Strictness } from '../../../success/index.ts';
 import { failure } from '../../exit-error.ts';
 import { abbreviateList } from '../../progress.ts';
 import type { HostFlags } from '../hosts/flags.ts';

@@ -1,10 +1,10 @@
 import type { Client } from '../../../client/index.ts';
+import { verdictOf } from '../../../grading/index.ts';
 import { codeOf } from '../../../lib/index.ts';
 import { type Clock, sleep } from '../../../lib/io/index.ts';
 import { groupEqualFiles } from '../../../lib/text/index.ts';
 import type { RenderedFile, RenderWaitRequest, RenderWaitResponse } from '../../../proto/generated/render.ts';
 import { stateName } from '../../../proto/index.ts';
-import { verdictOf } from '../../../success/index.ts';
 import { NoRendererError } from '../../exit-error.ts';
 import { formatMilliseconds } from '../../output/time.ts';
 import { abbreviateList, formatElapsed } from '../../progress.ts';

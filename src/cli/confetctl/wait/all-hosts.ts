@@ -6,8 +6,8 @@ import {
   type Replies,
   readDetails,
 } from '../../../fleet/index.ts';
+import type { Strictness } from '../../../grading/index.ts';
 import { byteText } from '../../../lib/text/index.ts';
-import type { Strictness } from '../../../success/index.ts';
 import { reader, readHosts } from '../hosts/reports.ts';
 import {
   type KnownFleet,

@@ -3,15 +3,15 @@
 import { isAbsolute } from 'node:path';
 import { cleanKey } from '../../../backends/index.ts';
 import { nearlyReadByAny, type Problem, possibleReadsOf, unreadByAll } from '../../../fleet/index.ts';
-import { byteText, printable } from '../../../lib/text/index.ts';
-import { partsForWaits } from '../../../proto/index.ts';
 import {
   FINDINGS,
   type Finding,
   fails,
   keysMeantForUnloadable,
   type Strictness,
-} from '../../../success/index.ts';
+} from '../../../grading/index.ts';
+import { byteText, printable } from '../../../lib/text/index.ts';
+import { partsForWaits } from '../../../proto/index.ts';
 import { failure } from '../../exit-error.ts';
 import { abbreviateList } from '../../progress.ts';
 import type { Invocation } from '../invocation/command.ts';

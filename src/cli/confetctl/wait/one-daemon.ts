@@ -1,6 +1,7 @@
 // Waits for one daemon through its own API, which needs no permission for requests in the store.
 
 import { problemOf } from '../../../fleet/index.ts';
+import { verdictOf } from '../../../grading/index.ts';
 import { formatDuration, messageOf } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/io/index.ts';
 import { printableLine } from '../../../lib/text/index.ts';
@@ -11,7 +12,6 @@ import type {
   RenderWaitResponse,
 } from '../../../proto/generated/render.ts';
 import { stateName } from '../../../proto/index.ts';
-import { verdictOf } from '../../../success/index.ts';
 import { failure } from '../../exit-error.ts';
 import { abbreviateList } from '../../progress.ts';
 import { deliveredLines } from '../files/hooks.ts';

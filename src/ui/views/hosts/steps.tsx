@@ -1,8 +1,9 @@
 import { useSignal } from '@preact/signals';
 import type { VNode } from 'preact';
 import { type Cause, ROLLOUTS_PREFIX, SHARED_SCOPE, scopePrefix } from '../../../fleet/index.ts';
+import { referenceStep } from '../../../grading/index.ts';
 import { prefixEnd } from '../../../lib/index.ts';
-import { commandLine, referenceStep } from '../../../proto/index.ts';
+import { commandLine } from '../../../proto/index.ts';
 import { displayOutput, encodeUtf8 } from '../../api/bytes.ts';
 import { controlHosts, controlServingHost, type HostControl } from '../../api/controls.ts';
 import { sendRolloutAction } from '../../api/rollouts.ts';

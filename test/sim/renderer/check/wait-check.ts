@@ -1,8 +1,8 @@
+import { fails, isWarning, verdictOf } from '../../../../src/grading/index.ts';
 import type { Timer } from '../../../../src/lib/io/clock.ts';
 import type { RenderWaitResponse } from '../../../../src/proto/generated/render.ts';
 import { stateName } from '../../../../src/proto/render-status.ts';
 import { HOOK_GRACE_MS, type SessionWaitOptions } from '../../../../src/render/session.ts';
-import { fails, isWarning, verdictOf } from '../../../../src/success/index.ts';
 import { SHARED_KEY } from '../content.ts';
 import type { Dice } from '../dice.ts';
 import { HANG_TIMEOUT_MS } from '../files.ts';

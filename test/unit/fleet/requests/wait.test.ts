@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.ts';
 import { waitHandler } from '../../../../src/fleet/requests/wait.ts';
+import { type Code, carriedGrades } from '../../../../src/grading/index.ts';
 import { Problem, RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.ts';
-import { type Code, carriedGrades } from '../../../../src/success/index.ts';
 import { judgeChange } from '../../../support/judged-wait.ts';
 
 const { signal } = new AbortController();

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
+import { keysMeantForUnloadable } from '../../../../src/grading/index.ts';
 import type { Resource } from '../../../../src/render/confdir/types.ts';
-import { keysMeantForUnloadable } from '../../../../src/success/index.ts';
 import type { Template } from '../../../../src/templates/types.ts';
 import { systemError } from '../scenarios/support/memory-files.ts';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { findingOfProposal } from '../../../../src/grading/proposal.ts';
 import { NodeDisk } from '../../../../src/lib/fs/disk.ts';
 import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.ts';
 import { Previewer } from '../../../../src/render/preview/previewer.ts';
-import { findingOfProposal } from '../../../../src/success/proposal.ts';
 import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.ts';
 import { scratch } from '../../../support/daemon.ts';
 import { judgeChange, judgeRevision } from '../../../support/judged-wait.ts';

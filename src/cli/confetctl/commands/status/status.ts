@@ -1,8 +1,8 @@
 import { problemsOfFiles } from '../../../../fleet/index.ts';
+import { fails } from '../../../../grading/index.ts';
 import { flag } from '../../../../lib/flags/index.ts';
 import type { RenderStatusResponse } from '../../../../proto/generated/render.ts';
 import { mainSteps } from '../../../../proto/index.ts';
-import { fails } from '../../../../success/index.ts';
 import { EXIT, ExitError, failure } from '../../../exit-error.ts';
 import { paintIndicators, paintStateCells } from '../../../output/colors.ts';
 import { chooseIndicators } from '../../../output/layout.ts';

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { keysMeantForUnloadable } from '../../../../../src/grading/index.ts';
 import { configDirectory } from '../../../../../src/render/confdir/config-directory.ts';
 import type { PreviousConfiguration } from '../../../../../src/render/confdir/types.ts';
-import { keysMeantForUnloadable } from '../../../../../src/success/index.ts';
 import { scratch, writeFiles } from '../../../../support/daemon.ts';
 import { Rig, sourceOf } from '../support/rig.ts';
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { fails } from '../../../../../src/grading/index.ts';
+import { verdictOf } from '../../../../../src/grading/verdict.ts';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
-import { fails } from '../../../../../src/success/index.ts';
-import { verdictOf } from '../../../../../src/success/verdict.ts';
 import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
 import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.ts';
 import { scratch } from '../../../../support/daemon.ts';

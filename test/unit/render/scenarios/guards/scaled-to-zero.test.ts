@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import { findingOfProposal } from '../../../../../src/grading/proposal.ts';
 import { Status_State as State } from '../../../../../src/proto/generated/render.ts';
 import { renderOnce } from '../../../../../src/render/once.ts';
 import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.ts';
 import { Previewer } from '../../../../../src/render/preview/previewer.ts';
 import { terminal } from '../../../../../src/render/status/terminal.ts';
-import { findingOfProposal } from '../../../../../src/success/proposal.ts';
 import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.ts';
 import { readOnlyDisk } from '../../../templates/support.ts';
 import { Rig, resource, sourceOf } from '../support/rig.ts';

@@ -2,11 +2,11 @@
 
 import type { Client } from '../../../../../client/index.ts';
 import { type Host, type HostProblem, isHostOf, type Problem } from '../../../../../fleet/index.ts';
+import { fails } from '../../../../../grading/index.ts';
 import { codeOf, groupsOf } from '../../../../../lib/index.ts';
 import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.ts';
 import type { Member } from '../../../../../proto/generated/etcd_rpc.ts';
 import { describeLostMajority, downMembers, type Step } from '../../../../../proto/index.ts';
-import { fails } from '../../../../../success/index.ts';
 import type { Invocation } from '../../../invocation/command.ts';
 import { readClusterView } from '../../../invocation/majority.ts';
 import { type ConnectionContext, forgetCommand, suggest } from '../../../invocation/suggestions.ts';

@@ -12,10 +12,10 @@ import {
   isHaltedRollout,
   isStaleList,
 } from '../../../../../fleet/index.ts';
+import { fails } from '../../../../../grading/index.ts';
 import { type GoJson, type GoJsonObject, printableLines } from '../../../../../lib/text/index.ts';
 import type { RenderStatusResponse } from '../../../../../proto/generated/render.ts';
 import { isHalt } from '../../../../../proto/index.ts';
-import { fails } from '../../../../../success/index.ts';
 import { INDENT, wrap } from '../../../../output/layout.ts';
 import { abbreviateList } from '../../../../progress.ts';
 import { reportedReasonJson } from '../../../hosts/reports.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { abridgeProblems } from '../../../src/grading/problems.ts';
 import { Problem } from '../../../src/proto/generated/render.ts';
-import { abridgeProblems } from '../../../src/proto/problems.ts';
 
 const problem = (subject: string, code: string, severity = 'warning', isError = false): Problem =>
   Problem.fromPartial({ subject, reason: { code, severity, isError } });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type Finding, fails } from '../../../src/success/index.ts';
+import { type Finding, fails } from '../../../src/grading/index.ts';
 
 const PAGE = readFileSync(new URL('../../../docs/reference/states.md', import.meta.url), 'utf8');
 const [, OUTCOMES = ''] = PAGE.split('\n## What counts as success\n');

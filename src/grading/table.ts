@@ -1,8 +1,8 @@
 // What counts as success: a row for each reason, and a column for each question. Only `fails.ts` reads the cells.
 // The wording of a reason is in `render/model/reasons/` or `server/problems/reasons.ts`, which don't compile without its row.
 
-import type { Severity } from '../proto/index.ts';
 import type { Finding } from './findings.ts';
+import type { Severity } from './problems.ts';
 
 /** The columns after the gauge. A caller only selects the problems that concern it, and its column grades them. */
 export const QUESTIONS = [

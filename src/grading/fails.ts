@@ -1,7 +1,7 @@
 // The only grader of problems.
 
-import type { Severity } from '../proto/index.ts';
 import { caveatOf, FAILURES, type Finding } from './findings.ts';
+import type { Severity } from './problems.ts';
 import {
   type Cell,
   type Code,

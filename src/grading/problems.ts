@@ -1,8 +1,8 @@
 // What the lists of problems of a renderer and of a member have in common. See `Problem` in render.proto.
 
 import { groupsOf } from '../lib/index.ts';
-import { NextStep, Problem, type Reason, type RenderStatusResponse } from './generated/render.ts';
-import type { BriefStatus } from './render-status.ts';
+import { NextStep, Problem, type Reason, type RenderStatusResponse } from '../proto/generated/render.ts';
+import type { BriefStatus } from '../proto/index.ts';
 
 /** Alerts have the same names in their label `severity`. */
 export type Severity = 'critical' | 'warning';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fails, type Graded, gradesOfRow, TABLE } from '../../../src/success/index.ts';
+import { fails, type Graded, gradesOfRow, TABLE } from '../../../src/grading/index.ts';
 
 const newer = (fields: object, state?: string): Graded => ({ reason: { code: 'Newer', ...fields }, state });
 
