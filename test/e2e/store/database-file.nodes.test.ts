@@ -2,7 +2,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectToMemory } from '../../../src/store/mvcc/backend/sqlite/driver.ts';
+import { openDatabase } from '../../../src/store/mvcc/backend/sqlite/driver.ts';
 import { Daemon, directoryWith } from '../../support/daemon.ts';
 import { NPM_CONFETD } from '../../support/programs.ts';
 
@@ -22,7 +22,7 @@ function databaseDirectory({ dataDir }: Daemon): string {
 
 /** Opens the database in SQLite's default way, and runs statements. Returns a function that closes it. */
 function visit(daemon: Daemon, sql: string): () => void {
-  const connection = connectToMemory();
+  const connection = openDatabase(':memory:');
   onTestFinished(() => connection.close());
   connection.exec(`ATTACH '${databaseDirectory(daemon)}/state.db' AS state; ${sql}`);
   return () => connection.exec('DETACH state');

@@ -26,10 +26,9 @@ const MAX_PAGE_BYTES = 65_536;
 
 /** Numbers the batch in the open transaction. The numbers wrap around at 32 bits. */
 export function numberBatch(connection: Connection, isLogEmpty: boolean): void {
-  const last =
-    connection.prepare<{ user_version: number }>('PRAGMA state.user_version').get()?.user_version ?? 0;
-  if (isLogEmpty) connection.exec(`PRAGMA state.application_id = ${last}`);
-  connection.exec(`PRAGMA state.user_version = ${(last + 1) | 0}`);
+  const last = connection.prepare<{ user_version: number }>('PRAGMA user_version').get()?.user_version ?? 0;
+  if (isLogEmpty) connection.exec(`PRAGMA application_id = ${last}`);
+  connection.exec(`PRAGMA user_version = ${(last + 1) | 0}`);
 }
 
 /**

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { systemCode } from '../../../../lib/index.ts';
 import { TABLES } from '../backend.ts';
-import { type Connection, connectToMemory } from './driver.ts';
+import { type Connection, openDatabase } from './driver.ts';
 import { CorruptionError } from './errors.ts';
 
 /**
@@ -15,37 +15,26 @@ export const DATABASE_FILE = 'state.db';
 /** `rw` opens an existing file, and `rwc` creates a missing one. */
 type Mode = 'rw' | 'rwc';
 
-/**
- * Opens the database in a directory, under the name `state`. The connection must end with {@link disconnect}.
- *
- * The file is attached to a connection instead of being its main database, so that DETACH closes it at once, whatever
- * statements are still waiting for the garbage collector.
- */
+/** Opens the database in a directory. The first read fails with `BUSY` if another process has it open. */
 export function connect(directory: string, mode: Mode): Connection {
-  const connection = connectToMemory();
-  try {
-    // The first setting reports a damaged page earlier. The second keeps keys out of /tmp. With the third, a table that
-    // somebody has added can't forbid a deletion in ours.
-    connection.exec('PRAGMA cell_size_check = ON; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = OFF');
-    attach(connection, 'state', directory, mode);
-    return connection;
-  } catch (error) {
-    connection.close();
-    throw error;
-  }
+  const connection = openDatabase(prepareUrl(directory, mode));
+  // The first setting reports a damaged page earlier. The second keeps keys out of /tmp. With the third, a table that
+  // somebody has added can't forbid a deletion in ours. None of them reads the file.
+  connection.exec('PRAGMA cell_size_check = ON; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = OFF');
+  return connection;
 }
 
 /**
- * Adds the database in a directory to a connection. Fails with `BUSY` if another process has it open.
+ * Returns the URL with which SQLite opens the database in a directory. With `rwc`, creates a missing file first.
  *
  * With `unix-excl` (https://sqlite.org/vfs.html), this process locks all others out until its last connection closes, and
  * keeps the index of the write-ahead log in its own memory. That doesn't work for a read-only file, so readers too open the
  * file for writing.
  */
-export function attach(connection: Connection, name: string, directory: string, mode: Mode): void {
+export function prepareUrl(directory: string, mode: Mode): string {
   const path = `${directory}/${DATABASE_FILE}`;
   if (mode === 'rwc') createPrivateFile(path);
-  connection.prepare(`ATTACH ? AS ${name}`).run(`${pathToFileURL(path).href}?mode=rw&vfs=unix-excl`);
+  return `${pathToFileURL(path).href}?mode=rw&vfs=unix-excl`;
 }
 
 /** SQLite would let every account read a new file. Its write-ahead log inherits the mode. An existing file isn't opened. */
@@ -62,18 +51,8 @@ export function rollBack(connection: Connection): void {
   if (connection.isTransaction) connection.exec('ROLLBACK');
 }
 
-/** Discards the open transaction, and closes the connection and its files. */
-export function disconnect(connection: Connection, attached: readonly string[] = ['state']): void {
-  try {
-    rollBack(connection);
-    for (const name of attached) connection.exec(`DETACH ${name}`);
-  } finally {
-    connection.close();
-  }
-}
-
 /**
- * The statements that create the tables. `prefix` is the name of an attached database and a dot; SQLite records the
+ * The statements that create the tables. `prefix` is the name of a database and a dot; SQLite records the
  * statements without it.
  *
  * Each table of the backend is two B-trees: the rows in the order of their insertion, and the index of their keys. One
@@ -87,22 +66,22 @@ function schema(prefix: string): string[] {
   ];
 }
 
-/** Creates the tables in an empty attached database. Must be called in a transaction. */
-export function createTables(connection: Connection, name: string): void {
+/** Creates the tables in an empty database of a connection. Must be called in a transaction. */
+export function createTables(connection: Connection, name = 'main'): void {
   for (const statement of schema(`${name}.`)) connection.exec(statement);
   connection.exec(`INSERT INTO ${name}.history (bytes) VALUES (0)`);
 }
 
-/** The statements with which the tables of `state` were created; none in a new database. */
+/** The statements with which the tables were created; none in a new database. */
 export function readSchema(connection: Connection): string[] {
   return connection
-    .prepare<{ sql: string }>('SELECT sql FROM state.sqlite_schema WHERE sql NOT NULL ORDER BY rowid')
+    .prepare<{ sql: string }>('SELECT sql FROM sqlite_schema WHERE sql NOT NULL ORDER BY rowid')
     .all()
     .map(({ sql }) => sql);
 }
 
 /**
- * Checks that `state` has the tables that {@link createTables} creates. An operator may have added objects, such as the
+ * Checks that the database has the tables that {@link createTables} creates. An operator may have added objects, such as the
  * statistics of `ANALYZE`. Only a trigger or a unique index on one of our tables can change what a batch writes.
  * @throws {@link CorruptionError}
  */
@@ -112,7 +91,7 @@ export function checkSchema(connection: Connection): void {
     throw new CorruptionError('its list of tables is wrong');
   const added = connection
     .prepare<{ object: string }>(`
-      SELECT upper(type) || ' ' || name AS object FROM state.sqlite_schema
+      SELECT upper(type) || ' ' || name AS object FROM sqlite_schema
       WHERE (type = 'trigger' OR sql LIKE 'CREATE UNIQUE INDEX %')
         AND tbl_name COLLATE NOCASE IN ('history', '${TABLES.join("', '")}')`)
     .get();

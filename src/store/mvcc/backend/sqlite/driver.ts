@@ -6,7 +6,9 @@ export interface Connection {
   readonly isTransaction: boolean;
   exec(sql: string): void;
   prepare<Columns = never>(sql: string): Statement<Columns>;
+  /** Discards the open transaction, and releases the files at once, even if statements are still in use. */
   close(): void;
+  [Symbol.dispose](): void;
 }
 
 /** A compiled statement, whose result has these named columns. */
@@ -18,9 +20,9 @@ export interface Statement<Columns = never> {
 
 type Parameter = Uint8Array | number | string;
 
-/** Opens a connection to an empty database in memory. */
-export function connectToMemory(): Connection {
+/** Opens the database at a path or a `file:` URL, or with `:memory:` an empty one in memory. */
+export function openDatabase(location: string): Connection {
   // Loaded only now: a daemon without a store doesn't need it.
   const { DatabaseSync } = createRequire(import.meta.filename)('node:sqlite');
-  return new DatabaseSync(':memory:');
+  return new DatabaseSync(location);
 }

@@ -1,6 +1,6 @@
 import type { ByteString } from '../../../../lib/index.ts';
 import type { Row, RowRange, StateSize, TableName } from '../backend.ts';
-import { connect, disconnect, rollBack } from './database.ts';
+import { connect, rollBack } from './database.ts';
 import type { Connection } from './driver.ts';
 import { TableReader } from './table-reader.ts';
 
@@ -30,10 +30,10 @@ export class SqliteReader {
   size(): StateSize {
     const number = (sql: string) => Object.values(this.#connection.prepare<object>(sql).get() ?? {})[0] ?? 0;
     this.#beginTransaction();
-    const pageBytes = number('PRAGMA state.page_size');
-    const total = pageBytes * number('PRAGMA state.page_count');
-    const free = pageBytes * number('PRAGMA state.freelist_count');
-    return { total, inUse: total - free, history: number('SELECT CAST(bytes AS REAL) FROM state.history') };
+    const pageBytes = number('PRAGMA page_size');
+    const total = pageBytes * number('PRAGMA page_count');
+    const free = pageBytes * number('PRAGMA freelist_count');
+    return { total, inUse: total - free, history: number('SELECT CAST(bytes AS REAL) FROM history') };
   }
 
   /** Ends the transaction. The next read sees all that has been committed until then. */
@@ -42,7 +42,7 @@ export class SqliteReader {
   }
 
   close(): void {
-    disconnect(this.#connection);
+    this.#connection.close();
   }
 
   #table(name: TableName): TableReader {

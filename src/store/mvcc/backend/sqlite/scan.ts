@@ -6,7 +6,7 @@
  */
 import { type ByteString, toBytes } from '../../../../lib/index.ts';
 import { TABLES, type TableName } from '../backend.ts';
-import { attach, connect, createTables, disconnect } from './database.ts';
+import { connect, createTables, prepareUrl } from './database.ts';
 import type { Connection } from './driver.ts';
 import { CorruptionError } from './errors.ts';
 import { TableReader } from './table-reader.ts';
@@ -23,13 +23,9 @@ type OnRows = (first: ByteString, last: ByteString) => void;
  * @throws {@link CorruptionError}, or SQLite's error, at the first damage.
  */
 export function* verifyDatabase(directory: string): Steps {
-  const connection = connect(directory, 'rw');
-  try {
-    checkBookkeeping(connection);
-    for (const table of TABLES) yield* verifyTable(connection, table);
-  } finally {
-    disconnect(connection);
-  }
+  using connection = connect(directory, 'rw');
+  checkBookkeeping(connection);
+  for (const table of TABLES) yield* verifyTable(connection, table);
 }
 
 /**
@@ -38,32 +34,26 @@ export function* verifyDatabase(directory: string): Steps {
  * @throws like {@link verifyDatabase}, and SQLite's error if the copy can't be written.
  */
 export function* copyDatabase(directory: string, target: string): Steps {
-  const connection = connect(directory, 'rw');
-  const attached = ['state'];
-  try {
-    attach(connection, 'copy', target, 'rwc');
-    attached.push('copy');
-    // A copy that isn't complete is removed, so it needs no journal on the disk.
-    connection.exec('PRAGMA copy.journal_mode = MEMORY; PRAGMA copy.synchronous = OFF; BEGIN');
-    createTables(connection, 'copy');
-    checkBookkeeping(connection);
-    connection.exec('UPDATE copy.history SET bytes = (SELECT bytes FROM state.history)');
-    for (const table of TABLES) {
-      const copyRows = connection.prepare(`
+  using connection = connect(directory, 'rw');
+  connection.prepare('ATTACH ? AS copy').run(prepareUrl(target, 'rwc'));
+  // A copy that isn't complete is removed, so it needs no journal on the disk.
+  connection.exec('PRAGMA copy.journal_mode = MEMORY; PRAGMA copy.synchronous = OFF; BEGIN');
+  createTables(connection, 'copy');
+  checkBookkeeping(connection);
+  connection.exec('UPDATE copy.history SET bytes = (SELECT bytes FROM main.history)');
+  for (const table of TABLES) {
+    const copyRows = connection.prepare(`
         INSERT INTO copy.${table} (key, header, value)
-        SELECT key, header, value FROM state.${table} WHERE key BETWEEN ? AND ? ORDER BY key`);
-      yield* verifyTable(connection, table, (first, last) => copyRows.run(toBytes(first), toBytes(last)));
-    }
-    connection.exec('COMMIT');
-  } finally {
-    disconnect(connection, attached);
+        SELECT key, header, value FROM main.${table} WHERE key BETWEEN ? AND ? ORDER BY key`);
+    yield* verifyTable(connection, table, (first, last) => copyRows.run(toBytes(first), toBytes(last)));
   }
+  connection.exec('COMMIT');
 }
 
 /** Has SQLite check the small structures: the list of tables, with that the list of free pages, and table `history`. */
 function checkBookkeeping(connection: Connection): void {
   for (const table of ['sqlite_schema', 'history']) {
-    const result = connection.prepare<{ quick_check: string }>(`PRAGMA state.quick_check(${table})`).get();
+    const result = connection.prepare<{ quick_check: string }>(`PRAGMA main.quick_check(${table})`).get();
     if (result?.quick_check !== 'ok')
       throw new CorruptionError(`${result?.quick_check}`.replaceAll('\n', ' '));
   }
@@ -102,12 +92,12 @@ function* followRows(connection: Connection, table: TableName): Steps {
   // A damaged row number may be too large for the bindings, unless it is a REAL.
   const lookUp = connection.prepare<{ lastNumber: number | null; unindexed: number }>(`
     SELECT CAST(max(number) AS REAL) AS lastNumber,
-      count(*) FILTER (WHERE number IS NOT (SELECT rowid FROM state.${table} WHERE key = step.key)) AS unindexed
-    FROM (SELECT rowid AS number, key FROM state.${table} WHERE rowid > ? ORDER BY rowid LIMIT ${STEP_ROWS}) AS step`);
+      count(*) FILTER (WHERE number IS NOT (SELECT rowid FROM ${table} WHERE key = step.key)) AS unindexed
+    FROM (SELECT rowid AS number, key FROM ${table} WHERE rowid > ? ORDER BY rowid LIMIT ${STEP_ROWS}) AS step`);
   const { highestNumber = 0 } =
     connection
       .prepare<{ highestNumber: number }>(
-        `SELECT CAST(ifnull(max(rowid), 0) AS REAL) AS highestNumber FROM state.${table}`,
+        `SELECT CAST(ifnull(max(rowid), 0) AS REAL) AS highestNumber FROM ${table}`,
       )
       .get() ?? {};
   for (let after = 0; after < highestNumber; yield) {

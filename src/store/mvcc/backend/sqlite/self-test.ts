@@ -6,8 +6,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError } from '../../../../lib/index.ts';
-import { createTables, disconnect } from './database.ts';
-import { type Connection, connectToMemory } from './driver.ts';
+import { createTables } from './database.ts';
+import { type Connection, openDatabase } from './driver.ts';
 import { isCorruption } from './errors.ts';
 import { decodeSlice, encodeBatch } from './row-format.ts';
 import { TableReader } from './table-reader.ts';
@@ -18,20 +18,15 @@ let hasPassed = false;
 /** @throws `config` if this SQLite doesn't return the rows that were written. */
 export function checkSqlite(): void {
   if (hasPassed) return;
-  const connection = connectToMemory();
-  try {
-    connection.exec("ATTACH ':memory:' AS state");
-    hasPassed = readsCorrectly(connection);
-    if (hasPassed) return;
-    const { version } =
-      connection.prepare<{ version: string }>('SELECT sqlite_version() AS version').get() ?? {};
-    throw new ConfetdError(
-      'config',
-      `confetd can't use SQLite ${version} of Node.js ${process.version}, which joins binary rows differently; the database wasn't opened: use confetd's executable, or another version of Node.js`,
-    );
-  } finally {
-    disconnect(connection);
-  }
+  using connection = openDatabase(':memory:');
+  hasPassed = readsCorrectly(connection);
+  if (hasPassed) return;
+  const { version } =
+    connection.prepare<{ version: string }>('SELECT sqlite_version() AS version').get() ?? {};
+  throw new ConfetdError(
+    'config',
+    `confetd can't use SQLite ${version} of Node.js ${process.version}, which joins binary rows differently; the database wasn't opened: use confetd's executable, or another version of Node.js`,
+  );
 }
 
 function readsCorrectly(connection: Connection): boolean {
@@ -39,7 +34,7 @@ function readsCorrectly(connection: Connection): boolean {
   const value = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
   const keys = ['b\0b', '\xff', '\0a'];
   const table = 'latest';
-  createTables(connection, 'state');
+  createTables(connection);
   const writer = new TableWriter(connection, table);
   for (const { bytes } of encodeBatch(keys.map((key) => ({ table, key, value }))))
     for (const write of decodeSlice(bytes)) writer.write(write);

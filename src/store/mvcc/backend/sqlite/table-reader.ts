@@ -44,16 +44,16 @@ export class TableReader {
     this.#table = table;
     const lastBefore = `
       SELECT CAST(concat(header, key) AS BLOB) AS joined
-      FROM state.${table} WHERE key < ?1 ORDER BY key DESC LIMIT 1`;
+      FROM ${table} WHERE key < ?1 ORDER BY key DESC LIMIT 1`;
     this.#lastBefore = connection.prepare(lastBefore);
     this.#firstFrom = connection.prepare(`
       SELECT CAST(concat(header, key, iif(key = ?1, value, (${lastBefore}))) AS BLOB) AS joined
-      FROM state.${table} WHERE key >= ?1 ORDER BY key LIMIT 1`);
+      FROM ${table} WHERE key >= ?1 ORDER BY key LIMIT 1`);
     // Without the plus sign, SQLite compiles the statement again for each limit.
     const range = (order: 'ASC' | 'DESC') => `
       SELECT CAST(group_concat(part, '') AS BLOB) AS joined FROM (
         SELECT concat(header, key, iif(length(value) <= ?3, value, NULL)) AS part
-        FROM state.${table} WHERE key >= ?1 AND key < ?2 ORDER BY key ${order} LIMIT +?4)`;
+        FROM ${table} WHERE key >= ?1 AND key < ?2 ORDER BY key ${order} LIMIT +?4)`;
     this.#ascending = connection.prepare(range('ASC'));
     this.#descending = connection.prepare(range('DESC'));
   }

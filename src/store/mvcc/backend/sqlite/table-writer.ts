@@ -20,14 +20,14 @@ export class TableWriter {
   readonly #find: Statement<{ readonly valueLength: number }>;
 
   constructor(connection: Connection, table: TableName) {
-    const insert = `INSERT INTO state.${table} (key, header, value) VALUES (?, ?, ?) ON CONFLICT (key)`;
+    const insert = `INSERT INTO ${table} (key, header, value) VALUES (?, ?, ?) ON CONFLICT (key)`;
     this.#isHistory = HISTORY_TABLES.includes(table);
     this.#put = connection.prepare(
       `${insert} DO UPDATE SET header = excluded.header, value = excluded.value`,
     );
     this.#insertIfNew = connection.prepare(`${insert} DO NOTHING`);
-    this.#remove = connection.prepare(`DELETE FROM state.${table} WHERE key = ?`);
-    this.#find = connection.prepare(`SELECT length(value) AS valueLength FROM state.${table} WHERE key = ?`);
+    this.#remove = connection.prepare(`DELETE FROM ${table} WHERE key = ?`);
+    this.#find = connection.prepare(`SELECT length(value) AS valueLength FROM ${table} WHERE key = ?`);
   }
 
   /** Returns the number of bytes by which the history has grown, which is negative if it has shrunk. */

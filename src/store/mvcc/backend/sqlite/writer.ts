@@ -3,15 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { isOutOfSpace } from '../../../../lib/index.ts';
 import type { TableName } from '../backend.ts';
 import { checkBatchNumbers, numberBatch } from './batch-numbers.ts';
-import {
-  checkSchema,
-  connect,
-  createTables,
-  DATABASE_FILE,
-  disconnect,
-  readSchema,
-  rollBack,
-} from './database.ts';
+import { checkSchema, connect, createTables, DATABASE_FILE, readSchema, rollBack } from './database.ts';
 import type { Connection } from './driver.ts';
 import { ResultCode, resultCode, SqliteError } from './errors.ts';
 import { decodeSlice, type Slice } from './row-format.ts';
@@ -55,19 +47,19 @@ export class SqliteWriter {
     this.#openConnection = connection;
     // An automatic checkpoint would hide its errors, such as a failed sync.
     connection.exec(`
-      PRAGMA state.journal_mode = WAL; PRAGMA state.synchronous = FULL;
+      PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
       PRAGMA wal_autocheckpoint = 0; PRAGMA busy_timeout = ${CHECKPOINT_WAIT_MS}`);
     if (mayCreate && readSchema(connection).length === 0) {
       connection.exec('BEGIN');
-      createTables(connection, 'state');
+      createTables(connection);
       connection.exec('COMMIT');
     }
     checkSchema(connection);
     // SQLite silently opens a file for reading if it may not write it. This statement then fails, and changes nothing.
-    connection.exec('DELETE FROM state.history WHERE false');
+    connection.exec('DELETE FROM history WHERE false');
     // With the statistics of an `ANALYZE`, SQLite would keep scanning a table that was small then, however it has grown,
     // even for a range of rowids.
-    connection.exec('DROP TABLE IF EXISTS state.sqlite_stat1; DROP TABLE IF EXISTS state.sqlite_stat4');
+    connection.exec('DROP TABLE IF EXISTS sqlite_stat1; DROP TABLE IF EXISTS sqlite_stat4');
     // If the last process died before a sync, or the sync failed, some batches are only in the page cache. The
     // checkpoint writes them again and syncs them, before the member relies on them.
     this.#checkpoint();
@@ -85,7 +77,7 @@ export class SqliteWriter {
       }
       let growth = 0;
       for (const write of decodeSlice(bytes)) growth += this.#table(write.table).write(write);
-      if (growth !== 0) connection.exec(`UPDATE state.history SET bytes = bytes + ${growth}`);
+      if (growth !== 0) connection.exec(`UPDATE history SET bytes = bytes + ${growth}`);
       if (isLast) connection.exec('COMMIT');
     } catch (error) {
       rollBack(connection);
@@ -103,7 +95,7 @@ export class SqliteWriter {
     if (this.#copiesInProgress > 0) return;
     if (this.#logBytes() <= minBytes) return;
     try {
-      this.#connection.exec('PRAGMA state.wal_checkpoint(TRUNCATE)');
+      this.#connection.exec('PRAGMA wal_checkpoint(TRUNCATE)');
     } catch (error) {
       // Without space, the batches stay in the write-ahead log, where they are durable too.
       if (resultCode(this.#explain(error)) !== ResultCode.FULL) throw error;
@@ -136,7 +128,7 @@ export class SqliteWriter {
 
   /** No other call may be in progress. As the last connection, this one makes a checkpoint, and removes the write-ahead log. */
   close(): void {
-    if (this.#openConnection !== undefined) disconnect(this.#openConnection);
+    this.#openConnection?.close();
     this.#openConnection = undefined;
   }
 
