@@ -702,8 +702,6 @@ class ServiceLocks {
 
   of({ pidFile, unit, id }: ServiceSpec): Mutex {
     const key = pidFile ?? unit ?? id;
-    const mutex = this.#mutexes.get(key) ?? new Mutex();
-    this.#mutexes.set(key, mutex);
-    return mutex;
+    return this.#mutexes.getOrInsertComputed(key, () => new Mutex());
   }
 }

@@ -158,10 +158,10 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   async pollHosts(id: string, question: HostsQuestion): Promise<HostsVerdict> {
     const onClose = (): void => void this.#hostsWaits.delete(id);
-    const wait =
-      this.#hostsWaits.get(id) ??
-      new HostsWait(id, { ...this.#deps, coordinator: this, hostName: this.#hostName, onClose });
-    this.#hostsWaits.set(id, wait);
+    const wait = this.#hostsWaits.getOrInsertComputed(
+      id,
+      () => new HostsWait(id, { ...this.#deps, coordinator: this, hostName: this.#hostName, onClose }),
+    );
     return wait.poll(question);
   }
 

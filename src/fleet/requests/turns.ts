@@ -26,8 +26,7 @@ export class Turns<Job extends { readonly group: string }> {
   }
 
   add(job: Job): void {
-    const group = this.#groups.get(job.group) ?? { running: 0, waiting: new Set() };
-    this.#groups.set(job.group, group);
+    const group = this.#groups.getOrInsertComputed(job.group, () => ({ running: 0, waiting: new Set() }));
     if (group.running < this.#limit) this.#start(job, group);
     else group.waiting.add(job);
   }

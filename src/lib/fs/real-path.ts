@@ -27,8 +27,7 @@ export async function realPaths(paths: Iterable<string>): Promise<ReadonlyMap<st
   const real = async (path: string): Promise<string> => {
     const directory = dirname(path);
     if (directory === path || isOnRemoteMount(path) || linkTarget(path) !== undefined) return realPath(path);
-    const known = directories.get(directory) ?? realPath(directory);
-    directories.set(directory, known);
+    const known = directories.getOrInsertComputed(directory, () => realPath(directory));
     return join(await known, basename(path));
   };
   return new Map(

@@ -9,13 +9,12 @@ const writers = new Map<number, LineWriter>();
 /** Returns the writer for the terminal that a descriptor refers to. */
 export function terminalWriter(fd: number): LineWriter {
   const device = fstatSync(fd).rdev;
-  const known = writers.get(device);
-  if (known !== undefined) return known;
-  const own = reopen(fd);
-  const writer = new LineWriter(own ?? fd, undefined, { isNonBlocking: own !== undefined });
-  process.on('exit', () => writer.end());
-  writers.set(device, writer);
-  return writer;
+  return writers.getOrInsertComputed(device, () => {
+    const own = reopen(fd);
+    const writer = new LineWriter(own ?? fd, undefined, { isNonBlocking: own !== undefined });
+    process.on('exit', () => writer.end());
+    return writer;
+  });
 }
 
 /** Opens a terminal again in non-blocking mode. The given descriptor shares its mode with other processes. */

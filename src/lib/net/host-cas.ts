@@ -26,12 +26,9 @@ export function hostCaOption({ ca, cert, key, skipVerify }: ClientSettings = {})
   readonly secureContext?: SecureContext;
 } {
   if (ca !== undefined || skipVerify === true) return {};
-  const identity = cert ?? NO_CERTIFICATE;
-  let secureContext = contexts.get(identity);
-  if (secureContext === undefined) {
+  const secureContext = contexts.getOrInsertComputed(cert ?? NO_CERTIFICATE, () => {
     const trusted = new Set([...tls.getCACertificates('default'), ...tls.getCACertificates('system')]);
-    secureContext = tls.createSecureContext({ ca: [...trusted], cert, key });
-    contexts.set(identity, secureContext);
-  }
+    return tls.createSecureContext({ ca: [...trusted], cert, key });
+  });
   return { secureContext };
 }

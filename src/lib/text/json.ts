@@ -38,11 +38,5 @@ export function parseWithLongIntegers(text: string): unknown {
 
 /** Like JSON.stringify, for a result of {@link parseWithLongIntegers}. */
 export function stringifyWithLongIntegers(value: unknown): string {
-  if (typeof value === 'bigint') return String(value);
-  if (Array.isArray(value)) return `[${value.map(stringifyWithLongIntegers).join(',')}]`;
-  if (!isRecord(value)) return JSON.stringify(value);
-  const fields = Object.entries(value).map(
-    ([name, field]) => `${JSON.stringify(name)}:${stringifyWithLongIntegers(field)}`,
-  );
-  return `{${fields.join(',')}}`;
+  return JSON.stringify(value, (_name, one) => (typeof one === 'bigint' ? JSON.rawJSON(String(one)) : one));
 }

@@ -79,9 +79,7 @@ export async function createAccessPolicy(flags: DaemonFlags, clock: Clock): Prom
 function oncePerConnection(find: (socket: Socket) => ConnectionOwner): (socket: Socket) => ConnectionOwner {
   const owners = new WeakMap<Socket, ConnectionOwner>();
   return (socket) => {
-    const owner = owners.get(socket) ?? find(socket);
-    owners.set(socket, owner);
-    return owner;
+    return owners.getOrInsertComputed(socket, () => find(socket));
   };
 }
 

@@ -22,8 +22,7 @@ export function findNameConflicts(
   const owners = new Map<string, Hook>();
   const conflicts = new Map<Hook, string>();
   for (const hook of namedIn(files).sort((a, b) => rank(a) - rank(b))) {
-    const owner = owners.get(hook.name) ?? hook;
-    owners.set(hook.name, owner);
+    const owner = owners.getOrInsert(hook.name, hook);
     const other = owner === hook ? filesNamed(resources, hook.name, '')[0] : owner;
     if (other === undefined) continue;
     const { file, line } = other.position;

@@ -58,9 +58,7 @@ export class Ownership {
   add(version: ConfdFile): void {
     for (const resource of version.resources) {
       const dest = this.#realDest(resource);
-      const claims = this.#claims.get(dest);
-      if (claims === undefined) this.#claims.set(dest, [{ resource, version }]);
-      else claims.push({ resource, version });
+      this.#claims.getOrInsert(dest, []).push({ resource, version });
     }
   }
 

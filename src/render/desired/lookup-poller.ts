@@ -74,9 +74,7 @@ export class LookupPoller {
       if (index % SLICE === SLICE - 1) await this.#deps.clock.yield();
       for (const lookup of file.renderer.inputs.lookups.filter(filter)) {
         const id = JSON.stringify(lookup);
-        const use = uses.get(id) ?? { lookup, files: [] };
-        uses.set(id, use);
-        use.files.push(file);
+        uses.getOrInsert(id, { lookup, files: [] }).files.push(file);
       }
     }
     return [...uses.values()];

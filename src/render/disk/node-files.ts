@@ -285,9 +285,9 @@ export class NodeRenderFiles implements RenderFiles {
   }
 
   syncDirectory(directory: string): Promise<void> {
-    const sync = this.#queuedSyncs.get(directory) ?? this.#limit(() => this.#syncDirectory(directory));
-    this.#queuedSyncs.set(directory, sync);
-    return sync;
+    return this.#queuedSyncs.getOrInsertComputed(directory, () =>
+      this.#limit(() => this.#syncDirectory(directory)),
+    );
   }
 
   async #syncDirectory(directory: string): Promise<void> {

@@ -149,9 +149,7 @@ export class Records {
 
   /** Always returns the same object for a destination, until it is released. The caller must load it. */
   of(dest: string): StoredRecord {
-    const record = this.#byDest.get(dest) ?? new StoredRecord(dest, this.#deps);
-    this.#byDest.set(dest, record);
-    return record;
+    return this.#byDest.getOrInsertComputed(dest, () => new StoredRecord(dest, this.#deps));
   }
 
   /** Without a state directory, the record of an applied file stays in memory, in case the file is declared again. */

@@ -87,7 +87,5 @@ export class StaleFiles {
 }
 
 function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
-  const list = lists.get(key) ?? [];
-  list.push(item);
-  lists.set(key, list);
+  lists.getOrInsert(key, []).push(item);
 }

@@ -89,9 +89,7 @@ export async function viewerOf(
   const decisions = new Map<string, boolean>();
   const mayRead = (subtrees: readonly string[]): boolean => {
     const name = JSON.stringify(subtrees);
-    const isAllowed = decisions.get(name) ?? authorizer.allows(principal, subtrees, 'read');
-    decisions.set(name, isAllowed);
-    return isAllowed;
+    return decisions.getOrInsertComputed(name, () => authorizer.allows(principal, subtrees, 'read'));
   };
   return {
     mayRead,

@@ -6,9 +6,7 @@ const counters = new WeakMap<Registry, CountAnswer>();
 
 /** Returns a function that counts an answer of `/health`. All listeners of a member share the counters. */
 export function healthCounter(registry: Registry): CountAnswer {
-  const count = counters.get(registry) ?? registerCounters(registry);
-  counters.set(registry, count);
-  return count;
+  return counters.getOrInsertComputed(registry, () => registerCounters(registry));
 }
 
 function registerCounters(registry: Registry): CountAnswer {

@@ -24,7 +24,7 @@ export function hideSecrets(
   const patterns = [...names.keys()]
     .sort((a, b) => b.length - a.length)
     .map((text) => {
-      const literal = text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+      const literal = RegExp.escape(text);
       return text.length >= LONG_LENGTH ? literal : `(?<![A-Za-z0-9])${literal}(?![A-Za-z0-9])`;
     });
   return output.replace(new RegExp(patterns.join('|'), 'g'), (text) => `\${${names.get(text)}}`);

@@ -98,8 +98,7 @@ export class AcceptedRequests {
   async #mayRoute(worker: ProcessInfo, query: AcceptedQuery): Promise<boolean> {
     const files = this.#history.of(worker)?.files;
     if (files === undefined) return true;
-    const known = this.#routes.get(files) ?? new Map<string, boolean>();
-    this.#routes.set(files, known);
+    const known = this.#routes.getOrInsertComputed(files, () => new Map());
     const key = query.targets.peers.map(formatServerAddress).join();
     const routes = known.get(key) ?? (await query.routesWith(files).catch(() => true));
     if (known.size >= MAX_DRAINS) known.clear();

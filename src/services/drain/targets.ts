@@ -39,8 +39,7 @@ export class Resolver {
       this.#lookups.clear();
       this.#expiresAtMs = nowMs + LOOKUP_TTL_MS;
     }
-    const lookup = this.#lookups.get(name) ?? this.#os.sockets.resolve(name);
-    this.#lookups.set(name, lookup);
+    const lookup = this.#lookups.getOrInsertComputed(name, () => this.#os.sockets.resolve(name));
     return (await lookup).map(canonicalHost);
   }
 

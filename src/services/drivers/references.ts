@@ -104,9 +104,7 @@ class Search {
   async #index(dest: string): Promise<void> {
     for (let path = dest, last = ''; path !== last; last = path, path = dirname(path)) {
       const id = await this.#identify(path);
-      const entries = this.#below.get(id) ?? [];
-      entries.push({ dest, rest: dest.slice(path.length).replace(/^\//, '') });
-      this.#below.set(id, entries);
+      this.#below.getOrInsert(id, []).push({ dest, rest: dest.slice(path.length).replace(/^\//, '') });
     }
   }
 

@@ -54,9 +54,9 @@ export function compareFiles(
   const contexts = new Map<string, Promise<CheckContext>>();
   const contextOf = ({ checkUser, asService }: ComparisonRequest): Promise<CheckContext> => {
     const key = JSON.stringify([checkUser, asService]);
-    const context = contexts.get(key) ?? inspector.commandContext(spec, main, { checkUser, asService });
-    contexts.set(key, context);
-    return context;
+    return contexts.getOrInsertComputed(key, () =>
+      inspector.commandContext(spec, main, { checkUser, asService }),
+    );
   };
   const startMs = clock.monotonicMs();
   const limitMs = timeoutMs + requests.reduce((longest, { retryForMs }) => Math.max(longest, retryForMs), 0);

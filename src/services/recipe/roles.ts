@@ -20,8 +20,7 @@ export function planLoads(spec: ServiceSpec, files: readonly FileChange[]): read
   for (const file of files.toSorted((a, b) => isConfiguration(b) - isConfiguration(a))) {
     const loading = loadingOf(spec, file);
     const key = loadKey(loading);
-    const load = loads.get(key) ?? { spec: withLoading(spec, loading), files: [] };
-    loads.set(key, load);
+    const load = loads.getOrInsertComputed(key, () => ({ spec: withLoading(spec, loading), files: [] }));
     load.files.push(file);
     load.spec = { ...load.spec, proofTimeoutMs: Math.max(load.spec.proofTimeoutMs, loading.proofTimeoutMs) };
   }

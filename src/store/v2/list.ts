@@ -109,12 +109,7 @@ class Branch implements FoundDirectory {
 
   /** The directory at this path, which is created if necessary. */
   directory(path: ByteString, created: number): Branch {
-    let branch = this.directories.get(path);
-    if (branch === undefined) {
-      branch = new Branch(path, created, this);
-      this.directories.set(path, branch);
-    }
-    return branch;
+    return this.directories.getOrInsertComputed(path, () => new Branch(path, created, this));
   }
 }
 

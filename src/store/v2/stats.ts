@@ -9,11 +9,7 @@ export class V2Stats {
   }
 
   record(action: V2Action, succeeded: boolean): void {
-    let count = this.#counts.get(action);
-    if (count === undefined) {
-      count = { succeeded: 0, failed: 0 };
-      this.#counts.set(action, count);
-    }
+    const count = this.#counts.getOrInsert(action, { succeeded: 0, failed: 0 });
     if (succeeded) count.succeeded++;
     else count.failed++;
   }

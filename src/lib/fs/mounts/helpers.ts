@@ -60,9 +60,9 @@ export class MountHelpers {
   }
 
   call(mount: RemoteMount, request: Request, log: Log): Promise<unknown> {
-    const helper = this.#helpers.get(mount.point) ?? new MountHelper(this.#clock, this.#start);
-    this.#helpers.set(mount.point, helper);
-    return helper.call(mount, request, log);
+    return this.#helpers
+      .getOrInsertComputed(mount.point, () => new MountHelper(this.#clock, this.#start))
+      .call(mount, request, log);
   }
 
   /** After `umount -l`, a call may hang for ever, although the same path works again. */

@@ -52,8 +52,7 @@ export class ConfigErrorList {
   readonly #found = new Map<string, { templates: Set<string>; subtrees: Subtree[] }>();
 
   add(message: string, resource: Resource): void {
-    const error = this.#found.get(message) ?? { templates: new Set(), subtrees: [] };
-    this.#found.set(message, error);
+    const error = this.#found.getOrInsertComputed(message, () => ({ templates: new Set(), subtrees: [] }));
     error.templates.add(templateId(resource));
     error.subtrees.push(...resource.subtrees);
   }

@@ -53,9 +53,7 @@ export class Definitions {
   /** Compiles a template before it is needed. Never rejects. */
   template(spec: TemplateSpec): Promise<Usable> {
     const id = templateId(spec);
-    const loaded = this.#templates.get(id) ?? this.#deps.templates.usable(spec);
-    this.#templates.set(id, loaded);
-    return loaded;
+    return this.#templates.getOrInsertComputed(id, () => this.#deps.templates.usable(spec));
   }
 
   /** Replaces all definitions. `parents` have a `for_each`: errors in their templates count even without items. */

@@ -78,9 +78,7 @@ export class SavedConfiguration {
   async save({ files, isEmpty, invalidFromStart = [], templates }: ConfigurationCopy): Promise<void> {
     const texts = new Map<string, number>();
     const indexOf = (text: string): number => {
-      const index = texts.get(text) ?? texts.size;
-      texts.set(text, index);
-      return index;
+      return texts.getOrInsert(text, texts.size);
     };
     const below = (path: string): string => relative(this.#directory, path);
     const document: Document = {

@@ -16,9 +16,7 @@ export function originsOf(
   const groups = new Map<string, (readonly Subtree[])[]>();
   for (const resource of new Set([...declared, ...inUse]))
     for (const name of sharingGroups(resource)) {
-      const members = groups.get(name) ?? [];
-      groups.set(name, members);
-      members.push(resource.subtrees);
+      groups.getOrInsert(name, []).push(resource.subtrees);
     }
   const originOf = ({ resource, history }: ManagedFile) => ({
     subtrees: resource.subtrees,

@@ -13,8 +13,7 @@ export function seenSyntaxOf(services: Services): SeenSyntax {
   const byKeys = new WeakMap<Mirror, Map<string | undefined, ReturnType<typeof read>>>();
   return async (resource, keys) => {
     const id = resource.service?.id;
-    const byService = byKeys.get(keys) ?? new Map<typeof id, ReturnType<typeof read>>();
-    byKeys.set(keys, byService.set(id, byService.get(id) ?? read(resource)));
-    return (await byService.get(id))?.(resource.dest);
+    const byService = byKeys.getOrInsertComputed(keys, () => new Map<typeof id, ReturnType<typeof read>>());
+    return (await byService.getOrInsertComputed(id, () => read(resource)))?.(resource.dest);
   };
 }

@@ -70,17 +70,12 @@ export class KeyUses {
 
   /** None if a key in the directory is used. Otherwise the oldest keys, which have created it together. */
   #foundersOf(directory: string, listings: Listings): ReadonlySet<string> {
-    let founders = this.#founders.get(directory);
-    if (founders === undefined) {
+    return this.#founders.getOrInsertComputed(directory, () => {
       const pairs = this.#keys.withPrefix(`${directory}/`);
       const oldest = pairs.reduce((least, pair) => Math.min(least, pair.modRevision), Infinity);
       const hasUse = pairs.some(({ key }) => this.#isUsed(key, listings) === true);
-      founders = new Set(
-        hasUse ? [] : pairs.filter((one) => one.modRevision === oldest).map(({ key }) => key),
-      );
-      this.#founders.set(directory, founders);
-    }
-    return founders;
+      return new Set(hasUse ? [] : pairs.filter((one) => one.modRevision === oldest).map(({ key }) => key));
+    });
   }
 
   /** Undefined for a directory outside the prefix. */

@@ -73,7 +73,7 @@ export class CopyTree {
     const inWord = (word: string): string => {
       const named = [...this.#files.keys(), ...this.#mirrored].filter((path) => word.includes(path));
       if (named.length === 0) return word;
-      const literals = named.map((path) => path.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+      const literals = named.map((path) => RegExp.escape(path));
       const pattern = new RegExp(`(?<![\\w./-])(?:${literals.join('|')})(?![\\w./-])`, 'g');
       return word.replace(pattern, (path) => this.root + path);
     };

@@ -96,7 +96,7 @@ function relevantLines(output: string): readonly string[] {
 
 /** One of its three groups is the number of the line. */
 function positionPattern(...names: readonly string[]): RegExp {
-  const file = `"?(?:${names.map(escaped).join('|')})"?`;
+  const file = `"?(?:${names.map(RegExp.escape).join('|')})"?`;
   return new RegExp(`${file}(?::(\\d+)(?::\\d+)?|,? line (\\d+))|(?:on |at |in )?line (\\d+) of ${file}`);
 }
 
@@ -134,8 +134,4 @@ function withoutPrefix(text: string): string {
 function sourceLine(content: Buffer | undefined, number: number): string {
   const line = content?.toString('utf8').split('\n', number)[number - 1] ?? '';
   return line.trim().slice(0, MAX_SOURCE_CHARACTERS);
-}
-
-function escaped(text: string): string {
-  return text.replace(/[\\^$.*+?()[\]{}|/-]/g, '\\$&');
 }

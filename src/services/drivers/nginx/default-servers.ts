@@ -77,16 +77,14 @@ function byAddress(
   for (const server of servers)
     for (const { args } of listensOf(server, defaultPort)) {
       const text = args.join(' ');
-      const listen = parsed.get(text) ?? parseListen(args);
-      parsed.set(text, listen);
+      const listen = parsed.getOrInsertComputed(text, () => parseListen(args));
       if (listen === undefined) continue;
       const { protocol, host, first: port } = listen;
       const key = socketKey({ protocol, host, port });
-      const entry = found.get(key) ?? {
+      const entry = found.getOrInsertComputed(key, () => ({
         address: `${isIPv6(host) ? `[${host}]` : host}:${port}`,
         first: server,
-      };
-      found.set(key, entry);
+      }));
       // `default` is the older spelling.
       if (args.includes('default_server') || args.includes('default', 1)) entry.stated = server;
       if (entry.catchAll === undefined && isCatchAll(server)) entry.catchAll = server;

@@ -87,8 +87,7 @@ class Index {
   }
 
   *#addMap(name: string, entries: readonly NginxStatement[]): Sliced<void> {
-    const values = this.shared.get(name) ?? new Set();
-    this.shared.set(name, values);
+    const values = this.shared.getOrInsertComputed(name, () => new Set());
     for (const [count, entry] of entries.entries()) {
       if (count % STEPS_PER_SLICE === 0) yield;
       if (!MAP_PARAMETERS.includes(entry.name)) values.add(entry.args[0] ?? '');
@@ -119,9 +118,7 @@ class Index {
       } else if (name === 'set') {
         const isCertain = !isConditional && !mayHaveStopped;
         last = { name: variableName(args[0]), text: args[1] ?? ANY, isCertain, previous: last };
-        const all = server.get(last.name) ?? [];
-        all.push(last);
-        server.set(last.name, all);
+        server.getOrInsert(last.name, []).push(last);
         this.assigned.add(last.name);
       } else if (name.endsWith('_pass')) passes.push(child);
       else mayHaveStopped ||= name === 'break' || (name === 'rewrite' && args[2] === 'break');

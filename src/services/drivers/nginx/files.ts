@@ -105,8 +105,7 @@ export class Snapshot {
     if (status !== undefined) this.#destIds.add(status.id);
     else
       for (let path = location; path.includes('/'); path = dirname(path)) {
-        const names = this.#newNames.get(dirname(path)) ?? new Set();
-        this.#newNames.set(dirname(path), names.add(basename(path)));
+        this.#newNames.getOrInsertComputed(dirname(path), () => new Set()).add(basename(path));
       }
   }
 

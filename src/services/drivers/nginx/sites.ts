@@ -92,13 +92,12 @@ async function listenersOf(module: NginxStatement, snapshot: Snapshot): Promise<
       await snapshot.step(1 + names.length);
       const listen = parseListen(args);
       const address = listen === undefined ? (args[0] ?? '') : socketKey({ ...listen, port: listen.first });
-      const listener: Listener = listeners.get(address) ?? {
+      const listener: Listener = listeners.getOrInsertComputed(address, () => ({
         servers: [],
         isTls: false,
         defaultServer: server,
         owners: new Map(),
-      };
-      listeners.set(address, listener);
+      }));
       listener.servers.push(server);
       listener.isTls ||= args.includes('ssl') || args.includes('quic');
       if (args.includes('default_server') || args.includes('default', 1)) listener.defaultServer = server;

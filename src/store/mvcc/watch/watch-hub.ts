@@ -162,12 +162,7 @@ class WatchHub implements WatcherOwner {
 
   #replay(watcher: HubWatcher): void {
     watcher.state = 'replaying';
-    let cohort = this.#cohorts.get(watcher.from);
-    if (cohort === undefined) {
-      cohort = new Set();
-      this.#cohorts.set(watcher.from, cohort);
-    }
-    cohort.add(watcher);
+    this.#cohorts.getOrInsertComputed(watcher.from, () => new Set()).add(watcher);
     this.#start();
   }
 

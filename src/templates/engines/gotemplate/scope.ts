@@ -13,9 +13,7 @@ export class VariableScope {
   declare(name: string): number {
     const slot = this.#size++;
     this.#declared.push(name);
-    const slots = this.#slots.get(name);
-    if (slots === undefined) this.#slots.set(name, [slot]);
-    else slots.push(slot);
+    this.#slots.getOrInsert(name, []).push(slot);
     return slot;
   }
 

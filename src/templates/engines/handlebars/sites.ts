@@ -52,9 +52,7 @@ export class TemplateAnalysis {
   /** Returns what a partial uses, which is empty until the partial has been compiled. */
   usageOf(partial: string): Usage {
     const name = partial.replace(/\.hbs$/i, '');
-    const usage = this.#usages.get(name) ?? new Usage();
-    this.#usages.set(name, usage);
-    return usage;
+    return this.#usages.getOrInsertComputed(name, () => new Usage());
   }
 }
 

@@ -227,8 +227,6 @@ export function disabledProxies(
 export function memoize<K extends object, V extends object>(compute: (key: K) => V): (key: K) => V {
   const values = new WeakMap<K, V>();
   return (key) => {
-    const value = values.get(key) ?? compute(key);
-    values.set(key, value);
-    return value;
+    return values.getOrInsertComputed(key, () => compute(key));
   };
 }

@@ -124,10 +124,9 @@ async function readCertificates(
       if (isConditional || keyword === 'default-server') return;
       const listener = keyword === 'bind' ? line : section;
       const name = crt.startsWith('@') ? crt : joinPath(global['crt-base'], crt);
-      const offers = listeners.get(listener) ?? [];
+      const offers = listeners.getOrInsert(listener, []);
       // HAProxy reads `ssl-f-use` lines from last to first.
       offers[keyword === 'ssl-f-use' ? 'unshift' : 'push']({ name, path: pathOf(name), filters });
-      listeners.set(listener, offers);
     };
 
     const bases = section.kind === 'crt-store' ? (stores.get(section) ?? { ...global }) : global;

@@ -196,8 +196,7 @@ function* selectState(
       if (!isUnchanged || tracks)
         line = old.stateless.has(state.backend) && wasOut ? undefined : lineOfNewServer(server, state, row);
     }
-    const ofBackend = lines.get(state.backend) ?? [];
-    lines.set(state.backend, ofBackend);
+    const ofBackend = lines.getOrInsert(state.backend, []);
     if (line !== undefined) ofBackend.push(line);
   }
   return { header: [version, names], lines, isPartial };
@@ -250,9 +249,7 @@ function findStateFiles({ configuration, environment }: StateDeps): ReadonlyMap<
     const name = scope === 'local' ? local : global;
     if (scope === '' || scope === 'none' || name === '') continue;
     const path = `${invocation.root}${joinPath(invocation.directory, joinPath(base, name))}`;
-    const backends = files.get(path) ?? [];
-    files.set(path, backends);
-    backends.push(backend.name);
+    files.getOrInsert(path, []).push(backend.name);
   }
   return files;
 }

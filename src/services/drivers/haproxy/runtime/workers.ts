@@ -101,16 +101,15 @@ export class SocketReports implements WorkerReports {
 
   #activity(pid: number): Promise<Activity | undefined> {
     // In this order, a stream that begins in between is seen as a client without one.
-    const activity = this.#activities.get(pid) ?? this.#list(pid, ['show sess', 'show fd'], parseActivity);
-    this.#activities.set(pid, activity);
-    return activity;
+    return this.#activities.getOrInsertComputed(pid, () =>
+      this.#list(pid, ['show sess', 'show fd'], parseActivity),
+    );
   }
 
   /** Undefined if the worker doesn't answer, or if its response is too long or incomplete. */
   async #list<T>(pid: number, commands: readonly string[], parse: (text: string) => Sliced<T>) {
     const { clock } = this.#os;
-    const found = this.#workers.get(pid) ?? this.#findWorker(pid).catch(() => undefined);
-    this.#workers.set(pid, found);
+    const found = this.#workers.getOrInsertComputed(pid, () => this.#findWorker(pid).catch(() => undefined));
     const socket = await found;
     if (socket === undefined) return undefined;
     try {
