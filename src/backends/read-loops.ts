@@ -1,4 +1,5 @@
-import { type Backoff, backoffMs, messageOf } from '../lib/index.ts';
+import { addAbortListener } from 'node:events';
+import { type Backoff, backoffMs, defer, messageOf } from '../lib/index.ts';
 import { type Clock, type Random, sleep } from '../lib/io/index.ts';
 import { ChangeSignal } from './change-signal.ts';
 import { configuredBackoff, REREAD_GAP_MS, type SourceListener, type SourceTiming } from './source.ts';
@@ -96,17 +97,13 @@ export class ReadLoops {
     if (signal.aborted) return;
     const done = new AbortController();
     const stop = (): void => done.abort();
-    signal.addEventListener('abort', stop);
-    try {
-      const requested = Promise.all([
-        this.#requests.after(requests, done.signal),
-        sleep(this.#clock, REREAD_GAP_MS, done.signal),
-      ]);
-      await Promise.race([wait(done.signal), requested]);
-    } finally {
-      signal.removeEventListener('abort', stop);
-      stop();
-    }
+    using _stop = defer(stop);
+    using _listener = addAbortListener(signal, stop);
+    const requested = Promise.all([
+      this.#requests.after(requests, done.signal),
+      sleep(this.#clock, REREAD_GAP_MS, done.signal),
+    ]);
+    await Promise.race([wait(done.signal), requested]);
   }
 }
 

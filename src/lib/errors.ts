@@ -80,8 +80,17 @@ export class ConfetdError extends Error {
   }
 }
 
+/**
+ * If a block with `using` throws and its disposal fails too, both errors are wrapped in a SuppressedError, which has no
+ * code and a fixed message. Returns the block's error then. The class isn't named, because browsers lack it.
+ */
+export function originalError(thrown: unknown): unknown {
+  return thrown instanceof Error && 'suppressed' in thrown ? originalError(thrown.suppressed) : thrown;
+}
+
 /** The message of any thrown value. */
-export function messageOf(error: unknown): string {
+export function messageOf(thrown: unknown): string {
+  const error = originalError(thrown);
   // If all addresses of a host name fail, Node.js gives the error no message of its own.
   if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join(', ');
   return error instanceof Error ? error.message.replace(NODE_CA_ADVICE, '') : String(error);
@@ -91,12 +100,14 @@ export function messageOf(error: unknown): string {
 const NODE_CA_ADVICE = /; if the root CA is installed locally, try running Node\.js with --use-system-ca/;
 
 /** The code of any thrown value; undefined if it isn't a {@link ConfetdError}. */
-export function codeOf(error: unknown): ErrorCode | undefined {
+export function codeOf(thrown: unknown): ErrorCode | undefined {
+  const error = originalError(thrown);
   return error instanceof ConfetdError ? error.code : undefined;
 }
 
 /** The position of any thrown value; undefined if it has none. */
-export function positionOf(error: unknown): ErrorPosition | undefined {
+export function positionOf(thrown: unknown): ErrorPosition | undefined {
+  const error = originalError(thrown);
   return error instanceof ConfetdError ? error.position : undefined;
 }
 
@@ -106,7 +117,8 @@ export function systemError(code: string, message: string): Error {
 }
 
 /** The `code` of a Node system error (`ENOSPC`, `EADDRINUSE`, …), if it is one. */
-export function systemCode(error: unknown): string | undefined {
+export function systemCode(thrown: unknown): string | undefined {
+  const error = originalError(thrown);
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
@@ -114,13 +126,15 @@ export function systemCode(error: unknown): string | undefined {
  * Whether a write has failed because the disk is full, or the account has exceeded its disk quota. Node.js has no name
  * for the second error, and gives it the code "Unknown system error -122" (versions 20 to 26), so only its number tells.
  */
-export function isOutOfSpace(error: unknown): boolean {
+export function isOutOfSpace(thrown: unknown): boolean {
+  const error = originalError(thrown);
   if (systemCode(error) === 'ENOSPC') return true;
   return error instanceof Error && 'errno' in error && error.errno === -constants.errno.EDQUOT;
 }
 
 /** Whether an error comes from a mistake in the code. Node.js gives a code to those that bad input causes. */
-export function isBug(error: unknown): boolean {
+export function isBug(thrown: unknown): boolean {
+  const error = originalError(thrown);
   const types = [AssertionError, TypeError, RangeError, ReferenceError];
   return types.some((type) => error instanceof type) && systemCode(error) === undefined;
 }

@@ -52,6 +52,7 @@ export {
 } from './change-message.ts';
 export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.ts';
 export { crc32c } from './crc32c.ts';
+export { defer } from './defer.ts';
 export { formatDuration, formatSeconds, parseDuration } from './duration.ts';
 export {
   ConfetdError,
@@ -65,6 +66,7 @@ export {
   isErrorCode,
   isOutOfSpace,
   messageOf,
+  originalError,
   positionOf,
   systemCode,
   systemError,

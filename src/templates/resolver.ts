@@ -1,9 +1,10 @@
 import { Resolver as DnsClient } from 'node:dns/promises';
+import { addAbortListener } from 'node:events';
 import { closeSync, constants, readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import pLimit from 'p-limit';
 import { openFile, readToEnd, withEntry } from '../lib/fs/index.ts';
-import { ConfetdError, systemCode } from '../lib/index.ts';
+import { ConfetdError, defer, systemCode } from '../lib/index.ts';
 import { byteText } from '../lib/text/index.ts';
 import { FunctionError } from './function.ts';
 import { findAddresses, findServices, type NameSources } from './host-names.ts';
@@ -56,30 +57,26 @@ function withSources<T>(signal: AbortSignal, find: (sources: NameSources) => Pro
     signal.throwIfAborted();
     const client = new DnsClient(DNS_OPTIONS);
     const cancel = (): void => client.cancel();
-    signal.addEventListener('abort', cancel);
-    try {
-      return await find({
-        hostname: hostname(),
-        read: readIfPresent,
-        addresses: (name, family) =>
-          ask(signal, () => (family === 4 ? client.resolve4(name) : client.resolve6(name))),
-        services: (name) =>
-          ask<SrvRecord>(signal, async () =>
-            (await client.resolveSrv(name)).map(({ name: target, port, priority, weight }) => ({
-              target,
-              port,
-              priority,
-              weight,
-            })),
-          ),
-        briefly: (query) => {
-          const timer = setTimeout(cancel, BRIEF_QUERY_MS);
-          return query.finally(() => clearTimeout(timer));
-        },
-      });
-    } finally {
-      signal.removeEventListener('abort', cancel);
-    }
+    using _ = addAbortListener(signal, cancel);
+    return await find({
+      hostname: hostname(),
+      read: readIfPresent,
+      addresses: (name, family) =>
+        ask(signal, () => (family === 4 ? client.resolve4(name) : client.resolve6(name))),
+      services: (name) =>
+        ask<SrvRecord>(signal, async () =>
+          (await client.resolveSrv(name)).map(({ name: target, port, priority, weight }) => ({
+            target,
+            port,
+            priority,
+            weight,
+          })),
+        ),
+      briefly: (query) => {
+        const timer = setTimeout(cancel, BRIEF_QUERY_MS);
+        return query.finally(() => clearTimeout(timer));
+      },
+    });
   });
 }
 
@@ -119,9 +116,6 @@ function exists(path: string): boolean {
 
 async function readContents(path: string, signal: AbortSignal): Promise<string> {
   const { file } = openFile(path, constants.O_RDONLY);
-  try {
-    return byteText(await readToEnd(file, MAX_FILE_BYTES, signal));
-  } finally {
-    closeSync(file);
-  }
+  using _ = defer(() => closeSync(file));
+  return byteText(await readToEnd(file, MAX_FILE_BYTES, signal));
 }

@@ -7,7 +7,7 @@ import {
   readToEnd,
   withEntry,
 } from '../../lib/fs/index.ts';
-import { isBackup, messageOf, VOLUME_LINK } from '../../lib/index.ts';
+import { defer, isBackup, messageOf, VOLUME_LINK } from '../../lib/index.ts';
 import { byteText } from '../../lib/text/index.ts';
 
 const MAX_ENTRIES = 10_000;
@@ -117,18 +117,14 @@ class DirectoryReader {
   #list(path: string, isRead: (name: string) => boolean): readonly string[] {
     return withEntry(`${path}/.`, { follow: true }, ({ handle }) => {
       this.#options.onDirectory(handle, isRead);
-      const directory = opendirSync(handle);
-      try {
-        const names: string[] = [];
-        for (let entry = directory.readSync(); entry !== null; entry = directory.readSync()) {
-          if (++this.#entries > MAX_ENTRIES)
-            throw new Error(`more than ${MAX_ENTRIES} files and directories: name a smaller directory`);
-          names.push(entry.name);
-        }
-        return names;
-      } finally {
-        directory.closeSync();
+      using directory = opendirSync(handle);
+      const names: string[] = [];
+      for (let entry = directory.readSync(); entry !== null; entry = directory.readSync()) {
+        if (++this.#entries > MAX_ENTRIES)
+          throw new Error(`more than ${MAX_ENTRIES} files and directories: name a smaller directory`);
+        names.push(entry.name);
       }
+      return names;
     });
   }
 
@@ -147,13 +143,10 @@ class DirectoryReader {
 
   async #readBytes(path: string): Promise<Buffer> {
     const { file, stats, mayBePlanted: isPlanted } = openFile(path, constants.O_RDONLY);
-    try {
-      if (isPlanted) throw plantedError(path);
-      if (stats.size > MAX_FILE_BYTES) throw pathError(path, `larger than ${MAX_FILE_BYTES >> 20} MiB`);
-      return await readToEnd(file, MAX_FILE_BYTES, this.#options.signal);
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    if (isPlanted) throw plantedError(path);
+    if (stats.size > MAX_FILE_BYTES) throw pathError(path, `larger than ${MAX_FILE_BYTES >> 20} MiB`);
+    return await readToEnd(file, MAX_FILE_BYTES, this.#options.signal);
   }
 }
 

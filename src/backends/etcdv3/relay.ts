@@ -1,5 +1,6 @@
 // A daemon has one client for its cluster. It is in the main thread, where no render delays the renewal of a lease, and
 // the renderer's thread uses it through a relay. Pages of keys stay encoded, so that the renderer's thread decodes them.
+import { addAbortListener } from 'node:events';
 import type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from '../../client/index.ts';
 import { asBuffer, ConfetdError, codeOf, Mutex, messageOf } from '../../lib/index.ts';
 import type {
@@ -210,12 +211,8 @@ export class RelayedClient implements ClusterClient {
     const cancel = (): void =>
       this.#port.cancel(id, codeOf(signal.reason) === undefined ? undefined : messageOf(signal.reason));
     if (signal.aborted) cancel();
-    signal.addEventListener('abort', cancel, { once: true });
-    try {
-      return await result;
-    } finally {
-      signal.removeEventListener('abort', cancel);
-    }
+    using _ = signal.aborted ? undefined : addAbortListener(signal, cancel);
+    return await result;
   }
 }
 

@@ -80,15 +80,11 @@ function combine(files: readonly ParsedKeysFile[], above: readonly ParsedKeysFil
 
 async function readText(path: string): Promise<string> {
   // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
-  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
-    const stats = await file.stat();
-    if (!stats.isFile()) throw new Error('not a regular file');
-    if (stats.size > MAX_DOCUMENT_BYTES) throw new Error(TOO_LARGE);
-    return decodeText(await file.readFile(), path);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  const stats = await file.stat();
+  if (!stats.isFile()) throw new Error('not a regular file');
+  if (stats.size > MAX_DOCUMENT_BYTES) throw new Error(TOO_LARGE);
+  return decodeText(await file.readFile(), path);
 }
 
 /** Advice for a file whose name suggests that it is neither YAML nor JSON. `root` is the path that the user gave. */

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { cleanKey } from '../../backends/index.ts';
 import { keysMeantForUnloadable } from '../../grading/index.ts';
-import { type Backoff, backoffMs, isBug, messageOf } from '../../lib/index.ts';
+import { type Backoff, backoffMs, defer, isBug, messageOf } from '../../lib/index.ts';
 import { type Log, logUnexpected, sleep, type Timer } from '../../lib/io/index.ts';
 import { bytesOf, printableLine, truncated } from '../../lib/text/index.ts';
 import type { Member } from '../../proto/generated/etcd_rpc.ts';
@@ -190,15 +190,12 @@ export class HostsWait {
       const isComplete = replies.silent.length === 0 && replies.outage === undefined && !signal.aborted;
       return isComplete ? replies.answered.map(({ answer }) => answer) : undefined;
     };
-    try {
-      const answers = await ask({ change });
-      if (answers === undefined) return false;
-      const awaited = change && keysAwaitingRepair(change.keys, answers);
-      if (awaited === undefined) return true;
-      return (await ask({ change: { keys: awaited, since: from }, isUnread: true })) !== undefined;
-    } finally {
-      ended.abort();
-    }
+    using _ = defer(() => ended.abort());
+    const answers = await ask({ change });
+    if (answers === undefined) return false;
+    const awaited = change && keysAwaitingRepair(change.keys, answers);
+    if (awaited === undefined) return true;
+    return (await ask({ change: { keys: awaited, since: from }, isUnread: true })) !== undefined;
   }
 
   /** Keeps the list of awaited hosts current. Ends early if one is removed from the members, which a request doesn't notice. */

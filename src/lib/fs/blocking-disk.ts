@@ -1,4 +1,5 @@
 import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
+import { defer } from '../defer.ts';
 import type { ReadOnlyDisk } from '../io/disk.ts';
 import { completeFiles } from './complete-files.ts';
 
@@ -22,13 +23,10 @@ export const blockingDisk: ReadOnlyDisk = {
 function readRegularFile(path: string): Buffer {
   // Without O_NONBLOCK, opening a pipe would block until it has a writer.
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
-    const stats = fstatSync(file);
-    // A pipe has no size, and a device has no end.
-    if (!stats.isFile()) throw Object.assign(new Error('not a regular file'), { code: 'EISDIR' });
-    // Files in /proc have no size, and readFileSync would read them without a limit.
-    return stats.size === 0 ? Buffer.alloc(0) : readFileSync(file);
-  } finally {
-    closeSync(file);
-  }
+  using _ = defer(() => closeSync(file));
+  const stats = fstatSync(file);
+  // A pipe has no size, and a device has no end.
+  if (!stats.isFile()) throw Object.assign(new Error('not a regular file'), { code: 'EISDIR' });
+  // Files in /proc have no size, and readFileSync would read them without a limit.
+  return stats.size === 0 ? Buffer.alloc(0) : readFileSync(file);
 }

@@ -115,12 +115,8 @@ export class NodeDisk implements Disk {
   }
 
   async syncDirectory(directory: string): Promise<void> {
-    const handle = await open(directory, 'r');
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await using handle = await open(directory, 'r');
+    await handle.sync();
   }
 }
 
@@ -142,18 +138,14 @@ declare const WebAssembly: {
  */
 async function* streamFile(path: string): AsyncGenerator<Buffer, void, undefined> {
   const aligned = alignedBuffer();
-  const file = (aligned && (await openDirect(path))) ?? (await open(path, 'r'));
-  try {
-    const buffer = aligned ?? Buffer.allocUnsafe(READ_BYTES);
-    for (let at = 0; ;) {
-      const { bytesRead } = await file.read(buffer, 0, READ_BYTES, at);
-      if (bytesRead > 0) yield buffer.subarray(0, bytesRead);
-      at += bytesRead;
-      // A partial page occurs only at the end of the file, and direct I/O can't continue in the middle of a page.
-      if (bytesRead === 0 || bytesRead % PAGE_BYTES !== 0) return;
-    }
-  } finally {
-    await file.close();
+  await using file = (aligned && (await openDirect(path))) ?? (await open(path, 'r'));
+  const buffer = aligned ?? Buffer.allocUnsafe(READ_BYTES);
+  for (let at = 0; ;) {
+    const { bytesRead } = await file.read(buffer, 0, READ_BYTES, at);
+    if (bytesRead > 0) yield buffer.subarray(0, bytesRead);
+    at += bytesRead;
+    // A partial page occurs only at the end of the file, and direct I/O can't continue in the middle of a page.
+    if (bytesRead === 0 || bytesRead % PAGE_BYTES !== 0) return;
   }
 }
 

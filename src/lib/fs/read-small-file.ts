@@ -5,10 +5,6 @@ const MAX_BYTES = 16 << 20;
 
 /** Reads a certificate, a key or a token from a path that a user has named, which may be a pipe or a device without end. */
 export async function readSmallFile(path: string): Promise<Buffer> {
-  const file = await open(path);
-  try {
-    return await readToEnd(file.fd, MAX_BYTES);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path);
+  return await readToEnd(file.fd, MAX_BYTES);
 }

@@ -1,6 +1,7 @@
 import { type FileHandle, mkdtemp, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { defer } from '../defer.ts';
 import { ConfetdError, messageOf, systemCode } from '../errors.ts';
 import { checked, libc } from '../linux/libc.ts';
 
@@ -25,10 +26,7 @@ export async function makeTemporaryDirectory(prefix: string): Promise<string> {
 /** Opens a new file that is in no directory, so it needs no writable one and leaves nothing behind. Needs Linux and /proc. */
 export async function openMemoryFile(name: string): Promise<FileHandle> {
   const descriptor = checked(libc.memfd_create(name, MFD_CLOEXEC), "can't create a file in memory");
-  try {
-    // Node.js makes a FileHandle only from a path.
-    return await open(`/proc/self/fd/${descriptor}`, 'r+');
-  } finally {
-    libc.close(descriptor);
-  }
+  using _ = defer(() => libc.close(descriptor));
+  // Node.js makes a FileHandle only from a path.
+  return await open(`/proc/self/fd/${descriptor}`, 'r+');
 }

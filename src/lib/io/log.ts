@@ -1,3 +1,5 @@
+import { originalError } from '../errors.ts';
+
 /**
  * Structured logging with pino's method signatures. Secrets (tokens, values of keys, passwords) must never be logged.
  */
@@ -19,7 +21,8 @@ export function isLogged(log: Log, level: keyof Log): boolean {
 }
 
 /** Logs an exception that nothing has an explanation for, with the stack that a report of the bug needs. */
-export function logUnexpected(log: Log, what: string, error: unknown): void {
+export function logUnexpected(log: Log, what: string, thrown: unknown): void {
+  const error = originalError(thrown);
   log.error({ stack: error instanceof Error ? error.stack : undefined }, `${what}: ${String(error)}`);
 }
 

@@ -1,6 +1,7 @@
 /** Requests to Linux through netlink(7). The kernel prepares each response within the call that asks for it, so none blocks. */
 import { setImmediate } from 'node:timers/promises';
 import { getSystemErrorName } from 'node:util';
+import { defer } from '../defer.ts';
 import { systemError } from '../errors.ts';
 import { checked, libc, Struct } from './libc.ts';
 
@@ -103,17 +104,14 @@ export function netlink(
   notFound: readonly string[],
 ): Buffer | undefined {
   const fd = openSocket(protocol);
-  try {
-    sendRequest(fd, type, NLM_F_REQUEST, payload);
-    const response = receive(fd, Buffer.alloc(256));
-    const body = response.subarray(nlmsghdr.type.size);
-    if (nlmsghdr.read(response, 'nlmsg_type') !== NLMSG_ERROR) return body;
-    const code = getSystemErrorName(outcome.decode(body).error);
-    if (notFound.includes(code)) return undefined;
-    throw systemError(code, 'netlink request failed');
-  } finally {
-    libc.close(fd);
-  }
+  using _ = defer(() => libc.close(fd));
+  sendRequest(fd, type, NLM_F_REQUEST, payload);
+  const response = receive(fd, Buffer.alloc(256));
+  const body = response.subarray(nlmsghdr.type.size);
+  if (nlmsghdr.read(response, 'nlmsg_type') !== NLMSG_ERROR) return body;
+  const code = getSystemErrorName(outcome.decode(body).error);
+  if (notFound.includes(code)) return undefined;
+  throw systemError(code, 'netlink request failed');
 }
 
 /** Calls `onEntry` with the payload of each message of a dump, which is valid only during the call. Rejects on any error. */
@@ -124,25 +122,22 @@ export async function netlinkDump(
   onEntry: (entry: Buffer) => void,
 ): Promise<void> {
   const fd = openSocket(protocol);
-  try {
-    sendRequest(fd, type, NLM_F_REQUEST | NLM_F_DUMP, payload);
-    for (const buffer = Buffer.alloc(DUMP_BYTES); ;) {
-      await setImmediate();
-      for (let rest = receive(fd, buffer); rest.length > 0;) {
-        const [bytes, received] = [nlmsghdr.read(rest, 'nlmsg_len'), nlmsghdr.read(rest, 'nlmsg_type')];
-        const body = rest.subarray(nlmsghdr.type.size, bytes);
-        if (received === NLMSG_DONE || received === NLMSG_ERROR) {
-          const { error } = outcome.decode(body);
-          if (error < 0) throw systemError(getSystemErrorName(error), 'netlink dump failed');
-          return;
-        }
-        onEntry(body);
-        // Messages are aligned to 4 bytes.
-        rest = rest.subarray(Math.ceil(bytes / 4) * 4);
+  using _ = defer(() => libc.close(fd));
+  sendRequest(fd, type, NLM_F_REQUEST | NLM_F_DUMP, payload);
+  for (const buffer = Buffer.alloc(DUMP_BYTES); ;) {
+    await setImmediate();
+    for (let rest = receive(fd, buffer); rest.length > 0;) {
+      const [bytes, received] = [nlmsghdr.read(rest, 'nlmsg_len'), nlmsghdr.read(rest, 'nlmsg_type')];
+      const body = rest.subarray(nlmsghdr.type.size, bytes);
+      if (received === NLMSG_DONE || received === NLMSG_ERROR) {
+        const { error } = outcome.decode(body);
+        if (error < 0) throw systemError(getSystemErrorName(error), 'netlink dump failed');
+        return;
       }
+      onEntry(body);
+      // Messages are aligned to 4 bytes.
+      rest = rest.subarray(Math.ceil(bytes / 4) * 4);
     }
-  } finally {
-    libc.close(fd);
   }
 }
 

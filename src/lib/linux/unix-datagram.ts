@@ -1,3 +1,4 @@
+import { defer } from '../defer.ts';
 import { checked, libc } from './libc.ts';
 
 // socket(2) and unix(7) of Linux
@@ -22,9 +23,6 @@ export function sendDatagram(path: string, text: string): void {
     libc.socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
     "can't open a socket",
   );
-  try {
-    checked(libc.sendto(fd, data, data.length, 0, address, address.length), `can't send to ${path}`);
-  } finally {
-    libc.close(fd);
-  }
+  using _ = defer(() => libc.close(fd));
+  checked(libc.sendto(fd, data, data.length, 0, address, address.length), `can't send to ${path}`);
 }

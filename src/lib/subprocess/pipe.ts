@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { defer } from '../defer.ts';
 import { errnoName, libc } from '../linux/libc.ts';
 import { searchPath } from './environment.ts';
 
@@ -62,11 +63,8 @@ export class InputPipe {
 
   /** Passes the read end to `start`, which starts the command, and then closes this process's copy of it. */
   connect<T>(start: (readEnd: number) => T): T {
-    try {
-      return start(this.#readEnd);
-    } finally {
-      closeSync(this.#readEnd);
-    }
+    using _ = defer(() => closeSync(this.#readEnd));
+    return start(this.#readEnd);
   }
 
   /** Writes the whole input with backpressure, and then closes the pipe. */
@@ -104,11 +102,8 @@ export class OutputPipe {
 
   /** Passes the write end to `start`, which starts the command, and then closes this process's copy of it. */
   connect<T>(start: (writeEnd: number) => T): T {
-    try {
-      return start(this.#writeEnd);
-    } finally {
-      closeSync(this.#writeEnd);
-    }
+    using _ = defer(() => closeSync(this.#writeEnd));
+    return start(this.#writeEnd);
   }
 
   /** Delivers the rest of the output of a command that has exited. Later output of its background processes is discarded. */

@@ -1,5 +1,6 @@
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
+import { defer } from '../defer.ts';
 import { searchPath } from './environment.ts';
 import type { CommandSpec } from './types.ts';
 
@@ -27,12 +28,9 @@ function readStart(path: string): string | undefined {
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
     const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    try {
-      const buffer = Buffer.alloc(MAX_LINE_BYTES);
-      return buffer.toString('latin1', 0, readSync(file, buffer, 0, MAX_LINE_BYTES, 0));
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    const buffer = Buffer.alloc(MAX_LINE_BYTES);
+    return buffer.toString('latin1', 0, readSync(file, buffer, 0, MAX_LINE_BYTES, 0));
   } catch {
     return undefined;
   }

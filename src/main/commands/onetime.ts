@@ -8,7 +8,7 @@ import {
   onetimeSourceSpec,
   renderOptions,
 } from '../../config/index.ts';
-import { givenEnvironment } from '../../lib/index.ts';
+import { defer, givenEnvironment } from '../../lib/index.ts';
 import type { Timer } from '../../lib/io/index.ts';
 import { NodeClock } from '../../lib/node/index.ts';
 import { usesColor } from '../../lib/text/index.ts';
@@ -143,11 +143,8 @@ function prefetch(
     },
     async checkLastLoad(deps) {
       const timeout = startTimeout();
-      try {
-        return await source.checkLastLoad?.(deps, signal);
-      } finally {
-        timeout.cancel();
-      }
+      using _ = defer(() => timeout.cancel());
+      return await source.checkLastLoad?.(deps, signal);
     },
     history: source.history,
   };

@@ -15,7 +15,7 @@ import {
   type PreviewCommandLine,
   VALIDATE_FLAGS,
 } from '../../config/index.ts';
-import { ConfetdError } from '../../lib/index.ts';
+import { ConfetdError, defer } from '../../lib/index.ts';
 import { writeStderr } from '../../lib/log/index.ts';
 import { NodeClock } from '../../lib/node/index.ts';
 import { printableLine } from '../../lib/text/index.ts';
@@ -111,29 +111,25 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
       const liveKeys =
         path === undefined ? await withBackend((_, load, signal) => load(subtrees, signal)) : undefined;
       const abort = new AbortController();
-      const removeSignalListeners = abortOnSignals(abort);
-      try {
-        const { signal } = abort;
-        const previewer = new Previewer({
-          deps,
-          confdir,
-          strict: flags.strict,
-          emulatesRoot: true,
-          isHostDisposable: commandFlags['disposable-host'],
-          signal,
-        });
-        const checked = await checkOutput(previewer, resources, {
-          path,
-          keys: liveKeys ?? (await loadMockKeys(commandFlags.mock, signal)),
-          runsCheckCommands: !commandFlags['sync-only'],
-          skipsMissingPrograms: commandFlags['skip-missing-programs'],
-          ...rest,
-        });
-        signal.throwIfAborted();
-        return checked;
-      } finally {
-        removeSignalListeners();
-      }
+      using _ = defer(abortOnSignals(abort));
+      const { signal } = abort;
+      const previewer = new Previewer({
+        deps,
+        confdir,
+        strict: flags.strict,
+        emulatesRoot: true,
+        isHostDisposable: commandFlags['disposable-host'],
+        signal,
+      });
+      const checked = await checkOutput(previewer, resources, {
+        path,
+        keys: liveKeys ?? (await loadMockKeys(commandFlags.mock, signal)),
+        runsCheckCommands: !commandFlags['sync-only'],
+        skipsMissingPrograms: commandFlags['skip-missing-programs'],
+        ...rest,
+      });
+      signal.throwIfAborted();
+      return checked;
     };
 
   if (!commandFlags.resource) for (const line of await describeSkippedFiles(confdir)) note(line);

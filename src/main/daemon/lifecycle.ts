@@ -1,4 +1,4 @@
-import { messageOf } from '../../lib/index.ts';
+import { defer, messageOf } from '../../lib/index.ts';
 import type { Clock, Log } from '../../lib/io/index.ts';
 
 /** The part of `process` that the lifecycle uses. */
@@ -115,11 +115,8 @@ export class Lifecycle {
     const interrupted = this.exitCode.then((exitCode) =>
       Promise.reject(new StartupInterruptedError(exitCode)),
     );
-    try {
-      return await Promise.race([step(abort.signal), interrupted]);
-    } finally {
-      abort.abort();
-    }
+    using _ = defer(() => abort.abort());
+    return await Promise.race([step(abort.signal), interrupted]);
   }
 
   /** Registers a component for {@link closeAll}, and returns it. */

@@ -1,7 +1,7 @@
 import { closeSync, constants, lstatSync, openSync, readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { HOOKS_FILE, type StateFileName } from '../../lib/index.ts';
+import { defer, HOOKS_FILE, type StateFileName } from '../../lib/index.ts';
 import { lockByte } from '../../lib/linux/index.ts';
 import { fieldsOf, parseJson } from '../../lib/text/index.ts';
 import { recordedFiles } from '../../render/index.ts';
@@ -18,12 +18,9 @@ export async function removeUnusedDirectories(home: string, nowMs: number): Prom
 async function removeIfObsolete(path: string, usedAtMs: number): Promise<void> {
   if (!(await isObsolete(path))) return;
   const lock = openSync(join(path, 'lock'), constants.O_RDWR | constants.O_NOFOLLOW);
-  try {
-    if (lockByte(lock, 0n) === undefined && lstatSync(path).mtimeMs === usedAtMs)
-      await rm(path, { recursive: true });
-  } finally {
-    closeSync(lock);
-  }
+  using _ = defer(() => closeSync(lock));
+  if (lockByte(lock, 0n) === undefined && lstatSync(path).mtimeMs === usedAtMs)
+    await rm(path, { recursive: true });
 }
 
 async function isObsolete(path: string): Promise<boolean> {

@@ -34,6 +34,7 @@ import {
 } from '../../lib/fs/index.ts';
 import {
   ConfetdError,
+  defer,
   isAddonError,
   messageOf,
   systemCode,
@@ -95,29 +96,23 @@ export class NodeRenderFiles implements RenderFiles {
     const opened = ifThere(() => openFile(path, constants.O_RDONLY, READ_ONLY));
     if (opened === undefined) return undefined;
     const { file, stats, mayBePlanted } = opened;
-    try {
-      const { mode, uid, gid, ctimeMs: changedAtMs, mtimeMs: modifiedAtMs } = stats;
-      const now = {
-        content: contentOf(file, stats, path),
-        mode: mode & 0o7777,
-        uid,
-        gid,
-        changedAtMs,
-        modifiedAtMs,
-      };
-      return mayBePlanted && this.isRoot ? { ...now, mayBePlanted } : now;
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    const { mode, uid, gid, ctimeMs: changedAtMs, mtimeMs: modifiedAtMs } = stats;
+    const now = {
+      content: contentOf(file, stats, path),
+      mode: mode & 0o7777,
+      uid,
+      gid,
+      changedAtMs,
+      modifiedAtMs,
+    };
+    return mayBePlanted && this.isRoot ? { ...now, mayBePlanted } : now;
   }
 
   async isMarked(path: string): Promise<boolean> {
     const { file } = openFile(path, constants.O_RDONLY, READ_ONLY);
-    try {
-      return hasMark(file);
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    return hasMark(file);
   }
 
   create(path: string, attributes: Attributes, content: Buffer, like?: string): Promise<void> {
@@ -208,35 +203,32 @@ export class NodeRenderFiles implements RenderFiles {
 
   async #overwrite(path: string, attributes: Attributes, content: Buffer, isLater: boolean): Promise<void> {
     const { file, stats, isExposed } = openFile(path, constants.O_RDWR);
+    using _ = defer(() => closeSync(file));
+    if (isExposed && !isTrusted(stats.uid) && (attributes.uid ?? stats.uid) !== stats.uid)
+      throw new ConfetdError(
+        'config',
+        `${path} isn't overwritten, because ${describeUser(stats.uid)} could have put it there and would keep access to it under its new owner: remove the file, or change its owner yourself`,
+      );
+    const maySetTime = this.isRoot || stats.uid === process.geteuid?.();
+    if (isLater && !maySetTime && Math.abs(this.#clock.wallMs() - stats.mtimeMs) < NEXT_SECOND_MS)
+      await sleep(this.#clock, NEXT_SECOND_MS);
+    const before = contentOf(file, stats, path);
     try {
-      if (isExposed && !isTrusted(stats.uid) && (attributes.uid ?? stats.uid) !== stats.uid)
-        throw new ConfetdError(
-          'config',
-          `${path} isn't overwritten, because ${describeUser(stats.uid)} could have put it there and would keep access to it under its new owner: remove the file, or change its owner yourself`,
-        );
-      const maySetTime = this.isRoot || stats.uid === process.geteuid?.();
-      if (isLater && !maySetTime && Math.abs(this.#clock.wallMs() - stats.mtimeMs) < NEXT_SECOND_MS)
-        await sleep(this.#clock, NEXT_SECOND_MS);
-      const before = contentOf(file, stats, path);
+      setOwner(file, attributes);
+      setMode(file, attributes);
+      replaceContent(file, content);
+      if (isLater && maySetTime) makeLater(file, stats);
+      await this.#syncData(file, content.length);
+    } catch (error) {
       try {
-        setOwner(file, attributes);
-        setMode(file, attributes);
-        replaceContent(file, content);
-        if (isLater && maySetTime) makeLater(file, stats);
-        await this.#syncData(file, content.length);
-      } catch (error) {
-        try {
-          // This usually works on a full disk too, since the file still has its blocks.
-          replaceContent(file, before);
-          setOwner(file, stats);
-          setMode(file, { mode: stats.mode & 0o7777 });
-        } catch {
-          // The first error is the one to report.
-        }
-        throw error;
+        // This usually works on a full disk too, since the file still has its blocks.
+        replaceContent(file, before);
+        setOwner(file, stats);
+        setMode(file, { mode: stats.mode & 0o7777 });
+      } catch {
+        // The first error is the one to report.
       }
-    } finally {
-      closeSync(file);
+      throw error;
     }
   }
 
@@ -260,11 +252,8 @@ export class NodeRenderFiles implements RenderFiles {
     const replaced = isLater ? atName(to, ({ stats }) => stats) : undefined;
     if (replaced !== undefined) {
       const { file } = openFile(from, constants.O_RDONLY);
-      try {
-        makeLater(file, replaced);
-      } finally {
-        closeSync(file);
-      }
+      using _ = defer(() => closeSync(file));
+      makeLater(file, replaced);
     }
     renameFile(from, to);
   }

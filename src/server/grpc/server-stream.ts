@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../lib/index.ts';
+import { ConfetdError, defer } from '../../lib/index.ts';
 import { unlessAborted, withTimeout } from '../../lib/io/index.ts';
 import type { ServerStreamHandler, StreamMethod } from '../methods/method.ts';
 import type { OpenStream, StreamContext } from './call.ts';
@@ -35,17 +35,14 @@ export function serverStream<Request, Response>(
           if (slice.consume(1)) yield;
         },
       });
-      try {
-        const handler = await stream.authorize(request);
-        for await (const message of handler(request, call.caller, signal)) {
-          // With very many streams, reauthorization after a change of permissions may not have reached this one yet.
-          checkPermission();
-          signal.throwIfAborted();
-          call.send(message);
-          if (call.unsentBytes > 0) await waitForDrain();
-        }
-      } finally {
-        stream.close();
+      using _ = defer(() => stream.close());
+      const handler = await stream.authorize(request);
+      for await (const message of handler(request, call.caller, signal)) {
+        // With very many streams, reauthorization after a change of permissions may not have reached this one yet.
+        checkPermission();
+        signal.throwIfAborted();
+        call.send(message);
+        if (call.unsentBytes > 0) await waitForDrain();
       }
     }
 

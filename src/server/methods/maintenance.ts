@@ -1,4 +1,4 @@
-import { ConfetdError, etcdMessage } from '../../lib/index.ts';
+import { ConfetdError, defer, etcdMessage } from '../../lib/index.ts';
 import {
   AlarmRequest_AlarmAction,
   type MaintenanceService,
@@ -124,16 +124,13 @@ async function* snapshotBlobs(
   if (snapshots === undefined)
     throw new ConfetdError('unimplemented', 'confetd: this member does not serve snapshots');
   const snapshot = await snapshots.open(signal);
-  try {
-    let remainingBytes = snapshot.bytes;
-    for await (const chunk of snapshot.chunks()) {
-      for (let at = 0; at < chunk.length; at += BLOB_BYTES) {
-        const blob = chunk.subarray(at, at + BLOB_BYTES);
-        remainingBytes -= blob.length;
-        yield { header: undefined, remainingBytes, blob, version };
-      }
+  using _ = defer(() => snapshot.close());
+  let remainingBytes = snapshot.bytes;
+  for await (const chunk of snapshot.chunks()) {
+    for (let at = 0; at < chunk.length; at += BLOB_BYTES) {
+      const blob = chunk.subarray(at, at + BLOB_BYTES);
+      remainingBytes -= blob.length;
+      yield { header: undefined, remainingBytes, blob, version };
     }
-  } finally {
-    snapshot.close();
   }
 }

@@ -1,4 +1,11 @@
-import { ConfetdError, etcdError, type SliceBudget, type Sliced, type Thenable } from '../../lib/index.ts';
+import {
+  ConfetdError,
+  defer,
+  etcdError,
+  type SliceBudget,
+  type Sliced,
+  type Thenable,
+} from '../../lib/index.ts';
 import type { Clock } from '../../lib/io/index.ts';
 import type { LeaderRequest, LeaderResponse } from '../../proto/generated/etcd_election.ts';
 import type {
@@ -203,15 +210,10 @@ export class MemberGate {
       const abort = new AbortController();
       const end = (reason: ConfetdError) => abort.abort(reason);
       const stream = open(caller, { end });
-      try {
-        caller.onDisconnect?.(() =>
-          end(new ConfetdError('cancelled', 'confetd: the client has disconnected')),
-        );
-        const run = await stream.authorize(request);
-        return await run(request, caller, abort.signal);
-      } finally {
-        stream.close();
-      }
+      using _ = defer(() => stream.close());
+      caller.onDisconnect?.(() => end(new ConfetdError('cancelled', 'confetd: the client has disconnected')));
+      const run = await stream.authorize(request);
+      return await run(request, caller, abort.signal);
     };
     return Object.assign(invoke, { permission: spec.permission });
   }

@@ -38,17 +38,14 @@ type State =
 export class Supervisor implements SupervisedProgram {
   readonly #settings: ExecSettings;
   readonly #deps: SupervisorDeps;
+  readonly #exit = Promise.withResolvers<ChildExit>();
   /** Resolves when the child has exited by itself, and no rollback has started it again. */
-  readonly exited: Promise<ChildExit>;
-  #resolveExited: (exit: ChildExit) => void = () => undefined;
+  readonly exited = this.#exit.promise;
   #state: State = { is: 'waiting' };
 
   constructor(settings: ExecSettings, deps: SupervisorDeps) {
     this.#settings = settings;
     this.#deps = deps;
-    this.exited = new Promise((resolve) => {
-      this.#resolveExited = resolve;
-    });
   }
 
   /** False before the child's start, during a restart, and from the beginning of its stop. */
@@ -135,7 +132,7 @@ export class Supervisor implements SupervisedProgram {
     await endOfReloads();
     if (this.#state !== exited) return;
     void this.stop();
-    this.#resolveExited(exit);
+    this.#exit.resolve(exit);
   }
 
   async #terminate(child: Child): Promise<void> {

@@ -73,10 +73,7 @@ export async function restoreMember(
   const term = firstTermAfter(await readLastEntry(database));
   let restoredRevision = 0;
   const initState = async (backend: Backend): Promise<void> => {
-    let fail: (error: unknown) => void = () => undefined;
-    const failure = new Promise<never>((_resolve, reject) => {
-      fail = reject;
-    });
+    const { promise: failure, reject: fail } = Promise.withResolvers<never>();
     failure.catch(() => {});
     const tables = new Tables({
       backend,

@@ -24,6 +24,7 @@ import {
   withoutSuffixes,
 } from '../../../fleet/index.ts';
 import {
+  defer,
   formatDuration,
   groupBy,
   lacksPermission,
@@ -140,15 +141,12 @@ async function askAbsentMembers(
   const others: string[] = [];
   const ask = async ({ ID, name, clientURLs }: Member): Promise<void> => {
     const client = await invocation.createClient(clientURLs, MEMBER_TIMEOUT_MS);
-    try {
-      // A URL such as localhost:2379 may lead to another member.
-      if ((await client.memberList(false)).header?.memberId !== ID) return;
-      const host = await hostAt(client);
-      if (host === undefined) others.push(name);
-      else rendering.push(host);
-    } finally {
-      client.close();
-    }
+    using _ = defer(() => client.close());
+    // A URL such as localhost:2379 may lead to another member.
+    if ((await client.memberList(false)).header?.memberId !== ID) return;
+    const host = await hostAt(client);
+    if (host === undefined) others.push(name);
+    else rendering.push(host);
   };
   const present = hosts.filter(
     ({ presence, summary }) => presence === 'running' || summary?.stopped === false,

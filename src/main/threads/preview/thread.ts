@@ -1,7 +1,7 @@
 // Entry point of the thread that renders files with proposed values, for `PreviewClient`.
 import { parentPort, workerData } from 'node:worker_threads';
 import { EmbeddedSource, openSource, type Subtree } from '../../../backends/index.ts';
-import { snapshotEnvironment } from '../../../lib/index.ts';
+import { defer, snapshotEnvironment } from '../../../lib/index.ts';
 import { silentLog } from '../../../lib/io/index.ts';
 import { NodeClock } from '../../../lib/node/index.ts';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
@@ -78,34 +78,31 @@ async function check(
 ): Promise<RenderPreviewResponse> {
   const abort = new AbortController();
   const timer = clock.schedule(timeoutMs, () => abort.abort());
-  try {
-    const { signal } = abort;
-    const source = await sourcePromise;
-    const { confdir, options } = settings;
-    const { resources, hooks } = await load(confdir, { ...settings, env });
-    const response = await checkProposedKeys(
-      {
-        previewer: new Previewer({
-          deps,
-          confdir,
-          strict: options.strict === true,
-          isForClient: true,
-          reveals: reveal,
-          signal,
-        }),
-        load: (subtrees) => source.load(subtrees, signal),
-        provenance,
-        mayRead,
-        outdated,
-        options,
-      },
-      resources,
-      keys,
-    );
-    return { ...response, unreadKeys: namesOutside(hooks, response.unreadKeys) };
-  } finally {
-    timer.cancel();
-  }
+  using _ = defer(() => timer.cancel());
+  const { signal } = abort;
+  const source = await sourcePromise;
+  const { confdir, options } = settings;
+  const { resources, hooks } = await load(confdir, { ...settings, env });
+  const response = await checkProposedKeys(
+    {
+      previewer: new Previewer({
+        deps,
+        confdir,
+        strict: options.strict === true,
+        isForClient: true,
+        reveals: reveal,
+        signal,
+      }),
+      load: (subtrees) => source.load(subtrees, signal),
+      provenance,
+      mayRead,
+      outdated,
+      options,
+    },
+    resources,
+    keys,
+  );
+  return { ...response, unreadKeys: namesOutside(hooks, response.unreadKeys) };
 }
 
 const methods: PreviewMethods = { preview, check, feed: (message) => embedded.receive(message) };

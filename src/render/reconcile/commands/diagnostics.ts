@@ -96,7 +96,7 @@ function relevantLines(output: string): readonly string[] {
 
 /** One of its three groups is the number of the line. */
 function positionPattern(...names: readonly string[]): RegExp {
-  const file = `"?(?:${names.map(RegExp.escape).join('|')})"?`;
+  const file = `"?(?:${names.map((name) => RegExp.escape(name)).join('|')})"?`;
   return new RegExp(`${file}(?::(\\d+)(?::\\d+)?|,? line (\\d+))|(?:on |at |in )?line (\\d+) of ${file}`);
 }
 

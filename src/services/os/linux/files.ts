@@ -23,7 +23,7 @@ import {
   readToEnd,
   withEntry,
 } from '../../../lib/fs/index.ts';
-import { compileGlob, messageOf, systemCode, systemError } from '../../../lib/index.ts';
+import { compileGlob, defer, messageOf, systemCode, systemError } from '../../../lib/index.ts';
 import { searchPath } from '../../../lib/subprocess/index.ts';
 import { isShortage } from '../errors.ts';
 import type { OsFiles } from '../operating-system.ts';
@@ -48,15 +48,12 @@ export const linuxFiles: OsFiles = {
       throw error;
     }
     const { file, stats } = opened;
-    try {
-      // A caller that expects large files may read thousands, and the pool lets other tasks run between them.
-      const isSmall = maxBytes <= MAX_SMALL_BYTES && stats.size <= maxBytes && !isOnRemoteMount(path);
-      const content = isSmall ? readAtOnce(file, stats.size) : undefined;
-      const text = (content ?? (await readToEnd(file, maxBytes))).toString();
-      return { text, changedMs: stats.mtimeMs, untrustedUid: isTrusted(stats.uid) ? undefined : stats.uid };
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    // A caller that expects large files may read thousands, and the pool lets other tasks run between them.
+    const isSmall = maxBytes <= MAX_SMALL_BYTES && stats.size <= maxBytes && !isOnRemoteMount(path);
+    const content = isSmall ? readAtOnce(file, stats.size) : undefined;
+    const text = (content ?? (await readToEnd(file, maxBytes))).toString();
+    return { text, changedMs: stats.mtimeMs, untrustedUid: isTrusted(stats.uid) ? undefined : stats.uid };
   },
 
   async write(path, text, { owner, onBehalfOf }) {
@@ -69,24 +66,18 @@ export const linuxFiles: OsFiles = {
       if (stats === undefined) {
         requireOwner(directory.stats.uid);
         const created = openSync(handle, 'wx', 0o600);
-        try {
-          if (owner !== undefined) fchownSync(created, owner, -1);
-        } finally {
-          closeSync(created);
-        }
+        using _ = defer(() => closeSync(created));
+        if (owner !== undefined) fchownSync(created, owner, -1);
       }
       return { stats: lstatSync(handle), directoryUid: directory.stats.uid };
     });
     const { file, stats } = openFile(inside, constants.O_WRONLY, { follow: true, root });
-    try {
-      const isFound = stats.dev === found.stats.dev && stats.ino === found.stats.ino;
-      const isOwners = isFound && stats.uid === (owner ?? process.geteuid?.());
-      if (!isOwners || found.directoryUid !== onBehalfOf) requireOwner(stats.uid);
-      await promisify(ftruncate)(file, 0);
-      await promisify(writeToDescriptor)(file, text);
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    const isFound = stats.dev === found.stats.dev && stats.ino === found.stats.ino;
+    const isOwners = isFound && stats.uid === (owner ?? process.geteuid?.());
+    if (!isOwners || found.directoryUid !== onBehalfOf) requireOwner(stats.uid);
+    await promisify(ftruncate)(file, 0);
+    await promisify(writeToDescriptor)(file, text);
   },
 
   async expand(pattern) {
@@ -141,12 +132,9 @@ export const linuxFiles: OsFiles = {
   async tail(path, from) {
     try {
       const { file, stats } = openLog(path);
-      try {
-        const start = Math.max(offsetAfterRotation(stats.size, from), stats.size - MAX_TAIL_BYTES);
-        return (await readRange(file, start, stats.size)).toString();
-      } finally {
-        closeSync(file);
-      }
+      using _ = defer(() => closeSync(file));
+      const start = Math.max(offsetAfterRotation(stats.size, from), stats.size - MAX_TAIL_BYTES);
+      return (await readRange(file, start, stats.size)).toString();
     } catch {
       return '';
     }
@@ -166,15 +154,12 @@ export const linuxFiles: OsFiles = {
       throw new Error(`can't read ${path}: ${messageOf(error)}`);
     }
     const { file, stats } = opened;
-    try {
-      const start = offsetAfterRotation(stats.size, from);
-      const bytes = await readRange(file, start, Math.min(stats.size, start + MAX_LINES_BYTES));
-      // A line that is longer than the maximum is cut.
-      const length = bytes.lastIndexOf('\n') + 1 || (bytes.length === MAX_LINES_BYTES ? bytes.length : 0);
-      return { text: bytes.toString('utf8', 0, length), end: start + length };
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    const start = offsetAfterRotation(stats.size, from);
+    const bytes = await readRange(file, start, Math.min(stats.size, start + MAX_LINES_BYTES));
+    // A line that is longer than the maximum is cut.
+    const length = bytes.lastIndexOf('\n') + 1 || (bytes.length === MAX_LINES_BYTES ? bytes.length : 0);
+    return { text: bytes.toString('utf8', 0, length), end: start + length };
   },
 
   async withPrivateCopy(content, owner, use) {

@@ -27,17 +27,14 @@ export interface CatchUpDeps {
  * so a learner that was added with --auto-promote requests its vote then.
  */
 export class CatchUp {
+  readonly #done = Promise.withResolvers<void>();
   /** Resolves once the member has caught up, in this process or in an earlier one. */
-  readonly done: Promise<void>;
+  readonly done = this.#done.promise;
   readonly #deps: CatchUpDeps;
-  #resolve = (): void => {};
 
   constructor(deps: CatchUpDeps) {
     this.#deps = deps;
-    this.done = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-    if (deps.localState.caughtUp) this.#resolve();
+    if (deps.localState.caughtUp) this.#done.resolve();
   }
 
   /** Resolves once the member has caught up in this process, or has stopped. */
@@ -74,6 +71,6 @@ export class CatchUp {
     // After a crash, the next process serves the state on disk at once, before it has replayed the log.
     if (!localState.caughtUp) await store.flush();
     await localState.setCaughtUp();
-    this.#resolve();
+    this.#done.resolve();
   }
 }

@@ -13,6 +13,7 @@
  * https://sqlite.org/fileformat.html.
  */
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { defer } from '../../../../lib/index.ts';
 import type { Connection } from './driver.ts';
 import { CorruptionError } from './errors.ts';
 
@@ -87,9 +88,6 @@ function addToChecksum(checksum: Int32Array, bytes: Buffer): void {
 function withFile<Result>(path: string, read: (file: number) => Result): Result | undefined {
   if (!existsSync(path)) return undefined;
   const file = openSync(path, 'r');
-  try {
-    return read(file);
-  } finally {
-    closeSync(file);
-  }
+  using _ = defer(() => closeSync(file));
+  return read(file);
 }

@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.ts';
+import { ConfetdError, messageOf, originalError, systemCode } from '../../../../lib/index.ts';
 import { DamagedStateError } from '../backend.ts';
 
 /** Result codes, from https://sqlite.org/rescode.html. The low byte of an extended code is its primary code. */
@@ -31,7 +31,8 @@ export class CorruptionError extends SqliteError {
 }
 
 /** The extended result code of an error; undefined if the error isn't SQLite's. */
-export function resultCode(error: unknown): number | undefined {
+export function resultCode(thrown: unknown): number | undefined {
+  const error = originalError(thrown);
   return error instanceof Error && 'errcode' in error && typeof error.errcode === 'number'
     ? error.errcode
     : undefined;

@@ -1,4 +1,4 @@
-import { backoffMs, formatDuration, messageOf } from '../../../../../../lib/index.ts';
+import { backoffMs, defer, formatDuration, messageOf } from '../../../../../../lib/index.ts';
 import { type Clock, sleep } from '../../../../../../lib/io/index.ts';
 import {
   describeExit,
@@ -75,12 +75,9 @@ export class ListSource {
     const timer = this.#deps.clock.schedule(LIST_TIMEOUT_MS, () =>
       this.#fail(this.#silence(LIST_TIMEOUT_MS)),
     );
-    try {
-      for await (const chunk of input)
-        for (const line of buffer.lines(Buffer.from(chunk))) if (await this.#accept(line)) timer.cancel();
-    } finally {
-      timer.cancel();
-    }
+    using _ = defer(() => timer.cancel());
+    for await (const chunk of input)
+      for (const line of buffer.lines(Buffer.from(chunk))) if (await this.#accept(line)) timer.cancel();
   }
 
   /** Marks the source as not working until its next list. */
