@@ -10,7 +10,7 @@ import {
   ServiceStep_Kind,
   Status,
 } from '../../../proto/generated/render.ts';
-import { commandLine, type Step, stateName } from '../../../proto/index.ts';
+import { commandLine, enumName, type Step, stateName } from '../../../proto/index.ts';
 import { omitEmpty, snakeCaseExcept } from '../../output/json-line.ts';
 
 /** Formats a time in RFC 3339; 0 means never, and becomes null. */
@@ -19,8 +19,8 @@ export function timeJson(unixMs: number): GoJson {
 }
 
 /** The name of a value of an enum in lower case, such as `not_running`. */
-export function enumJson(names: Readonly<Record<number, string>>, value: number): string {
-  return (names[value] ?? 'unspecified').toLowerCase();
+export function enumJson(values: Readonly<Record<string, number>>, value: number): string {
+  return (enumName(values, value) ?? 'unspecified').toLowerCase();
 }
 
 /** The fields that every file and hook has. */
