@@ -143,7 +143,7 @@ export class HookSet {
   /** Resumes a hook whose keys seem lost, or all such hooks if `name` is undefined. Returns their names. */
   accept(name: string | undefined): readonly string[] {
     return (this.#workers ?? [])
-      .filter(({ hook, guard }) => (name === undefined || hook.name === name) && guard?.accept())
+      .filter((worker) => (name === undefined || worker.hook.name === name) && worker.acceptBlock())
       .map(({ hook }) => hook.name);
   }
 

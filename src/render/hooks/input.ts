@@ -14,6 +14,8 @@ export interface Gap {
    */
   readonly cause: (typeof GAP_CAUSES)[number];
   readonly revision: number;
+  /** Set for a `blocked` gap that was skipped after an operator had accepted the block, so that it is no warning. */
+  readonly isAccepted?: boolean;
 }
 
 /** Complete revisions, up to and including `revision`. */

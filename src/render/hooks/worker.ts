@@ -153,6 +153,8 @@ export class HookWorker {
   #hook: Hook;
   #checkpoint: Checkpoint | undefined;
   #skippedGap: Gap | undefined;
+  /** Whether an operator's `accept` of a block has caused the newest gap. */
+  #isBlockAccepted = false;
   #activity: HookActivity = { is: 'Starting' };
   #failure: FailedRuns | undefined;
   #pause: Reason | undefined;
@@ -229,8 +231,8 @@ export class HookWorker {
   }
 
   get progress(): HookProgress {
-    const [id, checkpoint, skippedGap] = [this.#id, this.#checkpoint, this.#skippedGap];
-    return { id, checkpoint, skippedGap, attempts: this.#attempts.saved };
+    const skippedGap = this.#skippedGap?.isAccepted ? undefined : this.#skippedGap;
+    return { id: this.#id, checkpoint: this.#checkpoint, skippedGap, attempts: this.#attempts.saved };
   }
 
   get guard(): Intake['guard'] {
@@ -305,9 +307,16 @@ export class HookWorker {
     return true;
   }
 
+  /** Resumes the hook although keys are missing, and gives it their deletions. Returns false if it isn't blocked. */
+  acceptBlock(): boolean {
+    if (this.guard?.accept() !== true) return false;
+    this.#isBlockAccepted = true;
+    return true;
+  }
+
   /** Ends the warning about a gap. Returns false if there is none. The caller saves the progress. */
   acceptGap(): boolean {
-    if (this.#skippedGap === undefined) return false;
+    if (this.progress.skippedGap === undefined) return false;
     this.#skippedGap = undefined;
     this.#notify();
     return true;
@@ -552,6 +561,7 @@ export class HookWorker {
 
   #reportGap(gap: Gap): void {
     this.#totals.gaps++;
+    this.#isBlockAccepted = false;
     if (this.#hook.onGap === 'run') this.#logGap(gap);
   }
 
@@ -746,8 +756,10 @@ export class HookWorker {
     this.#backlog.commit();
     this.#failure = undefined;
     if (this.#hook.onGap === 'warn' && input.gap !== undefined) {
-      this.#skippedGap = input.gap;
-      this.#logGap(input.gap);
+      // After an accepted block, the hook has got every key that differs. With any other cause, it may not have.
+      const isAccepted = this.#isBlockAccepted && input.gap.cause === 'blocked';
+      this.#skippedGap = { ...input.gap, isAccepted };
+      if (!isAccepted) this.#logGap(input.gap);
     }
     const saved = this.#advance(checkpoint);
     this.#notify();

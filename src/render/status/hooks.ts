@@ -61,12 +61,12 @@ export function withHooks<Files extends Omit<RenderStatusResponse, 'resources'>>
 
 function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined): HookStatus {
   const { hook, state, deliveredRevision, wantedRevision, backlog, lastRun, loopKey, totals } = report;
-  const reason = reasonOfHook(report);
+  const [reason, gap] = [reasonOfHook(report), report.skippedGap];
   const isStuck = !['UpToDate', 'Pending'].includes(stateOf(reason)) || state.is === 'AwaitingHosts';
   const status = {
     reason,
     warnings: [
-      ...(report.skippedGap ? [{ code: 'HookGap', gap: report.skippedGap.cause, isStuck } as const] : []),
+      ...(gap && !gap.isAccepted ? [{ code: 'HookGap', gap: gap.cause, isStuck } as const] : []),
       ...warningsOf(lastRun),
       ...(loopKey === undefined || state.is === 'Looping' ? [] : [loopOf(loopKey)]),
     ].map((warning) => graded(warning, hook)),

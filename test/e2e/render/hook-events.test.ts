@@ -125,4 +125,5 @@ test('a truncated file blocks a hook, also after a restart, until it has a key a
   expect((await daemon.confetctl('accept', 'h#1')).stdout).toContain('resumes with a gap');
   expect((await daemon.confetctl('wait', '--local')).code).toBe(0);
   expect(events().slice(2)).toMatchObject([{ type: 'delete', key: '/app/d' }]);
+  expect((await daemon.confetctl('status', '--local')).stdout).not.toContain('may have missed');
 });
