@@ -28,7 +28,7 @@ const QUESTION_NAMES: Readonly<Record<Question, string>> = {
 };
 const EFFECTS: readonly (readonly [Cell, string])[] = [
   ['fails', 'fails'],
-  ['doubt', 'only with `--strict`, fails'],
+  ['strict', 'only with `--strict`, fails'],
   ['no', "doesn't fail"],
 ];
 
@@ -100,8 +100,8 @@ function failuresOf(example: Example): string {
     return passed.length <= 2 && failed.length > 3 ? `all but ${namesOf(passed)}` : namesOf(failed);
   };
   const parts = [
-    ...(graded('fails').length > 0 ? [list(graded('fails'), graded('doubt', 'no'))] : []),
-    ...(graded('doubt').length > 0 ? [`strict: ${list(graded('doubt'), graded('no'))}`] : []),
+    ...(graded('fails').length > 0 ? [list(graded('fails'), graded('strict', 'no'))] : []),
+    ...(graded('strict').length > 0 ? [`strict: ${list(graded('strict'), graded('no'))}`] : []),
   ];
   return parts.join('; ') || '–';
 }

@@ -4,9 +4,9 @@ import { type FlagSet, flagNames, visibleNames } from '../lib/flags/index.ts';
 import { ConfetdError, loadPackage, messageOf, systemCode } from '../lib/index.ts';
 import { decodeText, didYouMeanClause } from '../lib/text/index.ts';
 import {
+  type ConfigProblem,
   Fields,
   Positions,
-  type Problem,
   parseToml,
   readExec,
   type TomlTable,
@@ -118,7 +118,7 @@ export function execSettings(
   command: readonly string[] | undefined,
 ): ExecSettings | undefined {
   const { path, text, table } = file ?? { path: '', text: '', table: {} };
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const root = new Fields(table, [], path, new Positions(text), problems);
   const section = root.table('exec', '{ command = "…" }');
   const fields = section ?? new Fields({}, ['exec'], path, new Positions(''), problems);

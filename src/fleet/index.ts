@@ -65,8 +65,8 @@ export {
   isHaltedRollout,
   isOfHost,
   isStaleList,
-  type Problem,
   problemOf,
+  type ReportedProblem,
 } from './hosts/problem.ts';
 export { describeMismatch, speaksOtherProtocol } from './hosts/protocol.ts';
 export {

@@ -46,7 +46,7 @@ export function findingOf(problem: Graded, question: Question): Finding | undefi
   if (reason === undefined) return undefined;
   const grades = gradesOf({ ...problem, reason });
   if (grades[question] === 'fails') return NAMED_FAILURES.get(reason.code) ?? 'failed';
-  return grades[question] === 'doubt' ? (caveatOf(reason) ?? grades.doubt) : undefined;
+  return grades[question] === 'strict' ? (caveatOf(reason) ?? grades.finding) : undefined;
 }
 
 /** The cells of a problem: those of its row, with the exceptions. */
@@ -61,8 +61,8 @@ export function gradesOf(problem: Graded & { readonly reason: GradedReason }): G
 }
 
 export function gradesOfRow(row: Row): Grades {
-  const [gauge, status, ready, wait, change, check, drain, once, doubt = 'warning'] = row;
-  return { gauge, status, ready, wait, change, check, drain, once, doubt };
+  const [gauge, status, ready, wait, change, check, drain, once, finding = 'warning'] = row;
+  return { gauge, status, ready, wait, change, check, drain, once, finding };
 }
 
 /**
@@ -74,8 +74,8 @@ export function carriedGrades(reason: GradedReason): {
   readonly isError: boolean;
   readonly caveat: string;
 } {
-  const { gauge, status, doubt } = gradesOf({ reason });
-  const caveat = caveatOf({ caveat: doubt }) ?? '';
+  const { gauge, status, finding } = gradesOf({ reason });
+  const caveat = caveatOf({ caveat: finding }) ?? '';
   return { severity: gauge === 'no' ? '' : gauge, isError: status === 'fails', caveat };
 }
 
@@ -89,7 +89,7 @@ function rowOfUnknown({ severity, isError, caveat, isExpected }: GradedReason, s
   const isHarmless = isWarning || Boolean(severity) || state === 'pending' || state === 'paused';
   const isSevere = state === 'failed' || state === 'blocked' || severity === 'critical';
   const status: Cell = isSevere || (isError ?? !isHarmless) ? 'fails' : 'no';
-  const other: Cell = isWarning ? 'doubt' : 'fails';
+  const other: Cell = isWarning ? 'strict' : 'fails';
   const gauge = severity === 'critical' ? severity : severity || status === 'fails' ? 'warning' : 'no';
   return [gauge, status, isWarning ? 'no' : 'fails', other, other, other, other, other];
 }

@@ -41,10 +41,10 @@ export const FINDINGS = [
 ] as const;
 export type Finding = (typeof FINDINGS)[number];
 
-/** All other findings are doubts. */
+/** All other findings are warnings. */
 export const FAILURES: readonly Finding[] = ['failed', 'skipped', 'unloadable', 'emptied', 'excluded'];
 
-/** The doubts about whether a service runs with all of a file. A warning carries the name of such a doubt in `caveat`. */
+/** The findings about whether a service runs with all of a file. A warning carries one in its field `caveat`. */
 const CAVEATS: readonly Finding[] = ['unconfirmed', 'unchecked', 'unhealthy', 'warned'];
 
 export function caveatOf(warning: { readonly caveat?: string | undefined }): Finding | undefined {

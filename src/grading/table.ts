@@ -23,136 +23,136 @@ export const QUESTIONS = [
 ] as const;
 export type Question = (typeof QUESTIONS)[number];
 
-/** A doubt fails only with `--strict`. */
-export type Cell = 'fails' | 'doubt' | 'no';
+/** `strict` is a warning, which fails only with `--strict`. */
+export type Cell = 'fails' | 'strict' | 'no';
 
 /** `gauge` is the severity in the daemon's list of problems, and so in `confetd_problem`; `no` keeps a reason out. */
 export interface Grades extends Readonly<Record<Question, Cell>> {
   readonly gauge: Severity | 'no';
-  /** The name under which a host's answer reports a doubt. */
-  readonly doubt: Finding;
+  /** The name under which a host's answer reports a warning. */
+  readonly finding: Finding;
 }
 
 export type Row = readonly [Grades['gauge'], Cell, Cell, Cell, Cell, Cell, Cell, Cell, Finding?];
 
-const [FAILS, doubt, no, CRITICAL, warning] = ['fails', 'doubt', 'no', 'critical', 'warning'] as const;
+const [FAILS, strict, no, CRITICAL, warning] = ['fails', 'strict', 'no', 'critical', 'warning'] as const;
 
 // biome-ignore format: the columns are aligned
 export const TABLE = {
   // A file has failed.
-  //                      gauge     status ready  wait   change check  drain  once   name of the doubt
-  ConfigInvalid:         [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  TemplateFailed:        [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  WriteFailed:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  StateFailed:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  UnexpectedError:       [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  CheckFailed:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  VerifyFailed:          [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  ReloadFailed:          [CRITICAL, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  ReloadInterrupted:     [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  KeyUnusable:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  ServiceConflict:       [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  ServiceUnreachable:    [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  ServiceRejected:       [CRITICAL, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  ServiceFailed:         [CRITICAL, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  ServiceCrashed:        [CRITICAL, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  RestartRequired:       [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  NotInEffect:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  GroupRolledBack:       [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  ConfigInvalid:         [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  TemplateFailed:        [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  WriteFailed:           [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  StateFailed:           [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  UnexpectedError:       [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  CheckFailed:           [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  VerifyFailed:          [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  ReloadFailed:          [CRITICAL, FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  ReloadInterrupted:     [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  KeyUnusable:           [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  ServiceConflict:       [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  ServiceUnreachable:    [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  ServiceRejected:       [CRITICAL, FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  ServiceFailed:         [CRITICAL, FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  ServiceCrashed:        [CRITICAL, FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  RestartRequired:       [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  NotInEffect:           [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  GroupRolledBack:       [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
 
   // A file is blocked or paused.
-  //                      gauge     status ready  wait   change check  drain  once   name of the doubt
-  TooFewKeys:            [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  EmptyOutput:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  CertificateInvalid:    [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  Modified:              [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  SourceBehind:          [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  SourceChanged:         [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  SourceCorrupt:         [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  KeysMissing:           [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  NotPruned:             [warning,  FAILS, no,    FAILS, FAILS, FAILS, FAILS, doubt, 'warning'],
-  GroupBlocked:          [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  RolloutHalted:         [warning,  FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, FAILS, 'halted'],
-  Paused:                [warning,  no,    FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
-  RolloutPaused:         [warning,  no,    FAILS, FAILS, FAILS, FAILS, FAILS, FAILS],
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  TooFewKeys:            [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  EmptyOutput:           [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  CertificateInvalid:    [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  Modified:              [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  SourceBehind:          [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  SourceChanged:         [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  SourceCorrupt:         [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  KeysMissing:           [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  NotPruned:             [warning,  FAILS, no,    FAILS,  FAILS,  FAILS,  FAILS,  strict, 'warning'],
+  GroupBlocked:          [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  RolloutHalted:         [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS,  'halted'],
+  Paused:                [warning,  no,    FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  RolloutPaused:         [warning,  no,    FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
 
   // A file is pending. A wait goes on meanwhile, and fails at its timeout.
-  //                      gauge     status ready  wait   change check  drain  once   name of the doubt
-  Applying:              [no,       no,    FAILS, FAILS, FAILS, no,    FAILS, FAILS],
-  Debouncing:            [no,       no,    FAILS, FAILS, FAILS, no,    FAILS, FAILS],
-  RateLimited:           [no,       no,    FAILS, FAILS, FAILS, no,    FAILS, FAILS],
-  RolloutWait:           [no,       no,    FAILS, FAILS, FAILS, no,    FAILS, FAILS],
-  ReloadLoop:            [warning,  no,    FAILS, no,    no,    no,    no,    doubt, 'warning'],
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  Applying:              [no,       no,    FAILS, FAILS,  FAILS,  no,     FAILS,  FAILS],
+  Debouncing:            [no,       no,    FAILS, FAILS,  FAILS,  no,     FAILS,  FAILS],
+  RateLimited:           [no,       no,    FAILS, FAILS,  FAILS,  no,     FAILS,  FAILS],
+  RolloutWait:           [no,       no,    FAILS, FAILS,  FAILS,  no,     FAILS,  FAILS],
+  ReloadLoop:            [warning,  no,    FAILS, no,     no,     no,     no,     strict, 'warning'],
 
   // A file has a warning.
-  //                      gauge     status ready  wait   change check  drain  once   name of the doubt
-  Unverified:            [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'unconfirmed'],
-  NotRunning:            [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'unconfirmed'],
-  NotIncluded:           [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'unconfirmed'],
-  StartWouldFail:        [CRITICAL, FAILS, no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  ServiceWarning:        [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  ServerNotUp:           [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'unhealthy'],
-  BackendDown:           [warning,  no,    no,    no,    no,    no,    no,    no],
-  CheckSkipped:          [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'unchecked'],
-  CheckBlind:            [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  TemplateMistake:       [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  KeyMisspelled:         [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  KeysIgnored:           [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  ValuesConverted:       [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  SecretReadable:        [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  CertificateProblem:    [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  ServedNameLost:        [warning,  no,    no,    FAILS, FAILS, FAILS, doubt, FAILS, 'warned'],
-  ServedNameUncovered:   [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  CertificateShadowed:   [warning,  no,    no,    doubt, doubt, doubt, doubt, doubt, 'warned'],
-  LookupUnanswered:      [warning,  no,    no,    FAILS, doubt, doubt, doubt, doubt, 'warned'],
-  KeysSkipped:           [warning,  no,    no,    doubt, FAILS, FAILS, doubt, doubt, 'warning'],
-  LastServerRemoved:     [warning,  no,    no,    doubt, FAILS, FAILS, doubt, FAILS, 'warning'],
-  KeysRetained:          [CRITICAL, FAILS, no,    doubt, no,    no,    doubt, doubt, 'warning'],
-  ListInvalid:           [CRITICAL, FAILS, no,    no,    no,    no,    no,    doubt, 'warning'],
-  KeysDeleted:           [warning,  no,    no,    no,    no,    no,    no,    doubt, 'warning'],
-  ConfigIgnored:         [warning,  no,    no,    no,    no,    no,    no,    doubt, 'warning'],
-  Nondeterministic:      [warning,  no,    no,    no,    no,    no,    no,    doubt, 'warning'],
-  OtherWriter:           [warning,  no,    no,    no,    no,    no,    no,    doubt, 'warning'],
-  EditOverwritten:       [no,       no,    no,    no,    doubt, doubt, no,    doubt, 'warned'],
-  CertificateNamesLost:  [no,       no,    no,    no,    no,    no,    no,    doubt, 'warning'],
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  Unverified:            [warning,  no,    no,    strict, strict, strict, strict, strict, 'unconfirmed'],
+  NotRunning:            [warning,  no,    no,    strict, strict, strict, strict, strict, 'unconfirmed'],
+  NotIncluded:           [warning,  no,    no,    strict, strict, strict, strict, strict, 'unconfirmed'],
+  StartWouldFail:        [CRITICAL, FAILS, no,    strict, strict, strict, strict, strict, 'warned'],
+  ServiceWarning:        [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  ServerNotUp:           [warning,  no,    no,    strict, strict, strict, strict, strict, 'unhealthy'],
+  BackendDown:           [warning,  no,    no,    no,     no,     no,     no,     no],
+  CheckSkipped:          [warning,  no,    no,    strict, strict, strict, strict, strict, 'unchecked'],
+  CheckBlind:            [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  TemplateMistake:       [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  KeyMisspelled:         [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  KeysIgnored:           [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  ValuesConverted:       [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  SecretReadable:        [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  CertificateProblem:    [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  ServedNameLost:        [warning,  no,    no,    FAILS,  FAILS,  FAILS,  strict, FAILS,  'warned'],
+  ServedNameUncovered:   [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  CertificateShadowed:   [warning,  no,    no,    strict, strict, strict, strict, strict, 'warned'],
+  LookupUnanswered:      [warning,  no,    no,    FAILS,  strict, strict, strict, strict, 'warned'],
+  KeysSkipped:           [warning,  no,    no,    strict, FAILS,  FAILS,  strict, strict, 'warning'],
+  LastServerRemoved:     [warning,  no,    no,    strict, FAILS,  FAILS,  strict, FAILS,  'warning'],
+  KeysRetained:          [CRITICAL, FAILS, no,    strict, no,     no,     strict, strict, 'warning'],
+  ListInvalid:           [CRITICAL, FAILS, no,    no,     no,     no,     no,     strict, 'warning'],
+  KeysDeleted:           [warning,  no,    no,    no,     no,     no,     no,     strict, 'warning'],
+  ConfigIgnored:         [warning,  no,    no,    no,     no,     no,     no,     strict, 'warning'],
+  Nondeterministic:      [warning,  no,    no,    no,     no,     no,     no,     strict, 'warning'],
+  OtherWriter:           [warning,  no,    no,    no,     no,     no,     no,     strict, 'warning'],
+  EditOverwritten:       [no,       no,    no,    no,     strict, strict, no,     strict, 'warned'],
+  CertificateNamesLost:  [no,       no,    no,    no,     no,     no,     no,     strict, 'warning'],
 
   // Hooks.
-  //                      gauge     status ready  wait   change check  drain  once   name of the doubt
-  HookFailed:            [warning,  FAILS, FAILS, FAILS, FAILS, no,    no,    no],
-  HookRefused:           [warning,  FAILS, FAILS, FAILS, FAILS, no,    no,    no],
-  HookHeld:              [warning,  FAILS, FAILS, FAILS, FAILS, no,    no,    no],
-  HookWaiting:           [no,       no,    FAILS, FAILS, FAILS, no,    no,    no],
-  HookRunning:           [no,       no,    no,    FAILS, FAILS, no,    no,    no],
-  HookAwaitsFiles:       [no,       no,    no,    FAILS, FAILS, no,    no,    no],
-  HookAwaitsHosts:       [no,       no,    no,    FAILS, FAILS, no,    no,    no],
-  HookLoop:              [warning,  no,    no,    FAILS, FAILS, no,    no,    no],
-  HookGap:               [warning,  no,    no,    no,    no,    no,    no,    no],
-  HookValueOmitted:      [no,       no,    no,    no,    no,    no,    no,    no],
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  HookFailed:            [warning,  FAILS, FAILS, FAILS,  FAILS,  no,     no,     no],
+  HookRefused:           [warning,  FAILS, FAILS, FAILS,  FAILS,  no,     no,     no],
+  HookHeld:              [warning,  FAILS, FAILS, FAILS,  FAILS,  no,     no,     no],
+  HookWaiting:           [no,       no,    FAILS, FAILS,  FAILS,  no,     no,     no],
+  HookRunning:           [no,       no,    no,    FAILS,  FAILS,  no,     no,     no],
+  HookAwaitsFiles:       [no,       no,    no,    FAILS,  FAILS,  no,     no,     no],
+  HookAwaitsHosts:       [no,       no,    no,    FAILS,  FAILS,  no,     no,     no],
+  HookLoop:              [warning,  no,    no,    FAILS,  FAILS,  no,     no,     no],
+  HookGap:               [warning,  no,    no,    no,     no,     no,     no,     no],
+  HookValueOmitted:      [no,       no,    no,    no,     no,     no,     no,     no],
 
   // The daemon as a whole, and list syncs.
-  //                      gauge     status ready  wait   change check  drain  once   name of the doubt
-  SourceLost:            [warning,  FAILS, FAILS, FAILS, FAILS, no,    FAILS, FAILS],
-  RendererDown:          [warning,  FAILS, FAILS, FAILS, FAILS, no,    FAILS, no],
-  HostWarning:           [warning,  no,    no,    no,    no,    no,    no,    no],
-  ListSyncGone:          [CRITICAL, FAILS, no,    doubt, no,    no,    doubt, no,    'stale'],
-  ListSyncFailing:       [CRITICAL, FAILS, no,    doubt, no,    no,    doubt, no,    'stale'],
-  TlsCertificateExpired: [warning,  FAILS, no,    no,    no,    no,    no,    no],
-  TlsCertificateExpires: [warning,  no,    no,    no,    no,    no,    no,    no],
-  TlsFilesUnusable:      [warning,  no,    no,    no,    no,    no,    no,    no],
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  SourceLost:            [warning,  FAILS, FAILS, FAILS,  FAILS,  no,     FAILS,  FAILS],
+  RendererDown:          [warning,  FAILS, FAILS, FAILS,  FAILS,  no,     FAILS,  no],
+  HostWarning:           [warning,  no,    no,    no,     no,     no,     no,     no],
+  ListSyncGone:          [CRITICAL, FAILS, no,    strict, no,     no,     strict, no,     'stale'],
+  ListSyncFailing:       [CRITICAL, FAILS, no,    strict, no,     no,     strict, no,     'stale'],
+  TlsCertificateExpired: [warning,  FAILS, no,    no,     no,     no,     no,     no],
+  TlsCertificateExpires: [warning,  no,    no,    no,     no,     no,     no,     no],
+  TlsFilesUnusable:      [warning,  no,    no,    no,     no,     no,     no,     no],
 
   // A member of the store.
-  //                      gauge     status ready  wait   change check  drain  once   name of the doubt
-  NoLeader:              [CRITICAL, FAILS, no,    no,    no,    no,    no,    no],
-  StoreFull:             [CRITICAL, FAILS, no,    no,    no,    no,    no,    no],
-  StoreCorrupt:          [CRITICAL, FAILS, no,    no,    no,    no,    no,    no],
-  MemberStalled:         [CRITICAL, FAILS, no,    no,    no,    no,    no,    no],
-  StoreNearlyFull:       [CRITICAL, FAILS, no,    no,    no,    no,    no,    no],
-  MemberDiskFull:        [CRITICAL, FAILS, no,    no,    no,    no,    no,    no],
-  MemberDown:            [warning,  FAILS, no,    no,    no,    no,    no,    no],
-  MemberNotStarted:      [warning,  FAILS, no,    no,    no,    no,    no,    no],
-  SecondCluster:         [warning,  FAILS, no,    no,    no,    no,    no,    no],
-  BackupFailed:          [warning,  FAILS, no,    no,    no,    no,    no,    no],
-  BackupOverdue:         [warning,  no,    no,    no,    no,    no,    no,    no],
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  NoLeader:              [CRITICAL, FAILS, no,    no,     no,     no,     no,     no],
+  StoreFull:             [CRITICAL, FAILS, no,    no,     no,     no,     no,     no],
+  StoreCorrupt:          [CRITICAL, FAILS, no,    no,     no,     no,     no,     no],
+  MemberStalled:         [CRITICAL, FAILS, no,    no,     no,     no,     no,     no],
+  StoreNearlyFull:       [CRITICAL, FAILS, no,    no,     no,     no,     no,     no],
+  MemberDiskFull:        [CRITICAL, FAILS, no,    no,     no,     no,     no,     no],
+  MemberDown:            [warning,  FAILS, no,    no,     no,     no,     no,     no],
+  MemberNotStarted:      [warning,  FAILS, no,    no,     no,     no,     no,     no],
+  SecondCluster:         [warning,  FAILS, no,    no,     no,     no,     no,     no],
+  BackupFailed:          [warning,  FAILS, no,    no,     no,     no,     no,     no],
+  BackupOverdue:         [warning,  no,    no,    no,     no,     no,     no,     no],
 } satisfies Record<string, Row>;
 
 export type Code = keyof typeof TABLE;
@@ -231,7 +231,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     codes: ['BackendDown'],
     when: ({ isError }) => isError,
-    cells: { status: FAILS, wait: FAILS, change: FAILS, drain: doubt, once: FAILS },
+    cells: { status: FAILS, wait: FAILS, change: FAILS, drain: strict, once: FAILS },
   },
   // No program is missing: whoever passes --sync-only has asked for it.
   { codes: ['CheckSkipped'], when: ({ program }) => program === undefined, cells: { gauge: no, once: no } },
@@ -243,13 +243,13 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     codes: ['ConfigIgnored'],
     when: (_, { subject }) => subject === '',
-    cells: { wait: doubt, drain: doubt },
+    cells: { wait: strict, drain: strict },
   },
   // The halt blocks no file yet, only the next change.
   {
     codes: ['RolloutHalted'],
     when: (_, { subject }) => subject === '',
-    cells: { wait: doubt, drain: doubt },
+    cells: { wait: strict, drain: strict },
   },
   // The host itself works, so its health check passes.
   {
@@ -267,16 +267,16 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     codes: ['ServiceCrashed'],
     when: (_, { startsCommand, isWritten }) => startsCommand || isWritten === false,
-    cells: { once: doubt },
+    cells: { once: strict },
   },
   // The run has had no effect. For a wait, that takes the answers of all hosts: see the finding `excluded`.
   { codes: ['NotIncluded'], when: (_, { isAllExcluded }) => isAllExcluded, cells: { once: FAILS } },
   // An earlier run has removed the server.
-  { codes: ['LastServerRemoved'], when: (_, { isWritten }) => isWritten === false, cells: { once: doubt } },
+  { codes: ['LastServerRemoved'], when: (_, { isWritten }) => isWritten === false, cells: { once: strict } },
   // Otherwise the file and the command would wait for each other.
-  { when: (_, { startsCommand, awaitsStart }) => startsCommand && awaitsStart, cells: { once: doubt } },
+  { when: (_, { startsCommand, awaitsStart }) => startsCommand && awaitsStart, cells: { once: strict } },
   // A host may start with what the other hosts serve.
-  { when: (_, { hasGoodRevision }) => hasGoodRevision, cells: { once: doubt } },
+  { when: (_, { hasGoodRevision }) => hasGoodRevision, cells: { once: strict } },
   // Nothing depends on a hook with `optional = true`.
   {
     when: ({ isOptional }) => isOptional,

@@ -12,9 +12,9 @@ import type { BriefStatus, FileSelection } from '../proto/index.ts';
 import type { Quarantine } from '../templates/index.ts';
 import {
   type ConfigDirectory,
+  type ConfigProblem,
   type Configuration,
   NO_DEFINITIONS,
-  type Problem,
   unloadedHookPrefixes,
 } from './confdir/index.ts';
 import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.ts';
@@ -109,7 +109,7 @@ export class RendererSession {
   }
 
   /** The problems of the configuration that was last loaded. */
-  get problems(): readonly Problem[] {
+  get problems(): readonly ConfigProblem[] {
     return this.#configuration.problems;
   }
 

@@ -67,7 +67,7 @@ export interface ProcessMonitor {
    * unless the service has been restarted or reloaded since the last call.
    */
   recheck(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, NotInEffect>>;
-  /** Runs probes once, and returns what `ServiceResult.probeDoubts` would. The caller must redact the marked quotes. */
+  /** Runs probes once, and returns what `ServiceResult.probeWarnings` would. The caller must redact the marked quotes. */
   repeatProbes(probes: readonly Probe[], signal: AbortSignal): Promise<ReadonlyMap<string, string>>;
 }
 

@@ -343,7 +343,7 @@ export interface ServiceResult {
    * By `probeKey`, what those probes have found that have neither passed nor rejected the files: they were redirected, or
    * had failed before the change too. `status` says what is known apart from them.
    */
-  readonly probeDoubts?: ReadonlyMap<string, string>;
+  readonly probeWarnings?: ReadonlyMap<string, string>;
   /**
    * With `stopped`: the service has gone down after it had got the files, or its stop still lasts. `clean` if that is known
    * to be a stop on purpose, and no probe had failed before it.

@@ -76,18 +76,18 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
   return judged;
 }
 
-type Question = Pick<Task, 'spec' | 'isPidFileStated' | 'os' | 'signal'> & {
+type StopQuery = Pick<Task, 'spec' | 'isPidFileStated' | 'os' | 'signal'> & {
   readonly change: Pick<ServiceChange, 'files'>;
 };
 
 /** Whether {@link applyWithoutProc} would find the service stopped. Rejects if the PID file can't be read. */
-export async function isStoppedWithoutProc(question: Question): Promise<boolean> {
-  return isStopped(question, await lookUpPidFile(question.spec, question.os, question.signal));
+export async function isStoppedWithoutProc(query: StopQuery): Promise<boolean> {
+  return isStopped(query, await lookUpPidFile(query.spec, query.os, query.signal));
 }
 
 /** A service that lacks the default PID file may be running with another one. */
 async function isStopped(
-  { spec, isPidFileStated, os, change }: Question,
+  { spec, isPidFileStated, os, change }: StopQuery,
   { state }: PidFileLookup,
 ): Promise<boolean> {
   if (state !== 'missing') return state === 'stopped';

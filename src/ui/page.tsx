@@ -11,7 +11,7 @@ import { FilePage } from './views/hosts/file.tsx';
 import { HostPage } from './views/hosts/host.tsx';
 import { OverviewPage } from './views/hosts/overview.tsx';
 import { KeysPage } from './views/keys/keys.tsx';
-import { MessageNotice } from './views/keys/message.tsx';
+import { MessageWarning } from './views/keys/message.tsx';
 import { PendingTransaction } from './views/keys/transaction.tsx';
 import { UndoDialog } from './views/keys/undo.tsx';
 import { AccessDenied, SignedOut, SignIn } from './views/sign-in.tsx';
@@ -29,7 +29,7 @@ function Page() {
         <StatusLine />
       </ErrorBoundary>
       <main>
-        {showsData && <MessageNotice />}
+        {showsData && <MessageWarning />}
         {showsData && <PendingTransaction />}
         <ErrorBoundary key={route.value.view} name="This view">
           <View />

@@ -97,7 +97,7 @@ const isRollingOut = computed(() =>
   rolloutList.value.rollouts.some(({ changing, waiting }) => changing.length + waiting.length > 0),
 );
 /** Says that the store has no majority, or which members are down; otherwise undefined. */
-export const memberTrouble = computed(() => {
+export const clusterHeadline = computed(() => {
   const { value: view } = clusterView;
   const text =
     view &&
@@ -110,5 +110,5 @@ export const memberTrouble = computed(() => {
   return capitalize(text);
 });
 export const heading = computed(
-  () => memberTrouble.value ?? headline(hosts.value, findings.value, isRollingOut.value),
+  () => clusterHeadline.value ?? headline(hosts.value, findings.value, isRollingOut.value),
 );

@@ -20,7 +20,7 @@ import {
 } from '../../proto/index.ts';
 import { RevisionSchema, TimeSchema } from '../records/parse.ts';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.ts';
-import { daemonProblem, encodeProblem, isTolerated, type Problem, ProblemSchema } from './problem.ts';
+import { daemonProblem, encodeProblem, isTolerated, ProblemSchema, type ReportedProblem } from './problem.ts';
 import { abridgeReason, type CommonReason, ReasonSchema } from './reason.ts';
 import { CountSchema } from './summary.ts';
 
@@ -62,7 +62,7 @@ const ReportedFileSchema = v.object({
 export type ReportedFile = Readonly<v.InferOutput<typeof ReportedFileSchema>>;
 
 /** A problem with the host that has it. That of a reported file also has the file's other fields. */
-export interface HostProblem extends Problem, Partial<Pick<ReportedFile, 'revision' | 'cause'>> {
+export interface HostProblem extends ReportedProblem, Partial<Pick<ReportedFile, 'revision' | 'cause'>> {
   /** '' if the daemon was asked directly, so that commands reach it without `--hosts`. */
   readonly host: string;
   /** The name of a file's resource. */
@@ -132,7 +132,7 @@ export function buildDetails(status: RenderStatusResponse): HostDetails {
     .sort((a, b) => Number(isTolerated(a)) - Number(isTolerated(b)));
   const count = (state: State): number => files.filter((file) => file.state === state).length;
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
-  const weight = (warning: Pick<Problem, 'reason'>): number =>
+  const weight = (warning: Pick<ReportedProblem, 'reason'>): number =>
     fails(warning, 'status') ? 2 : Number(isUnconfirmed(warning.reason));
   const warnings = reportedWarnings(status)
     .map(({ dest, reason }) => ({ dest, reason: abridgeReason(reason) }))
@@ -184,7 +184,7 @@ function daemonProblems({
   resources,
   hooks,
   staleLists,
-}: RenderStatusResponse): readonly Problem[] {
+}: RenderStatusResponse): readonly ReportedProblem[] {
   const described = new Set([
     ...resources.map(({ dest }) => dest),
     ...hooks.map(({ name }) => name),
@@ -202,25 +202,25 @@ function daemonProblems({
 /** Lists all that a host's details say about its files, its hooks, its keys and its configuration. */
 export function problemsOfDetails(host: string, details: HostDetails = NO_DETAILS): readonly HostProblem[] {
   const { errors, staleLists = [], files, hooks, warnings, skipped } = details;
-  const ofHost = (state: Problem['state'], message: string) => ({
+  const ofHost = (state: ReportedProblem['state'], message: string) => ({
     dest: '',
     state,
     reason: { code: '', message },
   });
   // A `for_each` has no file to warn about, and the details have only the first warnings.
   const [skippedKey] = warnings.some(({ reason }) => reason.code === 'KeysSkipped') ? [] : skipped;
-  const problems: readonly Problem[] = [
+  const problems: readonly ReportedProblem[] = [
     ...errors.map((message) => ofHost('failed', message)),
-    ...staleLists.map((reason): Problem => ({ dest: '', state: 'failed', reason })),
+    ...staleLists.map((reason): ReportedProblem => ({ dest: '', state: 'failed', reason })),
     ...files,
     ...hooks.map(
-      ({ name, ...hook }): Problem => ({
+      ({ name, ...hook }): ReportedProblem => ({
         ...hook,
         dest: name,
         ...(isTolerated(hook) && { state: 'warning' }),
       }),
     ),
-    ...warnings.map((warning): Problem => ({ ...warning, state: 'warning' })),
+    ...warnings.map((warning): ReportedProblem => ({ ...warning, state: 'warning' })),
     ...(skippedKey === undefined
       ? []
       : [ofHost('warning', `keys are skipped, such as ${JSON.stringify(skippedKey)}`)]),

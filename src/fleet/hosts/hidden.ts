@@ -3,7 +3,7 @@
 import { fails } from '../../grading/index.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
 import { buildDetails, type HostDetails, problemsOfDetails } from './details.ts';
-import { isHaltedRollout, type Problem } from './problem.ts';
+import { isHaltedRollout, type ReportedProblem } from './problem.ts';
 
 const HIDDEN_ERROR = 'a file, a hook or conf.d has an error, which this user may not see';
 
@@ -31,10 +31,10 @@ export function withoutHidden(details: HostDetails, visible: RenderStatusRespons
   };
 }
 
-function allProblems(details: HostDetails): readonly Problem[] {
+function allProblems(details: HostDetails): readonly ReportedProblem[] {
   return [...problemsOfDetails('', details), ...(details.problems ?? []).filter(isHaltedRollout)];
 }
 
-function subjectOf({ dest, reason }: Problem): string {
+function subjectOf({ dest, reason }: ReportedProblem): string {
   return dest || reason.code || reason.message;
 }

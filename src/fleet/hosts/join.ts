@@ -5,7 +5,7 @@ import type { RenderStatusResponse } from '../../proto/generated/render.ts';
 import { isProblem } from '../../proto/index.ts';
 import { type HostDetails, type HostProblem, problemsOfDetails } from './details.ts';
 import { withoutHidden } from './hidden.ts';
-import { daemonProblem, type Problem, problemOf } from './problem.ts';
+import { daemonProblem, problemOf, type ReportedProblem } from './problem.ts';
 import { NO_REASON } from './reason.ts';
 import { buildReport } from './report.ts';
 import type { HostWithResources } from './resources.ts';
@@ -19,7 +19,7 @@ export interface JoinedHost extends HostRecords {
   /** The host's problems, warnings and pending changes, each once. */
   readonly problems: readonly HostProblem[];
   /** Stands for the most severe of the problems that weren't read, or that the report leaves out. */
-  readonly omitted: Problem | undefined;
+  readonly omitted: ReportedProblem | undefined;
   /** Set if the endpoint's status has taken the place of the host's report. */
   readonly status?: RenderStatusResponse;
 }
@@ -80,17 +80,17 @@ export function limitOwnReport(
 }
 
 /** The reasons and warnings of all files and hooks in a status. Unlike a report or a daemon's list, this leaves out none. */
-export function problemsOfFiles({ resources, hooks }: RenderStatusResponse): readonly Problem[] {
+export function problemsOfFiles({ resources, hooks }: RenderStatusResponse): readonly ReportedProblem[] {
   return [...resources, ...hooks.map(({ name, status }) => ({ dest: name, status }))].flatMap(
     ({ dest, status }) => [
       ...(status?.reason ? [problemOf(dest, status)] : []),
-      ...(status?.warnings ?? []).map((reason): Problem => ({ dest, state: 'warning', reason })),
+      ...(status?.warnings ?? []).map((reason): ReportedProblem => ({ dest, state: 'warning', reason })),
     ],
   );
 }
 
 /** The entries of the list in a status. That of a file or a hook gets its path and its state. */
-function listedProblems(status: RenderStatusResponse): readonly Problem[] {
+function listedProblems(status: RenderStatusResponse): readonly ReportedProblem[] {
   const ofFiles = new Map(problemsOfFiles(status).map((one) => [keyOf(one), one]));
   return status.problems.map(daemonProblem).map((entry) => {
     const { dest, state } = ofFiles.get(keyOf(entry)) ?? entry;
@@ -113,7 +113,7 @@ function withProblems(records: HostRecords, listed = records.details?.problems ?
   return { ...records, problems, omitted };
 }
 
-function keyOf({ dest, subject, reason }: Problem): string {
+function keyOf({ dest, subject, reason }: ReportedProblem): string {
   return `${reason.code} ${subject ?? (dest || reason.item)}`;
 }
 

@@ -11,7 +11,7 @@ import { CountSchema } from './summary.ts';
 export const PROBLEM_STATES = ['failed', 'blocked', 'paused', 'warning', 'pending'] as const;
 
 /** A problem, a warning or a pending change. See `Problem` in render.proto for the optional fields. */
-export interface Problem {
+export interface ReportedProblem {
   /** The path of a file, or the name of a hook; '' for anything else, such as an error in conf.d or a lost source. */
   readonly dest: string;
   readonly state: (typeof PROBLEM_STATES)[number];
@@ -36,7 +36,9 @@ export const ProblemSchema = v.pipe(
     previousFile: v.optional(v.string()),
     mayRead: v.optional(v.boolean()),
   }),
-  v.transform(({ dest, state, ...rest }): Problem => ({ dest, state: state ?? daemonState(rest), ...rest })),
+  v.transform(
+    ({ dest, state, ...rest }): ReportedProblem => ({ dest, state: state ?? daemonState(rest), ...rest }),
+  ),
 );
 
 /** Abridges a problem for a report or an answer. */
@@ -48,7 +50,7 @@ export function encodeProblem({
   more,
   previousFile,
   mayRead,
-}: Problem): Problem {
+}: ReportedProblem): ReportedProblem {
   return {
     dest,
     state,
@@ -63,8 +65,8 @@ export function encodeProblem({
 /** The reason of a file or a hook, from its status or from the response to a wait. */
 export function problemOf(
   dest: string,
-  status: (Pick<Status, 'state' | 'reason'> & Pick<Problem, 'previousFile' | 'mayRead'>) | undefined,
-): Problem {
+  status: (Pick<Status, 'state' | 'reason'> & Pick<ReportedProblem, 'previousFile' | 'mayRead'>) | undefined,
+): ReportedProblem {
   const { reason = NO_REASON, previousFile, mayRead } = status ?? {};
   const state = stateName(status);
   const isWarning = state === 'up_to_date' || status?.state === Status_State.UNSPECIFIED;
@@ -88,14 +90,14 @@ export function isTolerated(hook: {
 
 /** An entry of a daemon's list that is about no file or hook, abridged. */
 export function daemonProblem(
-  entry: Pick<Problem, 'subject' | 'scope' | 'more'> & { readonly reason?: CommonReason | undefined },
-): Problem {
+  entry: Pick<ReportedProblem, 'subject' | 'scope' | 'more'> & { readonly reason?: CommonReason | undefined },
+): ReportedProblem {
   const { subject, scope, more } = entry;
   const reason = abridgeReason(entry.reason);
   return { dest: '', state: daemonState({ reason }), reason, subject, scope, more };
 }
 
-function daemonState({ reason }: Pick<Problem, 'reason'>): Problem['state'] {
+function daemonState({ reason }: Pick<ReportedProblem, 'reason'>): ReportedProblem['state'] {
   if (isHalt(reason)) return 'blocked';
   return fails({ reason }, 'status') ? 'failed' : 'warning';
 }
@@ -106,16 +108,16 @@ export function isStaleList(problem: Graded): boolean {
 }
 
 /** Whether a problem says that a rollout is halted, and not that the halt blocks a file. */
-export function isHaltedRollout({ dest, reason }: Problem): boolean {
+export function isHaltedRollout({ dest, reason }: ReportedProblem): boolean {
   return dest === '' && isHalt(reason);
 }
 
 /** Whether a problem belongs to the host that tells of it, rather than to the cluster, a rollout or a list. */
-export function isOfHost(problem: Problem): boolean {
+export function isOfHost(problem: ReportedProblem): boolean {
   return problem.scope !== 'cluster' && !isHaltedRollout(problem) && !isStaleList(problem);
 }
 
 /** How a problem counts for the state of its host: a warning that fails `status` counts as a failure. */
-export function countedState(problem: Problem): Problem['state'] {
+export function countedState(problem: ReportedProblem): ReportedProblem['state'] {
   return problem.state === 'warning' && fails(problem, 'status') ? 'failed' : problem.state;
 }

@@ -2,7 +2,7 @@
 // command or a template. So the fields are listed one by one, and one that is added later is left out too.
 
 import { plural } from '../../lib/text/index.ts';
-import type { Problem } from '../hosts/problem.ts';
+import type { ReportedProblem } from '../hosts/problem.ts';
 import type { FleetAnswer } from './records.ts';
 
 const REASONS: Readonly<Partial<Record<FleetAnswer<'drain'>['state'], string>>> = {
@@ -45,7 +45,7 @@ function summarizeWait(answer: FleetAnswer<'wait'>): FleetAnswer<'wait'> {
   };
 }
 
-function summarizeProblem({ dest, state, reason, previousFile, mayRead }: Problem): Problem {
+function summarizeProblem({ dest, state, reason, previousFile, mayRead }: ReportedProblem): ReportedProblem {
   const { code, summary, caveat, severity, isError, rolledBack } = reason;
   return {
     dest,

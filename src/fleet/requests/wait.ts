@@ -4,7 +4,7 @@ import { truncated } from '../../lib/text/index.ts';
 import type { Problem as DaemonProblem, RenderWaitResponse } from '../../proto/generated/render.ts';
 import { stateName } from '../../proto/index.ts';
 import type { SessionWaitOptions } from '../../render/index.ts';
-import { encodeProblem, type Problem, problemOf } from '../hosts/problem.ts';
+import { encodeProblem, problemOf, type ReportedProblem } from '../hosts/problem.ts';
 import { bitmapOfNames, encodeReads, type FleetAnswer, type FleetRequest } from './records.ts';
 
 /** The call of a host's own API that a request stands for. */
@@ -95,7 +95,7 @@ function toAnswer(response: RenderWaitResponse): FleetAnswer<'wait'> {
   const more =
     Math.max(0, problems.length - MAX_MESSAGES) + Math.max(0, warnings.length - MAX_MESSAGES) + moreNotices;
   // A warning that a finding rests on must not be displaced by the problems of unrelated files.
-  const rank = (notice: DaemonProblem): number => (isWarning(notice) ? 0 : notice.mayRead ? 1 : 2);
+  const rank = (note: DaemonProblem): number => (isWarning(note) ? 0 : note.mayRead ? 1 : 2);
   const ownFirst = warnings.toSorted((a, b) => rank(a) - rank(b));
   return {
     ...verdict,
@@ -109,7 +109,7 @@ function toAnswer(response: RenderWaitResponse): FleetAnswer<'wait'> {
   };
 }
 
-function toMessage(problem: DaemonProblem): Problem {
+function toMessage(problem: DaemonProblem): ReportedProblem {
   return encodeProblem(problemOf(truncated(problem.subject, MAX_SUBJECT_LENGTH), problem));
 }
 
@@ -117,12 +117,12 @@ function toMessage(problem: DaemonProblem): Problem {
  * The problem of a file that the wait doesn't concern is only mentioned, without its steps. Of such a hook, only the state
  * is told: the message has its keys and its output, and every user who may wait can read every answer.
  */
-function toWarning(notice: DaemonProblem): Problem {
-  const problem = toMessage(notice);
-  if (isWarning(notice)) return problem;
+function toWarning(note: DaemonProblem): ReportedProblem {
+  const problem = toMessage(note);
+  if (isWarning(note)) return problem;
   const { dest, reason, mayRead } = problem;
-  const { code, summary = stateName(notice) } = reason;
-  const isHook = notice.subject !== '' && !isAbsolute(notice.subject);
+  const { code, summary = stateName(note) } = reason;
+  const isHook = note.subject !== '' && !isAbsolute(note.subject);
   return encodeProblem({
     dest,
     state: 'warning',

@@ -7,7 +7,7 @@ import type {
   WatchNotice,
 } from '../../backends/index.ts';
 import type { Log, LogLevel } from '../../lib/io/index.ts';
-import type { LoadOptions, Problem } from '../../render/confdir/index.ts';
+import type { ConfigProblem, LoadOptions } from '../../render/confdir/index.ts';
 import type { HookCoordinator, HookFiles } from '../../render/hooks/index.ts';
 import type {
   DrainQuery,
@@ -45,7 +45,7 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
 export interface RendererMethods
   extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh' | 'wait' | 'unlessBlocked'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
-  start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
+  start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly ConfigProblem[]>;
   wait: RendererSession['wait'];
   refresh: RendererSession['refresh'];
   provenance: RendererSession['renderer']['provenance'];

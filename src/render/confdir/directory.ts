@@ -2,7 +2,7 @@ import { closeSync, constants, type Dirent, fstatSync, openSync, readFileSync } 
 import { join } from 'node:path';
 import { completeFiles, readdir, realpath, stat } from '../../lib/fs/index.ts';
 import { isBackup, messageOf, systemCode, VOLUME_LINK } from '../../lib/index.ts';
-import { fileProblem, type Problem } from './problem.ts';
+import { type ConfigProblem, fileProblem } from './problem.ts';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */
 const MAX_FILES = 10_000;
@@ -16,7 +16,7 @@ interface Listing {
   readonly files: readonly string[];
   /** The other files, except hidden ones. */
   readonly skipped: readonly string[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
 }
 
 /**
@@ -55,7 +55,7 @@ export async function findFiles(
 ): Promise<Listing> {
   const files: string[] = [];
   const skipped: string[] = [];
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const problem = (path: string, message: string) => problems.push(fileProblem(path, message));
   const visited = new Set([await realpath(directory)]);
   const pending = [{ path: '', depth: 0, isInVolume: false }];

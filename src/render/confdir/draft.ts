@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { readExpanded } from './environment.ts';
 import { readForEach, watchedSubtrees } from './for-each.ts';
 import { readHookKeys, readSubtrees } from './keys.ts';
-import type { Problem } from './problem.ts';
+import type { ConfigProblem } from './problem.ts';
 import type { FileContext } from './resource.ts';
 import { FILE, GROUP, HOOK, ROOT } from './settings/declarations.ts';
 import { type Fields, openDocument } from './toml/fields.ts';
@@ -39,7 +39,7 @@ export function draftOfHook({ position, subtrees, patterns, optional }: Hook): D
 /** Reads only the keys and destinations of a file, and ignores the errors in all other settings. */
 export function readDrafts(bytes: Buffer, context: FileContext): readonly Draft[] {
   const { file, env, cwd } = context;
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const document =
     openDocument(bytes, file, problems) ??
     openDocument(withoutSetting(bytes, problems[0]?.line), file, problems);

@@ -1,5 +1,5 @@
 import { readHook } from './hook.ts';
-import type { Problem } from './problem.ts';
+import type { ConfigProblem } from './problem.ts';
 import { type FileContext, readGroup, readResource } from './resource.ts';
 import { ROOT, TEMPLATE } from './settings/declarations.ts';
 import { hasKey } from './settings/setting.ts';
@@ -8,7 +8,7 @@ import { type Configuration, NO_DEFINITIONS } from './types.ts';
 
 /** Parses one file of conf.d. If it has an error, only its problems are returned. Never throws. */
 export function parseFile(bytes: Buffer, context: FileContext): Configuration {
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const document = openDocument(bytes, context.file, problems);
   if (document === undefined) return { ...NO_DEFINITIONS, problems };
   const { root, table } = document;

@@ -35,7 +35,7 @@ export {
   reservedDirectories,
 } from './load.ts';
 export type { ReservedDirectory } from './ownership.ts';
-export { fileProblem, type Problem } from './problem.ts';
+export { type ConfigProblem, fileProblem } from './problem.ts';
 export type { FilledRecipe } from './recipes/fill.ts';
 export { Recipes, readCustomRecipes, shippedGracefulStops } from './recipes/recipes.ts';
 export { fillService, readService } from './recipes/service.ts';

@@ -11,7 +11,7 @@ import { parseFile } from './file.ts';
 import { reservedForHelpers } from './helper-files.ts';
 import type { KeyMatching, PrefixMode } from './keys.ts';
 import type { ReservedDirectory } from './ownership.ts';
-import { fileProblem, type Problem } from './problem.ts';
+import { type ConfigProblem, fileProblem } from './problem.ts';
 import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.ts';
 import { BUILT_IN_DEFAULTS } from './reloading.ts';
 import { resolveConfiguration } from './resolve.ts';
@@ -117,7 +117,7 @@ export async function readFiles(
     return { files: custom.files, problems, isEmpty };
   }
   const files: ConfdFile[] = [...custom.files];
-  const problems: Problem[] = [...custom.problems, ...listing.problems];
+  const problems: ConfigProblem[] = [...custom.problems, ...listing.problems];
   const drafts: Draft[] = [];
   for (const [index, name] of listing.files.entries()) {
     if (index % SLICE === SLICE - 1) await setImmediate();
@@ -168,7 +168,11 @@ function parse(
   recipes: Recipes,
   confdir: string,
   options: LoadOptions & { readonly env: Environment },
-): { readonly problems: readonly Problem[]; readonly file?: ConfdFile; readonly drafts?: readonly Draft[] } {
+): {
+  readonly problems: readonly ConfigProblem[];
+  readonly file?: ConfdFile;
+  readonly drafts?: readonly Draft[];
+} {
   const file = resolve(confdir, 'conf.d', name);
   const used: Record<string, string> = {};
   const context = {
@@ -210,13 +214,13 @@ export function reservedDirectories(confdir: string, options: LoadOptions): read
 }
 
 /** Formats a problem as `file:line:column: message`. */
-export function formatProblem({ file, line, column, message }: Problem): string {
+export function formatProblem({ file, line, column, message }: ConfigProblem): string {
   const position = line === 0 ? '' : `:${line}:${column}`;
   return `${file}${position}: ${message}`;
 }
 
 /** Whether a problem makes a command fail: an error always does, and a warning does with --strict. */
-export function isFatal({ severity }: Problem, strict: boolean): boolean {
+export function isFatal({ severity }: ConfigProblem, strict: boolean): boolean {
   return strict || severity === 'error';
 }
 
@@ -228,7 +232,7 @@ export function logProblems({ problems }: Configuration, strict: boolean, log: L
 }
 
 /** A missing directory is an error if resources or hooks are in effect, which then stay so. */
-function unreadableDirectory(directory: string, error: unknown, isEmpty: boolean): Problem {
+function unreadableDirectory(directory: string, error: unknown, isEmpty: boolean): ConfigProblem {
   const code = systemCode(error);
   if (code === 'ENOENT') {
     const message = isEmpty
@@ -255,7 +259,7 @@ export function requireDefinitions(
   confdir: string,
   configuration: Configuration,
   furtherAdvice = '',
-): readonly Problem[] {
+): readonly ConfigProblem[] {
   const { resources, hooks, problems } = configuration;
   const isEmpty = resources.length + hooks.length === 0;
   if (!isEmpty || problems.some(({ severity }) => severity === 'error')) return problems;

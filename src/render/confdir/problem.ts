@@ -12,7 +12,7 @@ export interface Position {
  * An error or a warning about a file, in one sentence that says what was expected. With --strict, a warning is an
  * error.
  */
-export interface Problem extends Position {
+export interface ConfigProblem extends Position {
   readonly severity: 'error' | 'warning';
   readonly message: string;
   /** Marks a warning that is only a note, which --strict accepts. */
@@ -22,6 +22,10 @@ export interface Problem extends Position {
 }
 
 /** A problem of a file or directory as a whole. */
-export function fileProblem(file: string, message: string, severity: Problem['severity'] = 'error'): Problem {
+export function fileProblem(
+  file: string,
+  message: string,
+  severity: ConfigProblem['severity'] = 'error',
+): ConfigProblem {
   return { severity, file, line: 0, column: 0, message };
 }

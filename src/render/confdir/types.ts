@@ -1,6 +1,6 @@
 import type { CommandSpec } from '../../lib/subprocess/index.ts';
 import type { Probe, ServiceSpec } from '../../services/index.ts';
-import type { Position, Problem } from './problem.ts';
+import type { ConfigProblem, Position } from './problem.ts';
 import type { RoleChecks, ServiceDeclaration } from './recipes/types.ts';
 import type { OUTPUT_FORMATS, PLAIN_FILE, PLAIN_HOOK } from './settings/declarations.ts';
 import type { Values } from './settings/setting.ts';
@@ -291,7 +291,7 @@ export interface Draft extends Pick<Hook, 'subtrees' | 'patterns'> {
 export interface ConfdFiles {
   /** The files without an error. */
   readonly files: readonly ConfdFile[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
   readonly drafts?: readonly Draft[];
   /** See {@link Configuration.isEmpty}. */
   readonly isEmpty: boolean;
@@ -307,7 +307,7 @@ export type PreviousConfiguration = Pick<Configuration, 'files' | 'isEmpty'>;
 export interface Configuration {
   readonly resources: readonly Resource[];
   readonly hooks: readonly Hook[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
   /**
    * Valid resources that aren't in effect, because their destination has another claimant or lies in a reserved
    * directory, or because another resource of the same file has such an error.

@@ -127,7 +127,7 @@ async function renewFindings(
   const findings = (): readonly unknown[] =>
     files.flatMap((file) => [
       file.isExcluded,
-      file.probeDoubt,
+      file.probeWarning,
       controller.groupOf(file)?.condition.failedCheck,
     ]);
   const before = findings();

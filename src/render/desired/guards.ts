@@ -9,7 +9,7 @@ import type { Resource } from '../confdir/index.ts';
 import { hasHistory } from '../guards/index.ts';
 import type { GuardReason } from '../model/index.ts';
 
-type Objection<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
+type Block<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
 
 export interface Pause extends PauseOrigin {
   /** In Unix milliseconds; 0 if the pause has no end. */
@@ -24,7 +24,7 @@ export interface PauseInput {
 }
 
 /** The pause of everything comes first, because a single file can't be resumed while it lasts. */
-export function paused({ own, all, nowMs }: PauseInput): Objection<'Paused'> {
+export function paused({ own, all, nowMs }: PauseInput): Block<'Paused'> {
   const pause = [all, own].find((one) => one !== undefined && (one.until === 0 || one.until > nowMs));
   return (
     pause && {
@@ -47,7 +47,7 @@ export interface SourceInput {
 }
 
 /** This host's copy of the keys is older than the file, or may be. */
-export function sourceBehind({ file, source, changedWhileStopped }: SourceInput): Objection<'SourceBehind'> {
+export function sourceBehind({ file, source, changedWhileStopped }: SourceInput): Block<'SourceBehind'> {
   const code = 'SourceBehind';
   if (hasHistory(file.origin) && file.origin === source.origin && source.revision < file.revision)
     return { code, kind: 'older', needed: file.revision, revision: source.revision };
@@ -62,7 +62,7 @@ export interface CountInput {
   readonly subtrees: readonly string[];
 }
 
-export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Objection<'TooFewKeys'> {
+export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Block<'TooFewKeys'> {
   return count < minEntries ? { code: 'TooFewKeys', count, minimum: minEntries, keys: subtrees } : undefined;
 }
 
@@ -80,6 +80,6 @@ export interface DriftInput {
   readonly differences: readonly string[];
 }
 
-export function modified({ isDrift, onDrift, differences }: DriftInput): Objection<'Modified'> {
+export function modified({ isDrift, onDrift, differences }: DriftInput): Block<'Modified'> {
   return isDrift && onDrift === 'report' ? { code: 'Modified', detail: differences.join(', ') } : undefined;
 }

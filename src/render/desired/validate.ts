@@ -10,7 +10,7 @@ interface SyntaxProblem extends TextPosition {
 }
 
 /** Checks that a rendered text is well-formed in its `output_format`. Fails with a `template` error. */
-export async function validate(
+export async function checkOutputFormat(
   resource: Resource,
   content: Buffer,
   sensitivity: Pick<Sensitivity, 'redactError'>,

@@ -1,6 +1,5 @@
 /**
- * What files and hooks share to tell keys that were lost from keys that were deleted, and to detect a task that
- * triggers itself (`loop.ts`). Nothing here has I/O or a clock.
+ * What files and hooks share to tell keys that were lost from keys that were deleted. Nothing has I/O or a clock.
  *
  * `loss.ts` decides whether keys are lost, and `layers.ts` examines the entries of `keys` in each layer for it. What
  * follows from a loss is in `desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook.
@@ -21,12 +20,4 @@ export {
   wasPopulated,
 } from './layers.ts';
 export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.ts';
-export {
-  isRelatedToLoop,
-  isSelfTriggered,
-  LOOP_THRESHOLD,
-  type Loop,
-  loopEndsAtMs,
-  nextLoopCount,
-} from './loop.ts';
 export { type Evidence, isLost, overlaps, unexplainedDeletions } from './loss.ts';

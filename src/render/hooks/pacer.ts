@@ -1,7 +1,7 @@
 import type { Backoff } from '../../lib/index.ts';
 import type { Clock } from '../../lib/io/index.ts';
 import type { Wait } from '../confdir/index.ts';
-import { type Loop, loopEndsAtMs, nextLoopCount } from '../guards/index.ts';
+import { type Loop, loopEndsAtMs, nextLoopCount } from '../model/index.ts';
 import type { HookBatch } from './input.ts';
 
 /**

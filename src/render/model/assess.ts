@@ -105,7 +105,7 @@ export interface ServiceFacts extends ServiceCondition, AbsenceHints {
 }
 
 /** What the caller wants to know about a file. */
-export type Question =
+export type FileQuestion =
   /** How is it now? */
   | { readonly about: 'present' }
   /** Has this one-shot run applied it? */
@@ -125,7 +125,7 @@ export type Question =
       readonly storedAt?: number | undefined;
     };
 
-export const PRESENT: Question = { about: 'present' };
+export const PRESENT: FileQuestion = { about: 'present' };
 
 export interface Assessment {
   /** Why the file isn't up to date. A question about a revision or a change gets no reason that is merely pending. */
@@ -159,7 +159,11 @@ export interface Status {
 }
 
 /** `service` is undefined if the file has none, or if confetd may not look at it, as with `--sync-only`. */
-export function assess(file: FileFacts, service: ServiceFacts | undefined, question: Question): Assessment {
+export function assess(
+  file: FileFacts,
+  service: ServiceFacts | undefined,
+  question: FileQuestion,
+): Assessment {
   const { record, disk, load } = file;
   const ofService =
     service?.health === undefined || service.isReloading ? undefined : crashOf(service.name, service.health);
@@ -167,9 +171,9 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
   const isMoot = ofService !== undefined && isNotInEffect(load.failure);
   const ofFile = reasonOfFile(isMoot ? { ...file, load: loadState(undefined, load.due) } : file, question);
   // Nobody wants a service to load a file that was left behind.
-  const doubt =
+  const loadWarning =
     service && !record.isLeftBehind
-      ? doubtAboutLoad(record, service, stateOf(ofFile) === 'Pending')
+      ? warningAboutLoad(record, service, stateOf(ofFile) === 'Pending')
       : undefined;
   const backends = (service?.health?.unprovenBackends ?? []).filter(({ causes }) =>
     causes.some((cause) => concerns(cause, file, question)),
@@ -182,7 +186,7 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
   const warnings = [
     ...file.warnings,
     load.due !== undefined || stateOf(ofFile) === 'Pending' ? file.loop : undefined,
-    doubt,
+    loadWarning,
     ofBackends(false),
     question.about === 'present' && service?.health?.status === 'running'
       ? outageWarning(service.name, service.health, service.downBackends?.get(file.dest) ?? [])
@@ -199,7 +203,7 @@ export function assess(file: FileFacts, service: ServiceFacts | undefined, quest
     warnings,
     keptEdit: isEmergency && ofFile?.code !== 'Modified' ? disk.edit : undefined,
     awaited: ofBackends(true),
-    onDisk: isUnloaded ? 'unconfirmed' : onDisk(file, service !== undefined && doubt === undefined),
+    onDisk: isUnloaded ? 'unconfirmed' : onDisk(file, service !== undefined && loadWarning === undefined),
     mayRunOtherVersion: isUnloaded || 'edit' in disk || (record.loaded?.is ?? 'Known') !== 'Known',
     isLoaded:
       ofFile === undefined &&
@@ -240,7 +244,7 @@ export function isLeftover(reason: Reason | undefined): boolean {
   return reason?.code === 'NotPruned';
 }
 
-function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
+function reasonOfFile(file: FileFacts, question: FileQuestion): Reason | undefined {
   const { record, result, disk, load, hasReloadCmd } = file;
   // Such a file matches no revision, but it can't hide a change from a service that doesn't include it.
   if (result.is === 'Behind' && isLeftover(result.reason) && 'revision' in question)
@@ -274,7 +278,7 @@ function reasonOfFile(file: FileFacts, question: Question): Reason | undefined {
 function isKeptEditAfterLoad(
   edit: Reason | undefined,
   { loadedRevision }: FileFacts,
-  question: Question,
+  question: FileQuestion,
 ): boolean {
   if (edit?.code !== 'Modified' || edit.awaitsRepair === true || loadedRevision === undefined) return false;
   if (question.about !== 'change') return question.about === 'run';
@@ -305,14 +309,14 @@ function withCause(reason: Reason, reloadFailure: Reason | undefined): Reason {
  * Why a service that hasn't crashed may not run with the file in place. The latest look decides whether it runs. The record
  * only adds what the last reload has left unproven.
  */
-function doubtAboutLoad(record: FileRecord, facts: ServiceFacts, isPending: boolean): Warning | undefined {
+function warningAboutLoad(record: FileRecord, facts: ServiceFacts, isPending: boolean): Warning | undefined {
   const { name: service, health, assumedConfig, isReloading } = facts;
   // A stopped service won't read such a file when it starts either.
   if (record.isExcluded) return { code: 'NotIncluded', service, assumedConfig };
   const last = record.service?.restored ?? record.service;
   const atChange = last && activationWarning(service, last, last.probeDoubt?.text);
   const unverified = (detail: string): Warning => ({ code: 'Unverified', service, detail });
-  // A change that was refused before the reload has left the previous version running, with its doubt.
+  // A change that was refused before the reload has left the previous version running, with its warning.
   const earlier = last?.status === 'rejected' ? last.probeDoubt : undefined;
   const unproven = atChange?.code === 'Unverified' ? atChange : earlier && unverified(earlier.text);
   switch (health?.status) {
@@ -337,7 +341,7 @@ function doubtAboutLoad(record: FileRecord, facts: ServiceFacts, isPending: bool
 function concerns(
   { dests, keys, since, revision }: BackendCause,
   { dest }: FileFacts,
-  question: Question,
+  question: FileQuestion,
 ): boolean {
   if (!dests.has(dest) || question.about !== 'change') return dests.has(dest);
   const overlaps = (from: number, to: number): boolean => from <= revision && since <= to;
@@ -353,7 +357,7 @@ function concerns(
 function warningsOfService(
   record: FileRecord,
   { id, name: service, failedCheck }: ServiceFacts,
-  question: Question,
+  question: FileQuestion,
 ): readonly Warning[] {
   // Unless the file is the certificate itself, a later version hasn't caused the warning of a name whose keys are unknown.
   const isOfEarlierChange = (warning: FileRecord['warnings'][number]): boolean =>

@@ -13,8 +13,8 @@ export interface Reload {
   readonly purpose: 'change' | 'rollback';
   /** The result of the reload, with its output redacted. */
   readonly result: ServiceResult;
-  /** The first of the result's `probeDoubts`, which stands for all where the reload is reported as a whole. */
-  readonly probeDoubt?: string | undefined;
+  /** The first of the result's `probeWarnings`, which stands for all where the reload is reported as a whole. */
+  readonly probeWarning?: string | undefined;
   /** The process wasn't reloaded after all: it was updated while running, or it is stopped. */
   readonly isRuntimeUpdate: boolean;
   /** The reload was given up because confetd is stopping, so `result` says nothing about the files. */

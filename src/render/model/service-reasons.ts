@@ -8,11 +8,14 @@ const MAX_NAMED_BACKENDS = 3;
 
 type Outcome = Pick<ServiceAnswer, 'status' | 'reason'>;
 
-/** A reload that has succeeded counts as unverified for as long as a probe leaves a `doubt`. */
-export function withProbeDoubt<Answer extends Outcome>(answer: Answer, doubt: string | undefined): Answer {
+/** A reload that has succeeded counts as unverified for as long as a probe leaves a `warning`. */
+export function withProbeWarning<Answer extends Outcome>(
+  answer: Answer,
+  warning: string | undefined,
+): Answer {
   const isLoaded = answer.status === 'active' || answer.status === 'unverified';
-  return isLoaded && doubt !== undefined
-    ? { ...answer, status: 'unverified', reason: `${answer.reason}, but ${doubt}` }
+  return isLoaded && warning !== undefined
+    ? { ...answer, status: 'unverified', reason: `${answer.reason}, but ${warning}` }
     : answer;
 }
 
@@ -20,9 +23,9 @@ export function withProbeDoubt<Answer extends Outcome>(answer: Answer, doubt: st
 export function activationWarning(
   service: string,
   outcome: Outcome,
-  probeDoubt: string | undefined,
+  probeWarning: string | undefined,
 ): Warning | undefined {
-  const { status, reason: detail } = withProbeDoubt(outcome, probeDoubt);
+  const { status, reason: detail } = withProbeWarning(outcome, probeWarning);
   if (status === 'stopped') return { code: 'NotRunning', service, detail };
   return status === 'unverified' ? { code: 'Unverified', service, detail } : undefined;
 }

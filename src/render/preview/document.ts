@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import type { Problem, Resource } from '../confdir/index.ts';
+import type { ConfigProblem, Resource } from '../confdir/index.ts';
 import { stateOf } from '../model/index.ts';
 import { type Difference, explainProblem } from './compare.ts';
 import type { PreviewedKeyChange } from './key-changes.ts';
 import { locateReason } from './locate-error.ts';
 import type { PreviewFile } from './previewer.ts';
 
-export type DocumentProblem = Omit<Problem, 'severity'>;
+export type DocumentProblem = Omit<ConfigProblem, 'severity'>;
 
 /** One destination in the output of `--output json`. */
 export interface FileDocument {
@@ -76,8 +76,8 @@ function encodeContent(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
 
 /** Converts the errors, or the warnings, to entries of the JSON output. */
 export function documentProblems(
-  problems: readonly Problem[],
-  severity: Problem['severity'],
+  problems: readonly ConfigProblem[],
+  severity: ConfigProblem['severity'],
 ): readonly DocumentProblem[] {
   return problems
     .filter((problem) => problem.severity === severity)

@@ -2,7 +2,7 @@
 // missing map. The file that can't be rendered has an error of its own, so such a result is no second error.
 
 import { plural } from '../../lib/text/index.ts';
-import type { Problem, Resource } from '../confdir/index.ts';
+import type { ConfigProblem, Resource } from '../confdir/index.ts';
 import type { CheckResult } from '../reconcile/index.ts';
 import { describeCheck } from './checks.ts';
 
@@ -15,7 +15,7 @@ interface IndependentChecks {
   /** The destinations whose results were replaced. */
   readonly postponed: ReadonlySet<string>;
   /** One for each unrendered file that others wait for. */
-  readonly notes: readonly Problem[];
+  readonly notes: readonly ConfigProblem[];
 }
 
 /** Makes each of the `checked` files unchecked if its check may not have passed only for lack of an `unrendered` one. */
@@ -35,7 +35,7 @@ export function withoutFollowUpErrors(
     if (others === undefined) waiting.set(missing, [resource]);
     else others.push(resource);
   }
-  const notes = [...waiting].map(([missing, [{ dest, position }, ...others]]): Problem => {
+  const notes = [...waiting].map(([missing, [{ dest, position }, ...others]]): ConfigProblem => {
     const subject =
       others.length === 0 ? `${dest} is` : `${dest} and ${plural(others.length, 'more file')} are`;
     const message = `${subject} unchecked until ${missing} can be rendered`;

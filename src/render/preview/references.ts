@@ -10,7 +10,7 @@ import {
   looksLikeVariable,
   mistakeInPath,
 } from '../../templates/index.ts';
-import type { Problem, Resource } from '../confdir/index.ts';
+import type { ConfigProblem, Resource } from '../confdir/index.ts';
 
 /** A call that looks up a literal key, glob or directory in the store. Its position is that of the call's errors. */
 export interface KeyReference {
@@ -47,7 +47,7 @@ export function checkReference(
 export function checkKeyPath(
   { file, line, column, text, key }: KeyPath,
   resource: Scope,
-): readonly Problem[] {
+): readonly ConfigProblem[] {
   if (canExist(resource, key, 'directory')) return [];
   const message = `${text} can't match any key: ${resource.prefix}${key} lies outside the keys of ${describe(resource)}`;
   return [{ severity: 'warning', file, line, column, message }];

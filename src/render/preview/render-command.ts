@@ -7,7 +7,7 @@ import { compareRevisions, compareWithDisk, type Difference, explainProblem } fr
 import { type Snapshot, type Source, subtreesToRequest } from '../../backends/index.ts';
 import { fails } from '../../grading/index.ts';
 import { writeStderr, writeStdout } from '../../lib/log/index.ts';
-import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.ts';
+import { type ConfigProblem, isFatal, isPrinted, type Resource } from '../confdir/index.ts';
 import { documentProblems, fileDocument } from './document.ts';
 import { formatContents, formatDifferences } from './format.ts';
 import { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.ts';
@@ -133,7 +133,7 @@ export interface RenderOutputOptions {
 /** Prints the result. `problems` are those of conf.d. Returns false if something failed or is blocked. */
 export function printRenderResult(
   result: RenderCommandOutput,
-  problems: readonly Problem[],
+  problems: readonly ConfigProblem[],
   options: RenderOutputOptions,
 ): boolean {
   const { files, errors, revision } = result;

@@ -9,13 +9,13 @@ import { writeStdout } from '../../lib/log/index.ts';
 import { commandText } from '../../lib/subprocess/index.ts';
 import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.ts';
 import {
+  type ConfigProblem,
   type Configuration,
   fileProblem,
   formatProblem,
   type LoadOptions,
   load,
   loadWithFile,
-  type Problem,
   Recipes,
   type Resource,
   requireDefinitions,
@@ -49,7 +49,7 @@ export interface ValidationRequest {
   /** With --check-dest, the directories of the destinations must exist. */
   readonly checksDests: boolean;
   /** Runs {@link checkBackendKeys} on the backend; undefined to leave the backend alone. */
-  readonly checkBackend: ((resources: readonly Resource[]) => Promise<readonly Problem[]>) | undefined;
+  readonly checkBackend: ((resources: readonly Resource[]) => Promise<readonly ConfigProblem[]>) | undefined;
   /** One for each set of keys to render with; empty to render nothing. */
   readonly outputChecks: readonly OutputCheck[];
 }
@@ -147,7 +147,10 @@ function resolveResourceFile(confdir: string, name: string): string {
 }
 
 /** The problems of one file, with an error if it defines nothing. */
-function problemsOfFile(path: string, { resources, hooks, problems }: Configuration): readonly Problem[] {
+function problemsOfFile(
+  path: string,
+  { resources, hooks, problems }: Configuration,
+): readonly ConfigProblem[] {
   const own = problems.filter(({ file }) => file === path);
   const isDefined = [...resources, ...hooks].some(({ position }) => position.file === path);
   if (isDefined || own.some(({ severity }) => severity === 'error')) return own;
@@ -163,7 +166,7 @@ function problemsOfFile(path: string, { resources, hooks, problems }: Configurat
 async function checkDestDirectory(
   { position, dest, createDestDirs, forEach }: Resource,
   files: Pick<RenderFiles, 'version'>,
-): Promise<readonly Problem[]> {
+): Promise<readonly ConfigProblem[]> {
   const directory = dirname(dest);
   const dependsOnItem = forEach !== undefined && directory.includes('{{');
   if (createDestDirs || dependsOnItem) return [];
@@ -182,7 +185,7 @@ const UNIT_RELOAD =
   /^(?:\S*\/)?systemctl +(?:reload|(?:try-)?reload-or-restart) +(\w[\w@.:-]*?)(?:\.service)?$/;
 
 /** Suggests `service` in place of a `reload_cmd` that only reloads a systemd unit. */
-function checkUnitReload({ reloadCmd, service, position }: Resource): readonly Problem[] {
+function checkUnitReload({ reloadCmd, service, position }: Resource): readonly ConfigProblem[] {
   if (reloadCmd === undefined || service !== undefined) return [];
   const [, unit] = UNIT_RELOAD.exec(commandText(reloadCmd).trim()) ?? [];
   if (unit === undefined) return [];
@@ -195,7 +198,7 @@ function checkUnitReload({ reloadCmd, service, position }: Resource): readonly P
 function unrenderedFile(
   resource: Resource,
   status: 'ok' | 'failed',
-  templateProblems: readonly Problem[],
+  templateProblems: readonly ConfigProblem[],
 ): FileDocument {
   const problems = templateProblems.filter(({ file }) => file === resource.srcPath);
   return { ...documentHeader(resource), status, errors: documentProblems(problems, 'error') };
@@ -211,8 +214,8 @@ export async function checkBackendKeys(
   resources: readonly Resource[],
   previewer: Previewer | undefined,
   signal: AbortSignal,
-): Promise<readonly Problem[]> {
-  const problems: Problem[] = [];
+): Promise<readonly ConfigProblem[]> {
+  const problems: ConfigProblem[] = [];
   for (const { position, prefix, subtrees } of resources) {
     const keys = await source.load(subtrees, signal);
     const denial = denialOf(keys, subtrees);
@@ -318,17 +321,17 @@ export async function checkOutput(
 }
 
 /** The mock keys are the change that is validated. With `--strict`, the warnings fail it too. */
-function severityOf(finding: Finding): Problem['severity'] {
+function severityOf(finding: Finding): ConfigProblem['severity'] {
   return fails(finding, 'check') ? 'error' : 'warning';
 }
 
 function renderedFileProblems(
   { resource, blocked, failure, refusals = [], warnings }: PreviewFile,
-  skipped: Problem['severity'],
+  skipped: ConfigProblem['severity'],
 ): readonly ItemProblem[] {
   const { dest, position } = resource;
   // The caller names the item, for all kinds of problems.
-  const locate = (reason: Reason): Problem =>
+  const locate = (reason: Reason): ConfigProblem =>
     locateReason(
       reason,
       reason.code === 'TemplateFailed' ? reason.detail : describeReason(reason, dest),
@@ -391,7 +394,7 @@ function problemsAtCause(checked: Resource, check: CheckResult | undefined): rea
 function problemsOfCheck(
   { dest, position }: Pick<Resource, 'dest' | 'position'>,
   check: CheckResult | undefined,
-): readonly Problem[] {
+): readonly ConfigProblem[] {
   if (check === undefined) return [];
   if (check.result === 'passed')
     return (check.warnings?.split('\n') ?? []).map((line) => ({
@@ -448,7 +451,7 @@ export function printValidationResult(
 }
 
 /** All items of a `for_each` share one template, so the position of a problem doesn't identify its item. */
-interface ItemProblem extends Problem {
+interface ItemProblem extends ConfigProblem {
   /** `fingerprint` is equal for problems that differ only in their item. */
   readonly item?: { readonly key: string; readonly fingerprint: string };
   /** Identifies the tag of a refused value. Its cure is in the template, so the problem of one item stands for all. */
@@ -470,7 +473,7 @@ function namingItem(problem: ItemProblem, resource: Resource): ItemProblem {
 }
 
 /** Keeps the first few of equal problems, and replaces the others with one that counts them. */
-export function abridgeItems(problems: readonly ItemProblem[]): readonly Problem[] {
+export function abridgeItems(problems: readonly ItemProblem[]): readonly ConfigProblem[] {
   const groups = groupsOf(problems, (problem) => problem.item?.fingerprint ?? problem);
   return groups.flatMap((group) => {
     const lines = group[0].tag === undefined ? MAX_ITEM_LINES : 1;

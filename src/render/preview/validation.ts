@@ -2,7 +2,7 @@ import { basename, dirname, extname, join } from 'node:path';
 import { messageOf, positionOf, systemCode } from '../../lib/index.ts';
 import { byteText, withoutByteOrderMark } from '../../lib/text/index.ts';
 import type { CompileOptions } from '../../templates/index.ts';
-import { fileProblem, type Problem, type Resource } from '../confdir/index.ts';
+import { type ConfigProblem, fileProblem, type Resource } from '../confdir/index.ts';
 import { compileWith, Templates } from '../desired/index.ts';
 import type { RenderFiles } from '../disk/index.ts';
 import type { RenderDeps } from '../wiring.ts';
@@ -26,7 +26,7 @@ interface ValidationOptions {
 interface Validation {
   /** All checked templates and partials, sorted. */
   readonly templates: readonly string[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
   /** Resources whose template doesn't compile. */
   readonly failed: ReadonlySet<Resource>;
 }
@@ -37,7 +37,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   const files = readOnly(deps.files);
   const directory = join(confdir, 'templates');
   const templates = new Templates(directory, { ...deps, files });
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const failed = new Set<Resource>();
   /** For each file, the resources that include it. */
   const resourcesByFile = new Map<string, Resource[]>();
@@ -112,8 +112,8 @@ async function referenceProblems(
   text: string,
   options: CompileOptions,
   resources: readonly Resource[],
-): Promise<readonly Problem[]> {
-  const problems: Problem[] = [];
+): Promise<readonly ConfigProblem[]> {
+  const problems: ConfigProblem[] = [];
   let keys: readonly KeyReference[] = [];
   try {
     if (extname(file).toLowerCase() === '.hbs') {
@@ -148,7 +148,7 @@ async function referenceProblems(
 }
 
 /** Removes duplicates, because the error of a partial is found by every template that includes it. */
-function distinct(problems: readonly Problem[]): readonly Problem[] {
+function distinct(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {
   return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()];
 }
 

@@ -1,6 +1,6 @@
 import { type Clock, sleep } from '../../lib/io/index.ts';
 import type { ManagedFile } from '../desired/index.ts';
-import type { Question, Warning } from '../model/index.ts';
+import type { FileQuestion, Warning } from '../model/index.ts';
 import type { Controller } from './controller.ts';
 
 /** The pause between two looks is at least this long, and at least as long as the last one took. */
@@ -24,7 +24,7 @@ interface Deps {
  */
 export async function awaitBackends(
   files: readonly ManagedFile[],
-  question: Question,
+  question: FileQuestion,
   deadlineMs: number,
   { controller, clock, stopping }: Deps,
 ): Promise<readonly Awaited[]> {

@@ -44,7 +44,7 @@ export class GroupFiles {
   /** The files that the service's configuration was last seen not to include. */
   readonly excluded = this.#subset((file) => file.isExcluded);
   /** The files about which a probe has left a doubt. */
-  readonly doubted = this.#subset((file) => file.probeDoubt !== undefined);
+  readonly withProbeWarning = this.#subset((file) => file.probeWarning !== undefined);
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
   [Symbol.iterator](): Iterator<ManagedFile> {

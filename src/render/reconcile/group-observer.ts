@@ -136,7 +136,7 @@ export class GroupObserver {
     const sinceMs = after?.beganAtMs ?? this.#parts.clock.monotonicMs();
     // Only a wait has the time to queue behind a probe that hangs.
     const skipsProbes = after === undefined && this.rechecks.isProbeOverdue;
-    const probed = files === 'due' ? [...this.#parts.managedFiles.doubted] : files;
+    const probed = files === 'due' ? [...this.#parts.managedFiles.withProbeWarning] : files;
     const ended = Promise.all([
       this.#check(sinceMs, onReleased),
       this.rechecks.repeatProbes(skipsProbes ? [] : probed, sinceMs),

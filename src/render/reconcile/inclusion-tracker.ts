@@ -190,9 +190,9 @@ export class InclusionTracker {
     else if (file.record.value.isExcluded && !(isLoadable && unexamined?.has(file.dest)))
       records.write([this.#included(file, !isLoadable)]);
     const detail = unverified?.get(file.dest);
-    const doubt =
+    const warning =
       service && detail ? ({ code: 'Unverified', service: service.name, detail } as const) : undefined;
-    setWarning(file, 'unexamined', doubt, listener);
+    setWarning(file, 'unexamined', warning, listener);
     if (uncompiled?.has(file.dest)) this.#scripts.add(file);
     else if (!this.#scripts.delete(file)) return;
     this.#updateScriptWarning(file);

@@ -3,7 +3,7 @@ import { collecting } from '../../lib/index.ts';
 import { type Probe, probeKey, redactQuotes } from '../../services/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import type { ManagedFile } from '../desired/index.ts';
-import type { ProbeDoubt, RecordUpdate } from '../model/index.ts';
+import type { ProbeWarning, RecordUpdate } from '../model/index.ts';
 import type { GroupParts } from './group-parts.ts';
 import { ownProbe } from './rules/probe-owners.ts';
 import { asInPlace, checkInPlace } from './steps/verify.ts';
@@ -20,7 +20,7 @@ type Deps = Pick<
 
 /**
  * Repeats what has failed about a service although no change was at fault, until it passes: the check of the files in
- * place, and the probes that have left a doubt. Nothing reports that somebody has repaired the cause, so the warnings
+ * place, and the probes that have left a warning. Nothing reports that somebody has repaired the cause, so the warnings
  * would otherwise outlast it. Neither repetition changes a file or the service, and no method rejects.
  */
 export class Rechecks {
@@ -80,43 +80,43 @@ export class Rechecks {
   }
 
   /**
-   * Repeats the probes that have left a doubt about these files, unless they have run for a change after `sinceMs`, or the
+   * Repeats the probes that have left a warning about these files, unless they have run for a change after `sinceMs`, or the
    * service is down. May overlap with a reconcile.
    */
   repeatProbes(files: readonly ManagedFile[], sinceMs: number): Promise<void> {
     return this.#runProbes(
-      files.filter(({ probeDoubt, written }) => probeDoubt && (written?.endedAtMs ?? 0) <= sinceMs),
+      files.filter(({ probeWarning, written }) => probeWarning && (written?.endedAtMs ?? 0) <= sinceMs),
     );
   }
 
-  async #probe(doubted: readonly ManagedFile[]): Promise<void> {
-    const files = doubted.filter(({ probeDoubt }) => probeDoubt !== undefined);
+  async #probe(candidates: readonly ManagedFile[]): Promise<void> {
+    const files = candidates.filter(({ probeWarning }) => probeWarning !== undefined);
     const { managedFiles, records, service, sensitivity, stopping } = this.#deps;
     const monitor = service.reloader?.service.process;
     const isDown = service.health?.status === 'stopped' || service.health?.status === 'crashed';
     if (files.length === 0 || monitor === undefined || isDown) return;
     const borrowed = new Map(managedFiles.probes.map((probe) => [probeKey(probe), probe]));
-    const asked = files.map((file) => ({ file, doubt: file.probeDoubt, probe: probeOf(file, borrowed) }));
+    const asked = files.map((file) => ({ file, warning: file.probeWarning, probe: probeOf(file, borrowed) }));
     const probes = new Map(asked.flatMap(({ probe }) => (probe ? [[probeKey(probe), probe]] : [])));
     this.#probingSinceMs = this.#deps.clock.monotonicMs();
-    const doubts = await monitor.repeatProbes([...probes.values()], stopping);
+    const warnings = await monitor.repeatProbes([...probes.values()], stopping);
     this.#probingSinceMs = undefined;
     if (stopping.aborted) return;
-    const updates = asked.flatMap(({ file, doubt: before, probe }): RecordUpdate[] => {
+    const updates = asked.flatMap(({ file, warning: before, probe }): RecordUpdate[] => {
       // A change may have brought a newer result meanwhile, or have a content in place that is yet to be rolled back.
       if (
-        file.probeDoubt !== before ||
+        file.probeWarning !== before ||
         file.running?.kind === 'reload' ||
         managedFiles.get(file.dest) !== file
       )
         return [];
       const key = probe === undefined ? '' : probeKey(probe);
-      const found = doubts.get(key);
-      const doubt: ProbeDoubt | undefined =
+      const found = warnings.get(key);
+      const warning: ProbeWarning | undefined =
         found === undefined
           ? undefined
           : { probe: key, text: redactQuotes(found, sensitivity.quoteRedactor([file.resource])) };
-      return doubt?.text === before?.text ? [] : [{ dest: file.dest, type: 'Probed', doubt }];
+      return warning?.text === before?.text ? [] : [{ dest: file.dest, type: 'Probed', warning }];
     });
     await records.writeAhead(updates);
   }
@@ -151,12 +151,12 @@ function verifyCommandsOf({ verifyCmd, combinedVerifyCmd }: Resource): unknown {
   return [verifyCmd, combinedVerifyCmd];
 }
 
-/** The probe that has left the doubt about a file. If conf.d no longer has that one, the file's own takes its place. */
+/** The probe that has left the warning about a file. If conf.d no longer has that one, the file's own takes its place. */
 function probeOf(
-  { resource, record, probeDoubt }: ManagedFile,
+  { resource, record, probeWarning }: ManagedFile,
   others: ReadonlyMap<string, Probe>,
 ): Probe | undefined {
   return (
-    others.get(probeDoubt?.probe ?? '') ?? ownProbe({ resource, isRemoved: !record.value.applied?.sha256 })
+    others.get(probeWarning?.probe ?? '') ?? ownProbe({ resource, isRemoved: !record.value.applied?.sha256 })
   );
 }

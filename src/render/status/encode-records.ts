@@ -7,7 +7,7 @@ import {
   type ServiceAnswer,
   type ServiceRecord,
   stateOf,
-  withProbeDoubt,
+  withProbeWarning,
 } from '../model/index.ts';
 import { skippedProgram } from '../reconcile/index.ts';
 import { encodeExit, encodeReason, encodeState } from './encode.ts';
@@ -25,7 +25,7 @@ export function encodeCommand(record: CommandRecord): api.CommandStatus {
 
 export function encodeService({ name, at, revision, restored, ...latest }: ServiceRecord): api.ServiceStatus {
   const encode = (answer: ServiceAnswer): api.ServiceStatus => {
-    const { status, reason, output } = withProbeDoubt(answer, answer.probeDoubt?.text);
+    const { status, reason, output } = withProbeWarning(answer, answer.probeDoubt?.text);
     const steps = answer.steps.map(({ type, ...step }) => ({ ...step, kind: STEPS[type] }));
     return { name, at, revision, result: RESULTS[status], reason, output, steps, restored: undefined };
   };

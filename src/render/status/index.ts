@@ -7,6 +7,7 @@
  * the table in `grading/` grade them.
  */
 
+export { awaitServers, encodeAwaited } from './await-servers.ts';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.ts';
 export {
   DeclaredServices,
@@ -19,7 +20,6 @@ export { encodeReason } from './encode.ts';
 export { hookEvent, withHookOutcomes, withHooks } from './hooks.ts';
 export { listProblems } from './problem-list.ts';
 export { RenderProgress } from './progress.ts';
-export { awaitServers, encodeAwaited } from './readiness.ts';
 export { Reporter, type ReporterDeps } from './reporter.ts';
 export { servedSubtrees } from './served.ts';
 export { sumUp } from './sum-up.ts';

@@ -35,7 +35,7 @@ import {
   type ShownWarning,
   stateOf,
   type Warning,
-  withProbeDoubt,
+  withProbeWarning,
 } from '../model/index.ts';
 import type {
   Change,
@@ -477,7 +477,7 @@ export class Reporter implements ReconcileListener {
     const retryAtMs = policy.isDaemon ? failure && file && group.retryAtMs(file) : undefined;
     const retryInMs = retryAtMs === undefined ? undefined : retryAtMs - clock.monotonicMs();
     const service = isService ? summaryOf(reload) : undefined;
-    const { status, reason: outcome, output } = withProbeDoubt(result, reload.probeDoubt);
+    const { status, reason: outcome, output } = withProbeWarning(result, reload.probeWarning);
     this.emit({
       type: 'reload',
       command,
@@ -494,7 +494,7 @@ export class Reporter implements ReconcileListener {
     const success = policy.logsLikeConfd ? 'debug' : 'info';
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
-    const found = activationWarning(command, result, reload.probeDoubt);
+    const found = activationWarning(command, result, reload.probeWarning);
     const assumedConfig = file && assumedConfigOf(file.resource);
     const warning =
       found?.code === 'NotRunning'
@@ -539,7 +539,7 @@ function describeLoad(service: string): string {
 /** With a `file`, what the service did with that. */
 function summaryOf(reload: Reload, file?: ManagedFile): ServiceSummary {
   const { reloader: name, durationMs } = reload;
-  const result = withProbeDoubt(reload.result, file ? file.probeDoubt?.text : reload.probeDoubt);
+  const result = withProbeWarning(reload.result, file ? file.probeWarning?.text : reload.probeWarning);
   if (file?.isExcluded)
     return { name, status: 'unverified', reason: "it doesn't include the file", durationMs };
   const notInEffect = file && result.notInEffect?.get(file.dest);

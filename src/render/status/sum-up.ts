@@ -12,7 +12,7 @@ import { REASONS } from '../model/index.ts';
 import type { RawProblem } from './encode.ts';
 import type { WaitOptions } from './waits.ts';
 
-const MAX_NOTICES = 100;
+const MAX_NOTES = 100;
 
 /** The column of the table that grades a wait. */
 export function columnOf({ includesEarlier, acceptsOldFiles }: WaitOptions): Question {
@@ -64,19 +64,19 @@ export function sumUp(
  * Leaves out the notices that repeat one of the `problems`, and bounds the others. The warnings of the change itself must
  * not be displaced by the failures of many other files. The first warning of each kind stays, since the verdict rests on it.
  */
-export function listNotices<Entry extends RawProblem>(
+export function listNotes<Entry extends RawProblem>(
   notices: readonly Entry[],
   problems: readonly RawProblem[],
 ): { readonly listed: readonly Entry[]; readonly more: number } {
   const textOf = ({ subject, reason }: RawProblem): string => JSON.stringify([subject, reason]);
   const reported = new Set(problems.map(textOf));
-  const others = notices.filter((notice) => !reported.has(textOf(notice)));
-  if (others.length <= MAX_NOTICES) return { listed: others, more: 0 };
+  const others = notices.filter((note) => !reported.has(textOf(note)));
+  if (others.length <= MAX_NOTES) return { listed: others, more: 0 };
   const warnings = others.filter(({ reason }) => REASONS[reason.code].state === 'UpToDate');
-  const doubts = warnings.filter((one) => findingOf(one, 'change') !== undefined && !fails(one, 'change'));
+  const findings = warnings.filter((one) => findingOf(one, 'change') !== undefined && !fails(one, 'change'));
   const firsts = new Map(warnings.toReversed().map((one) => [one.reason.code, one]));
-  const listed = [...new Set([...doubts, ...warnings, ...others])].filter(
-    (one, index) => index < MAX_NOTICES || firsts.get(one.reason.code) === one,
+  const listed = [...new Set([...findings, ...warnings, ...others])].filter(
+    (one, index) => index < MAX_NOTES || firsts.get(one.reason.code) === one,
   );
   return { listed, more: others.length - listed.length };
 }
@@ -88,11 +88,11 @@ function stateOfHost(worst: Problem | undefined): Status_State {
 }
 
 /** Replaces a message of several lines with its summary, because the first line of a program's output rarely has the cause. */
-function abridged(notice: Problem): Problem {
-  const { subject, reason } = notice;
+function abridged(note: Problem): Problem {
+  const { subject, reason } = note;
   const [first = '', ...rest] = reason?.message.trimEnd().split('\n') ?? [];
-  if (reason === undefined || isWarning(notice) || rest.length === 0) return notice;
+  if (reason === undefined || isWarning(note) || rest.length === 0) return note;
   // An error of conf.d or a template has no destination. Its first line says where it is, and what is wrong.
   const message = `${subject === '' ? first : reason.summary} (confetctl why has the details)`;
-  return { ...notice, reason: { ...reason, message } };
+  return { ...note, reason: { ...reason, message } };
 }

@@ -22,7 +22,7 @@ import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.ts';
 import { encodeProblem, type RawProblem } from './encode.ts';
 import { ErrorConcern } from './error-concern.ts';
 import { lastAppliedRevision } from './file-status.ts';
-import { columnOf, listNotices } from './sum-up.ts';
+import { columnOf, listNotes } from './sum-up.ts';
 import { isExempt, problemsIn, type RevisionReport, type WaitRequest } from './waits.ts';
 
 interface Selection
@@ -41,7 +41,7 @@ export function responseOf(
   const { files, latencyMs, timedOut, unread, unreadKeys } = report;
   const select = request.includesEarlier ? selectForAll : selectForChange;
   const { problems, notices, ...selected } = select(report, request, deps);
-  const { listed, more } = listNotices(notices, problems);
+  const { listed, more } = listNotes(notices, problems);
   return {
     files,
     latencyMs,
@@ -52,7 +52,7 @@ export function responseOf(
     hooks: [],
     ...selected,
     problems: problems.map((problem) => encode(problem, deps)),
-    notices: listed.map((notice) => ({ ...encode(notice, deps), ...(notice.mayRead && { mayRead: true }) })),
+    notices: listed.map((note) => ({ ...encode(note, deps), ...(note.mayRead && { mayRead: true }) })),
     moreNotices: more,
   };
 }
@@ -111,7 +111,7 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   ];
   // A render that has failed may have stopped before it got to a key, so don't claim that no file reads the key.
   const unreadKeys = problems.length > 0 ? [] : report.unreadKeys;
-  const noticesOf = (file: ManagedFile): Selection['notices'] => {
+  const notesOf = (file: ManagedFile): Selection['notices'] => {
     // It can't hide a change from a service that doesn't include it.
     if (isLeftover(file.reason) && file.isExcluded) return [];
     const isAffected = affected.has(file);
@@ -126,8 +126,8 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   const notices = [
     ...loader.warnings.filter(mayRead).map(ignored),
     ...eventsOf(report),
-    ...noteworthy(affected, controller).flatMap(noticesOf),
-  ].filter((notice) => !(skipping.has(notice.subject) && isAboutSkippedKeys(notice)));
+    ...noteworthy(affected, controller).flatMap(notesOf),
+  ].filter((note) => !(skipping.has(note.subject) && isAboutSkippedKeys(note)));
 
   const unloadable = errors.filter(
     (error) => (error.file ?? error.templates) !== undefined && !errorConcern.concerns(error),

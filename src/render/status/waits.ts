@@ -3,7 +3,7 @@ import { ConfetdError } from '../../lib/index.ts';
 import type { Clock, Timer } from '../../lib/io/index.ts';
 import type { RenderWaitResponse } from '../../proto/generated/render.ts';
 import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.ts';
-import { type Assessment, PRESENT, type Question, type Reason, stateOf } from '../model/index.ts';
+import { type Assessment, type FileQuestion, PRESENT, type Reason, stateOf } from '../model/index.ts';
 import { changesetOf, type Schedule } from '../reconcile/index.ts';
 import { Concern, type ConcernDeps } from './concern.ts';
 import { type RecentChange, RecentChanges } from './recent-changes.ts';
@@ -12,7 +12,7 @@ const MAX_WAITING = 1_024;
 
 export interface WaitedFiles extends ConcernDeps {
   scheduleOf(file: ManagedFile): Schedule;
-  assess(file: ManagedFile, question?: Question): Assessment;
+  assess(file: ManagedFile, question?: FileQuestion): Assessment;
 }
 
 export interface WaitedKeys {
@@ -68,7 +68,7 @@ export interface RevisionReport
   extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
   readonly change: RecentChange;
   /** What the files were judged for. */
-  readonly question: Question;
+  readonly question: FileQuestion;
   /** The files that the change concerns, whether or not they had to be written. */
   readonly affected: ReadonlySet<ManagedFile>;
   readonly problems: readonly { readonly subject: string; readonly reason: Reason }[];
@@ -307,7 +307,7 @@ export class Waits {
 export function questionOf(
   { includesEarlier, revision, since = revision, storedAt }: WaitRequest,
   keys?: ReadonlySet<string>,
-): Question {
+): FileQuestion {
   return includesEarlier
     ? { about: 'revision', revision }
     : { about: 'change', revision, since, keys, storedAt };

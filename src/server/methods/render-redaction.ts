@@ -129,15 +129,15 @@ export class Redactor {
         ? problem
         : { ...problem, reason: reason && this.#reason(reason, subject) };
     };
-    const redactNotice = (notice: Problem) => {
-      const { subject: dest, reason } = notice;
-      const staleList = dest === '' && isWarning(notice) && reason?.item;
-      if (staleList) return this.#showsPrefix(staleList) ? notice : { ...notice, reason: hideList(reason) };
+    const redactNote = (note: Problem) => {
+      const { subject: dest, reason } = note;
+      const staleList = dest === '' && isWarning(note) && reason?.item;
+      if (staleList) return this.#showsPrefix(staleList) ? note : { ...note, reason: hideList(reason) };
       if (dest === '' && reason && isHalt(reason)) {
         const halt = this.#halt(reason);
-        return halt ? { ...notice, reason: halt } : [];
+        return halt ? { ...note, reason: halt } : [];
       }
-      return isShown(dest) ? redact(notice) : hideNotice(notice);
+      return isShown(dest) ? redact(note) : hideNote(note);
     };
     const shown = result.problems.filter((one) => isShown(one.subject)).map(redact);
     // One entry stands for all hidden errors of a file, or of the configuration.
@@ -149,7 +149,7 @@ export class Redactor {
       // A file without a latency wasn't written for the caller's revision, so it is listed only if the caller may see it.
       files: result.files.filter((file) => file.latencyMs !== undefined || isShown(file.dest)),
       problems: sortedBySeverity(includesEarlier ? [...hidden, ...shown] : [...shown, ...hidden]),
-      notices: result.notices.flatMap(redactNotice),
+      notices: result.notices.flatMap(redactNote),
       moreNotices: this.#shows(WHOLE_HOST) ? result.moreNotices : 0,
     };
   }
@@ -285,7 +285,7 @@ function hideList(reason: Reason | undefined): Reason {
 }
 
 /** Keeps only the code of a warning that puts the change in doubt. */
-function hideNotice({ subject, state, reason }: Problem): readonly Problem[] {
+function hideNote({ subject, state, reason }: Problem): readonly Problem[] {
   if (reason === undefined || caveatOf(reason) === undefined) return [];
   const { code, summary, caveat } = reason;
   return [

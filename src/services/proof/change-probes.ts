@@ -27,7 +27,7 @@ export interface ProbeOutcome extends ProbeResult, Pick<PlannedProbe, 'before'> 
   /** The {@link probeKey} of that probe. */
   readonly key: string;
   /** By key, what each of the probes that hasn't passed has found. */
-  readonly doubts: ReadonlyMap<string, string>;
+  readonly warnings: ReadonlyMap<string, string>;
 }
 
 /** See `ServiceChange.probes`. */
@@ -68,10 +68,10 @@ export async function runProbes(
   signal: AbortSignal,
   attemptsIfFailedBefore?: number,
 ): Promise<ProbeOutcome> {
-  const doubts = new Map<string, string>();
+  const warnings = new Map<string, string>();
   let worst: ProbeOutcome = {
     key: '',
-    doubts,
+    warnings,
     ok: true,
     text: `${probes.length} probes have passed`,
     output: '',
@@ -81,23 +81,23 @@ export async function runProbes(
     if (!worst.ok && worst.before !== 'failed') return;
     const { before } = one;
     const attempts = before === 'failed' ? attemptsIfFailedBefore : undefined;
-    const outcome = { ...(await probe(one, deps, signal, attempts)), before, key: probeKey(one), doubts };
-    if (!outcome.ok) doubts.set(outcome.key, `the probe fails as it did before: ${outcome.text}`);
+    const outcome = { ...(await probe(one, deps, signal, attempts)), before, key: probeKey(one), warnings };
+    if (!outcome.ok) warnings.set(outcome.key, `the probe fails as it did before: ${outcome.text}`);
     else if (outcome.redirect !== undefined)
-      doubts.set(outcome.key, `the probe was redirected: ${outcome.text}. ${outcome.redirect}`);
+      warnings.set(outcome.key, `the probe was redirected: ${outcome.text}. ${outcome.redirect}`);
     if (probes.length === 1 || severity(outcome) > severity(worst)) worst = outcome;
   });
   return worst;
 }
 
-/** Runs probes once more that have left a doubt, with one attempt each. Returns the `doubts` that remain. Never rejects. */
+/** Runs probes once more that have left a warning, with one attempt each. Returns the `warnings` that remain. Never rejects. */
 export async function repeatProbes(
   probes: readonly Probe[],
   deps: ProbeDeps,
   signal: AbortSignal,
-): Promise<ProbeOutcome['doubts']> {
+): Promise<ProbeOutcome['warnings']> {
   const planned = probes.map((one): PlannedProbe => ({ ...one, before: 'failed' }));
-  return (await runProbes(planned, deps, signal, 1)).doubts;
+  return (await runProbes(planned, deps, signal, 1)).warnings;
 }
 
 function severity({ ok, redirect, before }: ProbeOutcome): number {
@@ -119,17 +119,17 @@ export async function recordProbes(
 
 /**
  * Says what the probes mean for the `result` of a reload. A failure rejects the files, unless that probe has already
- * failed before the change. Such a failure only leaves a doubt, as an unexpected redirect does: the new files aren't
+ * failed before the change. Such a failure only leaves a warning, as an unexpected redirect does: the new files aren't
  * known to be the cause, but nothing shows that the service is healthy with them.
  */
 export function judgeByProbe(
   result: ServiceResult,
-  { ok, text, output, before, key, doubts }: ProbeOutcome,
+  { ok, text, output, before, key, warnings }: ProbeOutcome,
   { requiresProbe }: Pick<ServiceChange, 'requiresProbe'>,
 ): ServiceResult {
-  if (ok && doubts.size === 0) return result;
+  if (ok && warnings.size === 0) return result;
   if (ok || (before === 'failed' && requiresProbe !== true))
-    return { ...result, probeDoubts: new Map([...(result.probeDoubts ?? []), ...doubts]) };
+    return { ...result, probeWarnings: new Map([...(result.probeWarnings ?? []), ...warnings]) };
   return {
     ...result,
     status: 'rejected',

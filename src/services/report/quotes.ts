@@ -34,14 +34,14 @@ export function redactQuotes(message: string, redact: Redact): string {
 
 /** Redacts the quotes in all messages of a result. Its `output` has no marks, because all of that is a quote. */
 export function redactResult(result: ServiceResult, redact: Redact): ServiceResult {
-  const { reason, steps, notInEffect, probeDoubts } = result;
+  const { reason, steps, notInEffect, probeWarnings } = result;
   return {
     ...result,
     reason: redactQuotes(reason, redact),
     steps: steps.map((step) => ({ ...step, text: redactQuotes(step.text, redact) })),
     ...(notInEffect && { notInEffect: redactNotInEffect(notInEffect, redact) }),
-    ...(probeDoubts && {
-      probeDoubts: new Map([...probeDoubts].map(([key, text]) => [key, redactQuotes(text, redact)])),
+    ...(probeWarnings && {
+      probeWarnings: new Map([...probeWarnings].map(([key, text]) => [key, redactQuotes(text, redact)])),
     }),
   };
 }

@@ -8,7 +8,7 @@ import { countingTitle, type Findings, hostsOf, titleText } from './problems.ts'
  */
 export function headline(
   views: readonly HostView[],
-  { problems, notices }: Findings,
+  { problems, warnings }: Findings,
   isRollingOut = false,
 ): string {
   const running = views.filter(({ isRunning }) => isRunning);
@@ -34,7 +34,7 @@ export function headline(
     return offline.length === 1 ? `Host ${offline[0]} is offline` : `${offline.length} hosts are offline`;
   return running.length === 0 && views.length > 0
     ? 'All hosts are stopped'
-    : describeHealthy(running, notices, isRollingOut);
+    : describeHealthy(running, warnings, isRollingOut);
 }
 
 /** All offline hosts share one card, and so count as one problem. */
@@ -43,13 +43,13 @@ export function problemCount(views: readonly HostView[], problems: readonly Caus
 }
 
 /** Notes, past events and pending changes have no severity, and don't count. */
-export function warningCount(notices: readonly Cause[]): number {
-  return notices.filter((cause) => allOccurrences(cause).some(({ reason }) => reason.severity)).length;
+export function warningCount(warnings: readonly Cause[]): number {
+  return warnings.filter((cause) => allOccurrences(cause).some(({ reason }) => reason.severity)).length;
 }
 
 function describeHealthy(
   running: readonly HostView[],
-  notices: readonly Cause[],
+  warnings: readonly Cause[],
   isRollingOut: boolean,
 ): string {
   const files = running.reduce((sum, { host }) => sum + (host.summary?.files ?? 0), 0);
@@ -59,20 +59,20 @@ function describeHealthy(
   if (files === 0 && hasHidden) return `The state of ${hosts} is hidden from you`;
   if (files === 0 && !hasHooks) return 'No files yet';
   if (files === 0)
-    return describeWarnings(running, notices) === '' ? 'No hook has failed' : 'There are warnings';
+    return describeWarnings(running, warnings) === '' ? 'No hook has failed' : 'There are warnings';
   if (isRollingOut || running.some(({ isBehind }) => isBehind))
     return `A change is being applied on ${hosts}`;
   const which = hasHidden ? ' that you may see' : '';
   const subject = files === 1 ? `The file${which} is` : `All ${files.toLocaleString('en')} files${which} are`;
-  return `${subject} up to date on ${hosts}${describeWarnings(running, notices)}`;
+  return `${subject} up to date on ${hosts}${describeWarnings(running, warnings)}`;
 }
 
 /** Qualifies "up to date"; '' if there is no warning. */
-function describeWarnings(views: readonly HostView[], notices: readonly Cause[]): string {
-  if (notices.flatMap(allOccurrences).some(({ reason }) => isUnconfirmed(reason)))
+function describeWarnings(views: readonly HostView[], warnings: readonly Cause[]): string {
+  if (warnings.flatMap(allOccurrences).some(({ reason }) => isUnconfirmed(reason)))
     return ', but a service is stopped or unverified';
   const hasWarnings =
-    warningCount(notices) > 0 || views.some(({ host }) => (host.summary?.warnings ?? 0) > 0);
+    warningCount(warnings) > 0 || views.some(({ host }) => (host.summary?.warnings ?? 0) > 0);
   return hasWarnings ? ', with warnings' : '';
 }
 

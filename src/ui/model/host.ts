@@ -7,7 +7,7 @@ import {
   isOfHost,
   isSkipped,
   type JoinedHost,
-  type Problem,
+  type ReportedProblem,
 } from '../../fleet/index.ts';
 import { plural } from '../../lib/text/index.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
@@ -130,7 +130,7 @@ export function hostBadge(view: HostView): Badge | undefined {
   return isBehind ? 'pending' : undefined;
 }
 
-export function isCritical({ reason }: Problem): boolean {
+export function isCritical({ reason }: ReportedProblem): boolean {
   return reason.severity === 'critical';
 }
 

@@ -21,10 +21,10 @@ export interface Findings {
   /** All that fails `status`, and what is paused. */
   readonly problems: readonly Cause[];
   /** The other warnings, and what is pending but can be released by an operator. */
-  readonly notices: readonly Cause[];
+  readonly warnings: readonly Cause[];
 }
 
-/** `all` is the joined list of problems. Only a running host, or a member, has notices. */
+/** `all` is the joined list of problems. Only a running host, or a member, has warnings. */
 export function findingsOf(all: readonly HostProblem[], views: readonly HostView[]): Findings {
   const silent = new Set(views.flatMap(({ host, isRunning }) => (isRunning ? [] : host.name)));
   // A daemon's list has the errors of conf.d and of the backend too, and with their steps.
@@ -35,7 +35,7 @@ export function findingsOf(all: readonly HostProblem[], views: readonly HostView
     ({ host, dest, state, reason }) =>
       !(listing.has(host) && dest === '' && state === 'failed' && !reason.code),
   );
-  const notices = shown.filter(
+  const warnings = shown.filter(
     (one) =>
       !isProblem(one) &&
       (one.scope || !silent.has(one.host)) &&
@@ -45,7 +45,7 @@ export function findingsOf(all: readonly HostProblem[], views: readonly HostView
     problems: groupByCause(shown.filter(isProblem)).toSorted(
       (a, b) => Number(hasCritical(b)) - Number(hasCritical(a)),
     ),
-    notices: groupByCause(notices),
+    warnings: groupByCause(warnings),
   };
 }
 

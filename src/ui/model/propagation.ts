@@ -19,7 +19,7 @@ export interface Propagation {
   /** Hosts on which a file began to fail with the change. */
   readonly failed: readonly string[];
   /** What else is wrong with those files, or with the hooks of the keys. What would fail `put --wait` comes first. */
-  readonly objections: readonly HostProblem[];
+  readonly findings: readonly HostProblem[];
 }
 
 /** The serving host's files whose templates may read one of the keys. */
@@ -66,7 +66,7 @@ export function changePropagation(
     ({ isRunning, problems }) =>
       isRunning && problems.some(({ state, cause }) => state === 'failed' && cause?.revision === revision),
   );
-  const objections = views.flatMap(({ isRunning, problems, resources }) => {
+  const findings = views.flatMap(({ isRunning, problems, resources }) => {
     const hooks = resources?.hooks.filter(({ subtrees }) =>
       names.some((name) => inKeyRanges(subtrees, name)),
     );
@@ -74,10 +74,10 @@ export function changePropagation(
       paths.has(dest)
         ? state === 'warning' || (state === 'failed' && cause === undefined)
         : state !== 'pending' && hooks?.some(({ name }) => name === dest);
-    return isRunning ? problems.filter((one) => isConcerned(one) && isObjection(one)) : [];
+    return isRunning ? problems.filter((one) => isConcerned(one) && isFinding(one)) : [];
   });
   return {
-    objections: objections.toSorted((a, b) => Number(fails(b, 'change')) - Number(fails(a, 'change'))),
+    findings: findings.toSorted((a, b) => Number(fails(b, 'change')) - Number(fails(a, 'change'))),
     hosts: affectedHosts.length,
     done: affectedHosts.filter(isDone).length,
     failed: failed.map(({ host }) => host.name),
@@ -85,13 +85,13 @@ export function changePropagation(
 }
 
 /** A skipped value may be somebody else's: see `hostsThatSkip`. */
-function isObjection(problem: HostProblem): boolean {
+function isFinding(problem: HostProblem): boolean {
   if (findingOf(problem, 'change') === 'skipped') return false;
   return fails(problem, 'change') || (isUnconfirmed(problem.reason) && !problem.reason.isExpected);
 }
 
 /** Such as "hook purge#1 is paused". */
-export function describeObjection({ dest, state, reason }: HostProblem): string {
+export function describeFinding({ dest, state, reason }: HostProblem): string {
   if (isFile(dest)) return reason.summary || 'there is a problem';
   return `hook ${dest} ${state === 'failed' ? 'has' : 'is'} ${state}`;
 }

@@ -3,7 +3,7 @@ import { stateName } from '../../proto/index.ts';
 import { decodeUtf8, displayOutput } from '../api/bytes.ts';
 import { fetchChangedFiles } from '../changed-files.ts';
 import { hostsThatSkip } from '../model/host.ts';
-import { changePropagation, describeObjection, describePropagation } from '../model/propagation.ts';
+import { changePropagation, describeFinding, describePropagation } from '../model/propagation.ts';
 import { formatList } from '../model/text.ts';
 import { MAX_TXN_KEYS, type Transaction } from '../model/transactions.ts';
 import { hosts, localStatus, servingHost } from '../state.ts';
@@ -47,14 +47,12 @@ export function ChangeEffect({ changes, candidates }: ChangeEffectProps) {
   if (propagation.failed.length > 0) return <span class="failed">failed{on(propagation.failed)}</span>;
   if (skipping.length > 0) return <span class="warning">a value is skipped{on(skipping)}</span>;
   const reach = displayOutput(describePropagation(propagation, files));
-  const [objection] = propagation.objections;
-  if (objection !== undefined) {
-    const text = describeObjection(objection);
-    const names = propagation.objections
-      .filter((one) => describeObjection(one) === text)
-      .map(({ host }) => host);
+  const [finding] = propagation.findings;
+  if (finding !== undefined) {
+    const text = describeFinding(finding);
+    const names = propagation.findings.filter((one) => describeFinding(one) === text).map(({ host }) => host);
     return (
-      <span class={fails(objection, 'change') ? 'failed' : 'warning'}>
+      <span class={fails(finding, 'change') ? 'failed' : 'warning'}>
         {reach && `${reach}; `}
         {displayOutput(text)}
         {on([...new Set(names)])}

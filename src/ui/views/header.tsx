@@ -42,12 +42,12 @@ export function Header() {
 
 /** The numbers of the cards of problems and of warnings. */
 function Counts() {
-  const { problems, notices } = findings.value;
+  const { problems, warnings } = findings.value;
   const states = problems.map(({ occurrences: [{ state }] }) => (state === 'warning' ? 'failed' : state));
   const badge = problems.some(hasCritical) ? 'critical' : states.length > 0 ? mostSevere(states) : 'offline';
   const counts = [
     { badge, noun: 'problem', count: problemCount(hosts.value, problems) },
-    { badge: 'warning', noun: 'warning', count: warningCount(notices) },
+    { badge: 'warning', noun: 'warning', count: warningCount(warnings) },
   ] as const;
   return (
     <>

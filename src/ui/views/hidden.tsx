@@ -5,7 +5,7 @@ import { describeHidden, type HostView } from '../model/host.ts';
 import { session } from '../state.ts';
 
 /** Stands for the text or the diff of a file that the daemon hides from this user, although the file isn't sensitive. */
-export function privateTextNotice(): string {
+export function privateTextNote(): string {
   const { isAuthEnabled, access } = session.value ?? {};
   const remedy = !isAuthEnabled
     ? `Sign in to see it, as ${REPORTS_PERMISSION}`

@@ -3,7 +3,7 @@ import type { Result } from '../../support/child.ts';
 import type { Target } from './targets.ts';
 
 /** A reason or a warning. */
-export interface Problem {
+export interface PrintedProblem {
   /** Undefined for an error in conf.d. */
   readonly target: Target | undefined;
   readonly code: string;
@@ -18,13 +18,13 @@ export interface WaitAnswer {
   readonly isStored: boolean;
   /** Of a drain: confetd can't tell what a load balancer does. */
   readonly isUnobservable: boolean;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PrintedProblem[];
 }
 
 export interface TargetStatus {
   readonly target: Target;
   readonly state: 'up_to_date' | 'pending' | 'blocked' | 'paused' | 'failed';
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PrintedProblem[];
   /** Undefined if no retry is scheduled. */
   readonly retryAtMs: number | undefined;
   /** Changes whenever confetd tries the target. */
@@ -71,7 +71,7 @@ interface StatusJson {
 
 export function readWait({ code, stdout }: Result, targets: readonly Target[]): WaitAnswer {
   const { wait }: WaitJson = JSON.parse(stdout || '{}');
-  const problems = (kind: 'errors' | 'warnings'): Problem[] =>
+  const problems = (kind: 'errors' | 'warnings'): PrintedProblem[] =>
     (wait?.hosts ?? [])
       .flatMap((host) => host[kind])
       .map(({ dest, reason }) =>
@@ -142,7 +142,7 @@ function problemOf(
   target: Target | undefined,
   { code, steps = [] }: ReasonJson,
   isWarning: boolean,
-): Problem {
+): PrintedProblem {
   const commands = steps.flatMap(({ command }) => (command?.startsWith('confetctl ') ? [command] : []));
   return {
     target,

@@ -16,7 +16,7 @@ import type { Host } from './host.ts';
 import { get } from './http.ts';
 import { judgeAgreement } from './judge/agreement.ts';
 import { Harms } from './judge/harms.ts';
-import type { Question } from './judge/question.ts';
+import type { WaitQuestion } from './judge/question.ts';
 import { judgeStatus } from './judge/status.ts';
 import { judgeWait } from './judge/wait.ts';
 import type { RunRecord } from './record.ts';
@@ -173,7 +173,7 @@ export class Operator {
     this.record.log(text);
   }
 
-  async #wait(command: readonly string[], question: Question): Promise<WaitAnswer> {
+  async #wait(command: readonly string[], question: WaitQuestion): Promise<WaitAnswer> {
     const before = await observe(this.host);
     const flags = [...(question.isStrict ? ['--strict'] : []), WAIT_TIMEOUT, '-w', 'json'];
     const answer = readWait(await this.confetctl(...command, ...flags), this.host.targets);

@@ -5,7 +5,7 @@ import { packageVersion } from '../../../src/cli/version.ts';
 import { Client } from '../../../src/client/client.ts';
 import { clientApi } from '../../../src/fleet/api.ts';
 import { NO_DETAILS } from '../../../src/fleet/hosts/details.ts';
-import type { Problem } from '../../../src/fleet/index.ts';
+import type { ReportedProblem } from '../../../src/fleet/index.ts';
 import { ProcessLeases } from '../../../src/fleet/leases/process-leases.ts';
 import type { FleetAnswer } from '../../../src/fleet/requests/records.ts';
 import { Responder } from '../../../src/fleet/requests/responder.ts';
@@ -72,11 +72,11 @@ async function addAbsentHosts(hosts: readonly FakeHost[]): Promise<void> {
 }
 
 function found(
-  state: Problem['state'],
+  state: ReportedProblem['state'],
   dest: string,
   message: string,
-  more: Partial<Problem['reason']> = {},
-): Problem {
+  more: Partial<ReportedProblem['reason']> = {},
+): ReportedProblem {
   return { dest, state, reason: { code: '', message, ...more } };
 }
 

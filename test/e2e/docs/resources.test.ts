@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SETTINGS } from '../../../docs/generator/conf.d/settings.ts';
 import { formatProblem, load } from '../../../src/render/confdir/load.ts';
-import type { Problem } from '../../../src/render/confdir/problem.ts';
+import type { ConfigProblem } from '../../../src/render/confdir/problem.ts';
 import type { Configuration, Resource } from '../../../src/render/confdir/types.ts';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 import { parseValid } from '../../support/definitions.ts';
@@ -33,7 +33,7 @@ async function loadToml(
 }
 
 /** Formats problems as the log does, with the paths that the page uses. */
-function formatProblems(problems: readonly Problem[], directory: string): string {
+function formatProblems(problems: readonly ConfigProblem[], directory: string): string {
   const level = { error: 'ERROR', warning: 'WARNING' } as const;
   return problems
     .map((problem) => `${level[problem.severity]} ${formatProblem(problem)}\n`)

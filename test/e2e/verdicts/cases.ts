@@ -5,7 +5,7 @@ import { exited } from '../../support/reasons.ts';
 import type { Balancer, Host, Setup } from './host.ts';
 import { isPending, type MemberCode, type Planted, type Reason, type Warning } from './internals.ts';
 
-export type Question = 'change' | 'drain' | 'wait' | 'one-shot';
+export type Asker = 'change' | 'drain' | 'wait' | 'one-shot';
 
 export interface Case {
   readonly code: string;
@@ -20,14 +20,14 @@ export interface Case {
   /** The value of each change. */
   readonly value?: (change: number) => string;
   /** The questions that the reason can't reach. A pending change only makes a wait go on. */
-  readonly skips?: readonly Question[];
+  readonly skips?: readonly Asker[];
   /** The output of `status` doesn't name the reason. */
   readonly isNotInStatus?: true;
 }
 
-const ALL: readonly Question[] = ['change', 'drain', 'wait', 'one-shot'];
-const NO_CHANGE: readonly Question[] = ['change', 'drain', 'one-shot'];
-const DAEMON_ONLY: readonly Question[] = ['one-shot'];
+const ALL: readonly Asker[] = ['change', 'drain', 'wait', 'one-shot'];
+const NO_CHANGE: readonly Asker[] = ['change', 'drain', 'one-shot'];
+const DAEMON_ONLY: readonly Asker[] = ['one-shot'];
 
 const detail = 'x';
 const keys = ['/web/b'];

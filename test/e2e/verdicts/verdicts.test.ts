@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { Run } from '../../support/confetctl.ts';
 import { NIGHTLY } from '../../support/nightly.ts';
-import { CASES, type Case, type Question } from './cases.ts';
+import { type Asker, CASES, type Case } from './cases.ts';
 import { Balancer, Host, oneShot } from './host.ts';
 import { ALL_CODES, intercept, type Planted } from './internals.ts';
 
@@ -83,10 +83,7 @@ async function ask(host: Host, one: Case): Promise<readonly string[]> {
   one.service?.(service);
   await one.cause?.(host);
   let changes = 0;
-  const both = async (
-    question: Question,
-    run: (flags: string[]) => Promise<Run | number>,
-  ): Promise<string> => {
+  const both = async (question: Asker, run: (flags: string[]) => Promise<Run | number>): Promise<string> => {
     if (skips.includes(question)) return '-';
     const results = [await run([]), await run(['--strict'])];
     return results.map((result) => (typeof result === 'number' ? result : result.exitCode)).join(' ');

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../src/lib/io/clock.ts';
-import { withProbeDoubt } from '../../../src/render/model/index.ts';
+import { withProbeWarning } from '../../../src/render/model/index.ts';
 import { probeKey, type ServiceResult } from '../../../src/services/index.ts';
 import { UNIT_PROPERTIES } from '../../../src/services/process/systemd.ts';
 import { redactQuotes } from '../../../src/services/report/quotes.ts';
@@ -165,7 +165,7 @@ describe('a change of a running service', () => {
 
   /** The result as it is reported for the owner of the probe. */
   const withDoubt = (result: ServiceResult) =>
-    withProbeDoubt(result, [...(result.probeDoubts?.values() ?? [])][0]);
+    withProbeWarning(result, [...(result.probeWarnings?.values() ?? [])][0]);
 
   test('is unverified, but not rejected, if the probe failed before', async () => {
     setSpec({
@@ -188,8 +188,8 @@ describe('a change of a running service', () => {
     const probes = ['http://down/', 'http://up/', 'http://web/'].map(probeOf);
     host.pages.set('http://up/', () => ({}));
     host.pages.set('http://web/', () => ({ status: web.loaded === 'third' ? 502 : 200 }));
-    const { probeDoubts } = await prepareAndApply('second', { probes });
-    expect([...(probeDoubts?.keys() ?? [])]).toEqual([probeKey(probeOf('http://down/'))]);
+    const { probeWarnings } = await prepareAndApply('second', { probes });
+    expect([...(probeWarnings?.keys() ?? [])]).toEqual([probeKey(probeOf('http://down/'))]);
     expect(await prepareAndApply('third', { probes })).toMatchObject({
       status: 'rejected',
       reason: 'the probe failed: http://web/: status 502',

@@ -111,9 +111,9 @@ export async function drainRemoved(
 }
 
 /** A warning, and the lines that say what to do. */
-type Problem = readonly [string, ...string[]];
+type WarningLines = readonly [string, ...string[]];
 
-function notDrained(reason: string, advice: readonly string[] = []): Problem {
+function notDrained(reason: string, advice: readonly string[] = []): WarningLines {
   return [`not drained, so requests may fail: ${reason}`, ...advice];
 }
 
@@ -122,7 +122,7 @@ async function tryToDrain(
   invocation: Invocation,
   { key, revision, addresses, hosts, local, timeoutMs }: Removal,
   signal: AbortSignal,
-): Promise<Problem | undefined> {
+): Promise<WarningLines | undefined> {
   if (revision === undefined) return notDrained("the key couldn't be removed");
   const fleet = await prepare(invocation, { key, addresses, hosts, local });
   if (fleet.hosts.length === 0) return notDrained(NO_HOSTS);

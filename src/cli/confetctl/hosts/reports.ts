@@ -4,7 +4,7 @@ import {
   type FleetApi,
   fleetOfOne,
   type IgnoredRecord,
-  type Problem,
+  type ReportedProblem,
   readFleet,
 } from '../../../fleet/index.ts';
 import { codeOf, lacksPermission, RESERVED_DIRECTORY } from '../../../lib/index.ts';
@@ -59,7 +59,7 @@ export async function printIgnored({ deps }: Invocation, ignored: readonly Ignor
   for (const line of lines) await deps.stderr(`warning: ${printableLine(line)}\n`);
 }
 
-export function reportedReasonJson({ steps, ...others }: Problem['reason']): GoJson {
+export function reportedReasonJson({ steps, ...others }: ReportedProblem['reason']): GoJson {
   return { ...snakeCaseExcept(others), ...stepsJson(steps) };
 }
 

@@ -94,9 +94,8 @@ export function unreadText(names: readonly string[], where: string, failed: read
   const keys =
     names.length === 0 ? 'the keys of this change' : abbreviateList(names.map((name) => goQuote(name)));
   const paths = [...new Set(failed)].map((dest) => printableLine(shortenPath(dest)));
-  const doubt =
-    paths.length === 0 ? '' : `, except perhaps ${abbreviateList(paths)}, which can't be rendered`;
-  return `no file or hook ${where} reads ${keys}${doubt}`;
+  const note = paths.length === 0 ? '' : `, except perhaps ${abbreviateList(paths)}, which can't be rendered`;
+  return `no file or hook ${where} reads ${keys}${note}`;
 }
 
 /** What a report says about unread keys. Without a sign of a mistake it is a note, which `--strict` counts too. */
@@ -121,9 +120,9 @@ export function describeUnread(
     readonly nearMisses: readonly string[];
   },
   where: string,
-  notices: readonly { readonly dest: string; readonly mayRead?: boolean | undefined }[],
+  warnings: readonly { readonly dest: string; readonly mayRead?: boolean | undefined }[],
 ): Unread | undefined {
-  const failed = notices.flatMap(({ dest, mayRead }) => (mayRead ? dest : []));
+  const failed = warnings.flatMap(({ dest, mayRead }) => (mayRead ? dest : []));
   const written = new Set(namesOf(change.written));
   // The daemon names no keys if the change has a range, or too many of them.
   if (unread && unreadKeys.length === 0) {

@@ -2,7 +2,7 @@
 
 import { isAbsolute } from 'node:path';
 import { cleanKey } from '../../../backends/index.ts';
-import { nearlyReadByAny, type Problem, possibleReadsOf, unreadByAll } from '../../../fleet/index.ts';
+import { nearlyReadByAny, possibleReadsOf, type ReportedProblem, unreadByAll } from '../../../fleet/index.ts';
 import {
   FINDINGS,
   type Finding,
@@ -78,7 +78,7 @@ export async function areFilesDone(
   change: RequestedChange,
   ask: (change: RequestedChange, limitMs: number) => Promise<WaitResult>,
 ): Promise<boolean> {
-  const isOfHook = ({ dest }: Problem): boolean => dest !== '' && !isAbsolute(dest);
+  const isOfHook = ({ dest }: ReportedProblem): boolean => dest !== '' && !isAbsolute(dest);
   const mayBeDueToHooks = ({ state, answer }: HostResult): boolean =>
     state !== 'offline' && (answer?.problems ?? []).every(isOfHook);
   if (hosts.every(isDone) || !hosts.every(mayBeDueToHooks)) return false;
@@ -127,8 +127,8 @@ function judgeUnread(result: WaitResult): {
     return lists.some(Boolean) ? lists.flatMap((some) => some ?? []) : undefined;
   });
   if (!meant.some(Boolean)) {
-    const notices = parts.flatMap((part) => part.hosts).flatMap(({ answer }) => answer?.warnings ?? []);
-    return { hosts, unread: describeUnread(change, reads, where, notices) };
+    const warnings = parts.flatMap((part) => part.hosts).flatMap(({ answer }) => answer?.warnings ?? []);
+    return { hosts, unread: describeUnread(change, reads, where, warnings) };
   }
   const names = [...new Set(meant.flatMap((some) => some ?? []))];
   return {

@@ -6,8 +6,8 @@ import {
   type FleetAnswer,
   groupByCause,
   headingOf,
-  type Problem,
   type Replies,
+  type ReportedProblem,
 } from '../../../fleet/index.ts';
 import { groupsOf } from '../../../lib/index.ts';
 import { type GoJsonObject, groupEqualFiles, printableLine, truncatedList } from '../../../lib/text/index.ts';
@@ -187,7 +187,7 @@ function linesByFile(
 }
 
 /** A warning of several lines, such as the output of a check, is printed once for all files that have it. */
-function sharedText(warning: Problem): unknown {
+function sharedText(warning: ReportedProblem): unknown {
   return warning.reason.message.includes('\n') ? warning.reason.message : warning;
 }
 
@@ -203,7 +203,7 @@ function previousFileLines(cause: Cause): string[] {
   });
 }
 
-function messageLine(alike: readonly [Problem, ...Problem[]]): string {
+function messageLine(alike: readonly [ReportedProblem, ...ReportedProblem[]]): string {
   const [{ state, reason }] = alike;
   const dests = alike.flatMap(({ dest }) => dest || []);
   // The message of a failure or a pause says what the state is; that of a guard only says what it has found.
@@ -246,7 +246,7 @@ function hostJson({ name, state, message, answer, connections }: HostResult): Go
 }
 
 /** Has only those fields of a reason that also reach the caller through the store. */
-function messageJson({ dest, reason }: Problem): GoJsonObject {
+function messageJson({ dest, reason }: ReportedProblem): GoJsonObject {
   const { code, message, steps, rolledBack = false, item = '', by = '', rollout = '', host = '' } = reason;
   const details = omitEmpty({ rolled_back: rolledBack, item, by, rollout, host });
   return { dest: dest || null, reason: { code, message, ...details, ...stepsJson(steps) } };

@@ -14,7 +14,7 @@ import {
   type ProofQuery,
   UNIT_USER,
 } from '../../../services/index.ts';
-import type { Problem } from '../problem.ts';
+import type { ConfigProblem } from '../problem.ts';
 import { type Fields, openDocument } from '../toml/fields.ts';
 import { readFunctions, type ShellFunctions, withFunctions } from './functions.ts';
 import { settingsIn } from './placeholders.ts';
@@ -32,7 +32,7 @@ type ProofKind = (typeof PROOF_KINDS)[number];
 const RESERVED_SETTINGS: readonly string[] = ['name', 'allow_restart', 'src', 'dest', 'previous'];
 
 export interface ParsedRecipe {
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
   /** Undefined if the file has an error. */
   readonly recipe: Recipe | undefined;
 }
@@ -42,7 +42,7 @@ export interface ParsedRecipe {
  * that recipe: keys that it doesn't set are inherited. Never throws.
  */
 export function readRecipe(bytes: Buffer, file: string, name: string, base?: Recipe): ParsedRecipe {
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const root = openDocument(bytes, file, problems)?.root;
   if (root === undefined) return { problems, recipe: undefined };
   const settings = readSettings(root.table('settings', '{ config = "/etc/app.conf" }'), base);

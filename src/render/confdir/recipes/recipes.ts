@@ -5,7 +5,7 @@ import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../
 import { closestMatch } from '../../../lib/text/index.ts';
 import type { GracefulStop } from '../../../services/index.ts';
 import { findTomlFiles, readConfigFile } from '../directory.ts';
-import { fileProblem, type Problem } from '../problem.ts';
+import { type ConfigProblem, fileProblem } from '../problem.ts';
 import { type ConfdFile, NO_DEFINITIONS } from '../types.ts';
 import { type ParsedRecipe, readRecipe } from './read-recipe.ts';
 import type { Recipe, RecipeOrError, Setting } from './types.ts';
@@ -115,7 +115,7 @@ interface CustomRecipes {
   readonly recipes: Recipes;
   /** The files without an error. */
   readonly files: readonly ConfdFile[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
 }
 
 export function isRecipe({ name }: Pick<ConfdFile, 'name'>): boolean {
@@ -131,7 +131,7 @@ export async function readCustomRecipes(
   previous: readonly ConfdFile[],
 ): Promise<CustomRecipes> {
   const directory = resolve(confdir, 'services');
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const before = new Map(
     previous.filter(isRecipe).map((file) => [file.name.slice(CUSTOM_PREFIX.length), file]),
   );

@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.ts';
 import type { CommandSpec } from '../../../lib/subprocess/index.ts';
 import { closestMatch, decodeText, NotUtf8Error, type TextPosition } from '../../../lib/text/index.ts';
-import type { Position, Problem } from '../problem.ts';
+import type { ConfigProblem, Position } from '../problem.ts';
 import { withoutConfdSyntax } from './confd-syntax.ts';
 import { parseToml, type TomlTable } from './parse.ts';
 import { type KeyPath, Positions } from './positions.ts';
@@ -19,7 +19,11 @@ interface TomlDocument {
 }
 
 /** Parses a TOML file. Returns undefined if it can't be parsed; the reason is then added to `problems`. */
-export function openDocument(bytes: Buffer, file: string, problems: Problem[]): TomlDocument | undefined {
+export function openDocument(
+  bytes: Buffer,
+  file: string,
+  problems: ConfigProblem[],
+): TomlDocument | undefined {
   const fail = ({ line, column }: TextPosition, message: string): undefined => {
     problems.push({ severity: 'error', file, line, column, message });
     return undefined;
@@ -44,7 +48,7 @@ export function openDocument(bytes: Buffer, file: string, problems: Problem[]): 
 }
 
 /**
- * Typed access to the keys of one table. An invalid value is reported as a {@link Problem} that says what was expected,
+ * Typed access to the keys of one table. An invalid value is reported as a {@link ConfigProblem} that says what was expected,
  * and is returned as undefined, as is a missing key. settings/value-types.ts has the JSON Schema of each type.
  */
 export class Fields {
@@ -52,12 +56,18 @@ export class Fields {
   readonly #path: KeyPath;
   readonly #file: string;
   readonly #positions: Positions;
-  readonly #problems: Problem[];
+  readonly #problems: ConfigProblem[];
   /** The keys as written, by their names in lower case: confd doesn't distinguish `Keys` from `keys`. */
   readonly #written: ReadonlyMap<string, string>;
   readonly #known = new Set<string>();
 
-  constructor(table: TomlTable, path: KeyPath, file: string, positions: Positions, problems: Problem[]) {
+  constructor(
+    table: TomlTable,
+    path: KeyPath,
+    file: string,
+    positions: Positions,
+    problems: ConfigProblem[],
+  ) {
     this.#table = table;
     this.#path = path;
     this.#file = file;

@@ -126,7 +126,7 @@ export class Activator {
       dests: resources.map(({ dest }) => dest),
       purpose,
       result: { ...result, output: lastLinesWithError(redactOutput(result.output, loaded, sensitivity)) },
-      probeDoubt: result.probeDoubts?.values().next().value,
+      probeWarning: result.probeWarnings?.values().next().value,
       isRuntimeUpdate: result.status !== 'rejected' && !hasReloaded,
       isInterrupted: this.#isInterrupted(result),
       ...(warnings && { warnings, mayLackWarnings: mayBeCut(unredacted.output) }),

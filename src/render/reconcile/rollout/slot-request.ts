@@ -130,7 +130,7 @@ export function slotOutcome(
   const written = results.filter(({ type }) => type === 'written');
   const [first] = written;
   if (first === undefined) return { type: 'unchanged' };
-  const warning = reload && activationWarning(reload.reloader, reload.result, reload.probeDoubt);
+  const warning = reload && activationWarning(reload.reloader, reload.result, reload.probeWarning);
   // The other warning is `NotRunning`: the files were written, but a service that was down already has tested nothing.
   if (warning !== undefined)
     return warning.code === 'Unverified' || stop !== undefined

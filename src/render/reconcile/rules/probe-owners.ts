@@ -9,7 +9,7 @@
 
 import { type Probe, type ProbeBaseline, probeKey } from '../../../services/index.ts';
 import type { Resource } from '../../confdir/index.ts';
-import type { ProbeDoubt } from '../../model/index.ts';
+import type { ProbeWarning } from '../../model/index.ts';
 
 export interface ProbedFile {
   readonly resource: Resource;
@@ -34,17 +34,17 @@ export function selectProbes(
   return [...new Map([...probes].map((probe) => [probeKey(probe), probe])).values()];
 }
 
-/** The one of a reload's `doubts` that concerns a file, if any does. */
-export function doubtAbout(
+/** The one of a reload's `warnings` that concerns a file, if any does. */
+export function probeWarningOf(
   file: ProbedFile,
-  doubts: ReadonlyMap<string, string> | undefined,
+  warnings: ReadonlyMap<string, string> | undefined,
   before: ProbeBaseline,
-): ProbeDoubt | undefined {
-  if (doubts === undefined) return undefined;
+): ProbeWarning | undefined {
+  if (warnings === undefined) return undefined;
   const own = ownProbe(file);
-  const borrowed = borrows(file) ? [...doubts.keys()].filter((key) => before.get(key) === 'passed') : [];
+  const borrowed = borrows(file) ? [...warnings.keys()].filter((key) => before.get(key) === 'passed') : [];
   for (const probe of [...(own === undefined ? [] : [probeKey(own)]), ...borrowed]) {
-    const text = doubts.get(probe);
+    const text = warnings.get(probe);
     if (text !== undefined) return { probe, text };
   }
   return undefined;

@@ -1,6 +1,7 @@
 /** How soon a group may reload again. All waiting happens before the swap, so that later changes join it. */
 
 import type { Pressure } from '../../../services/index.ts';
+import type { ChangeFacts, PendingReason, ReloadLoop, ReloadSettings } from '../../model/index.ts';
 import {
   isRelatedToLoop,
   isSelfTriggered,
@@ -8,8 +9,7 @@ import {
   type Loop,
   loopEndsAtMs,
   nextLoopCount,
-} from '../../guards/index.ts';
-import type { ChangeFacts, PendingReason, ReloadLoop, ReloadSettings } from '../../model/index.ts';
+} from '../../model/index.ts';
 
 /** Applies where nothing shows what a reload costs. The reload may be a restart, and systemd limits those. */
 const DEFAULT_INTERVAL_MS = 1_000;

@@ -26,7 +26,7 @@ import type { GroupFiles } from '../group-files.ts';
 import type { GroupParts } from '../group-parts.ts';
 import { judgeProbe } from '../rules/failed-probes.ts';
 import { findLikelyCauses } from '../rules/likely-causes.ts';
-import { doubtAbout, ownersOf } from '../rules/probe-owners.ts';
+import { ownersOf, probeWarningOf } from '../rules/probe-owners.ts';
 import { SLICE } from '../work-queue.ts';
 import { atomicSetsOf, describeChange, type Prepared } from './prepare.ts';
 import { keep } from './record.ts';
@@ -229,8 +229,8 @@ async function probeBeforeReload(
   const probes = service.probesFor([], 'not yet run');
   if (probes.length === 0 || process === undefined || (await service.look())?.status !== 'running')
     return undefined;
-  const doubts = await process.repeatProbes(probes, stopping);
-  batch.probed = new Map(probes.map(probeKey).map((key) => [key, doubts.has(key) ? 'failed' : 'passed']));
+  const warnings = await process.repeatProbes(probes, stopping);
+  batch.probed = new Map(probes.map(probeKey).map((key) => [key, warnings.has(key) ? 'failed' : 'passed']));
   return {
     method: 'reload',
     pressure: undefined,
@@ -287,9 +287,9 @@ async function observedReload(
       command: titleOf(reloader, file.resource),
       staysInPlace: !restoreOnFailure,
       isUnreadable,
-      probeDoubt: doubtAbout(
+      probeWarning: probeWarningOf(
         { resource: file.resource, isRemoved: !sha256 },
-        result.probeDoubts,
+        result.probeWarnings,
         batch.probed,
       ),
     }),

@@ -62,7 +62,7 @@ export class GoRun extends RenderRun {
   missingField: { readonly name: string; readonly map: ValueMap } | undefined;
   readonly #mistakes = new Map<string, string>();
   /** Kept apart, so that they never take the place of a graver mistake. */
-  readonly #doubts = new Map<string, string>();
+  readonly #warnings = new Map<string, string>();
   readonly #falseWords = new Map<string, string>();
   /** See `RenderResult`. */
   readonly mistakePositions: ErrorPosition[] = [];
@@ -82,7 +82,7 @@ export class GoRun extends RenderRun {
   }
 
   get mistakes(): readonly string[] {
-    return [...this.#mistakes.values(), ...this.#doubts.values(), ...this.#falseWords.values()].slice(
+    return [...this.#mistakes.values(), ...this.#warnings.values(), ...this.#falseWords.values()].slice(
       0,
       MAX_MISTAKES,
     );
@@ -95,7 +95,7 @@ export class GoRun extends RenderRun {
 
   /** See `RenderResult`. */
   get hasOnlyNotes(): boolean {
-    return this.#mistakes.size + this.#doubts.size === 0;
+    return this.#mistakes.size + this.#warnings.size === 0;
   }
 
   /** `.Env`. It is no copy, because the variables that a render reads are recorded. */
@@ -112,8 +112,8 @@ export class GoRun extends RenderRun {
   }
 
   /** For a mistake that hasn't changed this render's result. */
-  reportDoubt(message: string): void {
-    this.#report(this.#doubts, message, this.call);
+  reportWarning(message: string): void {
+    this.#report(this.#warnings, message, this.call);
   }
 
   /** Must be called when a condition takes a text such as `off` for true. */

@@ -2,8 +2,8 @@ import { toNumber } from '../../api/gateway.ts';
 import { type FileDetails, toState } from '../../api/render.ts';
 import { parseUnifiedDiff } from '../../model/diff.ts';
 import { Diff } from '../diff.tsx';
-import { privateTextNotice } from '../hidden.tsx';
-import { SENSITIVE_DIFF_NOTICE } from '../keys/preview.tsx';
+import { privateTextNote } from '../hidden.tsx';
+import { SENSITIVE_DIFF_NOTE } from '../keys/preview.tsx';
 import { MaskedDiff } from '../masked.tsx';
 
 const TITLES: Readonly<Record<string, string>> = {
@@ -42,8 +42,8 @@ function whyNoChange({ status: { status } = {} }: FileDetails): string {
 }
 
 function whyNoDiff({ sensitive, diff_is_private: isPrivate }: FileDetails): string {
-  if (sensitive) return SENSITIVE_DIFF_NOTICE;
+  if (sensitive) return SENSITIVE_DIFF_NOTE;
   return isPrivate
-    ? privateTextNotice()
+    ? privateTextNote()
     : "There is no diff: the change is too long, isn't text, or is only of the mode or the owner.";
 }

@@ -53,7 +53,7 @@ export function HostPage({ name }: { readonly name: string }) {
       <Problems
         problems={hostProblems}
         offline={isOffline(view) ? [view] : []}
-        notices={findingsOf(view.problems, [view]).notices}
+        warnings={findingsOf(view.problems, [view]).warnings}
       />
       <section>
         <h2>Files</h2>

@@ -5,13 +5,13 @@ import { formatList } from '../../model/text.ts';
 import {
   changes,
   cluster,
+  clusterHeadline,
   findings,
   fleet,
   hasMajority,
   heading,
   hosts,
   localStatus,
-  memberTrouble,
   servingHost,
   session,
 } from '../../state.ts';
@@ -34,8 +34,8 @@ export function OverviewPage() {
     session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
   const { hosts: reporting, ignored } = fleet.value;
   const stopped = views.filter(({ host }) => host.presence === 'stopped').map(({ host }) => host.name);
-  const { problems, notices } = findings.value;
-  const hasProblems = problems.length + notices.length > 0 || memberTrouble.value !== undefined;
+  const { problems, warnings } = findings.value;
+  const hasProblems = problems.length + warnings.length > 0 || clusterHeadline.value !== undefined;
   const isEmpty =
     !hasFiles && !hasHooks && !hasProblems && views.every((view) => describeHidden(view) === '');
   if (isEmpty && ignored.length === 0 && canRead(ALL_KEYS))
@@ -69,7 +69,7 @@ export function OverviewPage() {
         )}
       </section>
       <ErrorBoundary name="The files">{hasFiles && <Grid hosts={views} />}</ErrorBoundary>
-      <Problems problems={problems} offline={views.filter(isOffline)} notices={notices} />
+      <Problems problems={problems} offline={views.filter(isOffline)} warnings={warnings} />
       <section class="notes">
         {ignored.slice(0, MAX_IGNORED).map(({ key, message }) => (
           <Warning key={key} code="" message={message} />

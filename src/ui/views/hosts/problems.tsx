@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals';
-import { ALIVE_PREFIX, type Cause, isOfHost, type Problem } from '../../../fleet/index.ts';
+import { ALIVE_PREFIX, type Cause, isOfHost, type ReportedProblem } from '../../../fleet/index.ts';
 import { plural, shellOperand, shellQuote } from '../../../lib/text/index.ts';
 import { warningLabel } from '../../../proto/index.ts';
 import { displayOutput, encodeUtf8 } from '../../api/bytes.ts';
@@ -36,12 +36,12 @@ const MAX_CARDS = 10;
 interface ProblemsProps {
   readonly problems: readonly Cause[];
   readonly offline: readonly HostView[];
-  readonly notices: readonly Cause[];
+  readonly warnings: readonly Cause[];
 }
 
 /** One card for each cause, the most severe first. */
-export function Problems({ problems, offline, notices }: ProblemsProps) {
-  if (problems.length + offline.length + notices.length === 0) return null;
+export function Problems({ problems, offline, warnings }: ProblemsProps) {
+  if (problems.length + offline.length + warnings.length === 0) return null;
   return (
     <section class="problems" aria-label="Problems and warnings">
       <Cards causes={problems} />
@@ -50,7 +50,7 @@ export function Problems({ problems, offline, notices }: ProblemsProps) {
           <OfflineHostsCard views={offline} />
         </ErrorBoundary>
       )}
-      <Cards causes={notices} />
+      <Cards causes={warnings} />
     </section>
   );
 }
@@ -196,7 +196,7 @@ function ManualEditDiff({ dest, message }: { readonly dest: string; readonly mes
 }
 
 /** A warning that needs no card, because its subject is clear. */
-export function Warning(warning: Pick<Problem['reason'], 'code' | 'message' | 'isExpected'>) {
+export function Warning(warning: Pick<ReportedProblem['reason'], 'code' | 'message' | 'isExpected'>) {
   return (
     <p class="note">
       <BadgeIcon badge="warning" colored />

@@ -2,7 +2,7 @@ import { displayMultiline, fromBase64 } from '../../api/bytes.ts';
 import { toNumber } from '../../api/gateway.ts';
 import type { FileDetails } from '../../api/render.ts';
 import { shortPath } from '../../model/text.ts';
-import { privateTextNotice } from '../hidden.tsx';
+import { privateTextNote } from '../hidden.tsx';
 import { MaskedDiff } from '../masked.tsx';
 
 type FileText = NonNullable<FileDetails['content']>;
@@ -47,7 +47,7 @@ export function FileTexts({
 }
 
 function Text({ file, label }: { readonly file: FileText; readonly label: string }) {
-  if (file.omitted === 'PRIVATE') return <p class="muted">{privateTextNotice()}</p>;
+  if (file.omitted === 'PRIVATE') return <p class="muted">{privateTextNote()}</p>;
   if (file.omitted !== undefined) return <p class="muted">{OMISSIONS[file.omitted] ?? 'Not shown.'}</p>;
   const [bytes, size] = [fromBase64(file.text), toNumber(file.size)];
   if (size === 0) return <p class="muted">The file is empty.</p>;

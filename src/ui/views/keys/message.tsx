@@ -33,26 +33,27 @@ export function MessageField({ message }: { readonly message: Signal<string> }) 
   );
 }
 
-const notice = signal('');
+const warning = signal('');
 
 /** Tells the user if the message of a saved change wasn't stored, or if that isn't known. */
 export function reportMessage(message: string, isKept: boolean | undefined): void {
-  if (message === '' || isKept === true) notice.value = '';
-  else if (isKept === false) notice.value = `Saved, but ${MESSAGE_NOT_KEPT}.`;
+  if (message === '' || isKept === true) warning.value = '';
+  else if (isKept === false) warning.value = `Saved, but ${MESSAGE_NOT_KEPT}.`;
   else
-    notice.value = "Saved, but the host hasn't confirmed the message. The history shows it if it was stored.";
+    warning.value =
+      "Saved, but the host hasn't confirmed the message. The history shows it if it was stored.";
 }
 
 /** Shows that report, which outlasts the form. */
-export function MessageNotice() {
-  if (notice.value === '') return null;
+export function MessageWarning() {
+  if (warning.value === '') return null;
   return (
-    <p class="row message-notice" role="alert">
-      <span class="warning">{notice.value}</span>
+    <p class="row message-warning" role="alert">
+      <span class="warning">{warning.value}</span>
       <button
         type="button"
         onClick={() => {
-          notice.value = '';
+          warning.value = '';
         }}
       >
         Dismiss

@@ -15,11 +15,11 @@ import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.ts';
 import { fetchChangesSince } from '../../recent-changes.ts';
 import { hosts, isServingHost, servingHost, session } from '../../state.ts';
 import { Diff } from '../diff.tsx';
-import { privateTextNotice } from '../hidden.tsx';
+import { privateTextNote } from '../hidden.tsx';
 import { type AsyncResult, useAsync } from '../hooks.ts';
 import { MaskedDiff } from '../masked.tsx';
 
-export const SENSITIVE_DIFF_NOTICE =
+export const SENSITIVE_DIFF_NOTE =
   'Not shown: the file is sensitive. On its host, root can see its last change with confetctl why --reveal.';
 
 /** What pending writes do to the hosts. */
@@ -226,14 +226,14 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
     .filter(({ badges }) => badges.get(dest) === 'failed')
     .map(({ host }) => host.name);
   const isUnchanged = changing.length === 0 && unchanged.length > 0;
-  const notice = sensitive
-    ? SENSITIVE_DIFF_NOTICE
+  const note = sensitive
+    ? SENSITIVE_DIFF_NOTE
     : diff === undefined
       ? "The diff is too long, or the file isn't text."
       : diff === '' && diffIsPrivate
-        ? privateTextNotice()
+        ? privateTextNote()
         : undefined;
-  const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
+  const shownDiff = note === undefined && !isUnchanged ? (diff ?? '') : '';
   const verdict = effect === 'UNCHANGED' && check?.result !== 'FAILED' ? undefined : check?.detail;
   const output = [problem?.message ?? verdict, skipped?.message, ...(file.warnings ?? []), file.note]
     .filter((text) => text)
@@ -258,7 +258,7 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
           <p class="muted">This file is currently failing on {formatList(failingHosts)}.</p>
         )
       )}
-      {notice !== undefined && !isUnchanged && <p class="muted">{notice}</p>}
+      {note !== undefined && !isUnchanged && <p class="muted">{note}</p>}
       {output !== '' && <pre class="output">{displayOutput(output)}</pre>}
       {shownDiff !== '' && (
         <MaskedDiff subtrees={subtrees}>

@@ -1,5 +1,5 @@
 // What confetd's reasons and warnings claim about the host.
-import type { Problem } from '../answers.ts';
+import type { PrintedProblem } from '../answers.ts';
 import type { Target } from '../targets.ts';
 import type { Condition, Evidence } from '../truth.ts';
 import type { Exemption } from './exemptions.ts';
@@ -70,5 +70,8 @@ export function awaitedRetry(code: string): Exemption | undefined {
 }
 
 /** Whether one of the codes is reported. A wait may name the problem of a service for only some of its files. */
-export const names = (problems: readonly Problem[], { service }: Target, codes: readonly string[]): boolean =>
-  problems.some(({ target, code }) => target?.service === service && codes.includes(code));
+export const names = (
+  problems: readonly PrintedProblem[],
+  { service }: Target,
+  codes: readonly string[],
+): boolean => problems.some(({ target, code }) => target?.service === service && codes.includes(code));

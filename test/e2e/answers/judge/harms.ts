@@ -2,7 +2,7 @@
 // and a wait for all files.
 import type { Target } from '../targets.ts';
 import type { Evidence } from '../truth.ts';
-import type { Question } from './question.ts';
+import type { WaitQuestion } from './question.ts';
 
 export class Harms {
   /** The targets whose harmful value was loaded by its own change, while all was well. */
@@ -11,7 +11,7 @@ export class Harms {
   #arrived: readonly Target[] = [];
 
   /** Must be called for each command that waits, before it is judged. */
-  learn(question: Question, evidence: Evidence): void {
+  learn(question: WaitQuestion, evidence: Evidence): void {
     this.#arrived = evidence.targets.filter(
       (one) => !evidence.has(one, 'before', 'harmful value') && evidence.has(one, 'after', 'harmful value'),
     );
@@ -22,14 +22,14 @@ export class Harms {
     if (wasWell && !evidence.possibly(target, 'stopped', 'crashed')) this.#proven.add(target);
   }
 
-  mustFail(question: Question, evidence: Evidence): boolean {
+  mustFail(question: WaitQuestion, evidence: Evidence): boolean {
     const isAsked = (one: Target): boolean =>
       question.target === undefined || (question.target === one && writesPitfall(question));
     return [...this.#proven].some((one) => isAsked(one) && !evidence.possibly(one, 'stopped', 'crashed'));
   }
 
   /** Whether the harm that is reported for `reported` may fail the command. An application's own outage never does. */
-  mayFail(question: Question, reported: Target, evidence: Evidence): boolean {
+  mayFail(question: WaitQuestion, reported: Target, evidence: Evidence): boolean {
     if (!evidence.possibly(reported, 'harmful value', 'wrong health check')) return false;
     const { target } = question;
     if (target === undefined) return true;
@@ -40,5 +40,5 @@ export class Harms {
   }
 }
 
-const writesPitfall = ({ target, key }: Question): boolean =>
+const writesPitfall = ({ target, key }: WaitQuestion): boolean =>
   key !== undefined && key === target?.pitfall?.key;

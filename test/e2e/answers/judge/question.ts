@@ -1,7 +1,7 @@
 import type { Target } from '../targets.ts';
 
 /** What a command that waits was asked to prove. */
-export interface Question {
+export interface WaitQuestion {
   /** The target whose keys the command writes. Without one, the command judges all targets. */
   readonly target?: Target;
   /** The key that the command writes, without the target's prefix. */
@@ -15,4 +15,5 @@ export interface Question {
   readonly removesLastServer?: boolean;
 }
 
-export const covers = (question: Question, target: Target): boolean => (question.target ?? target) === target;
+export const covers = (question: WaitQuestion, target: Target): boolean =>
+  (question.target ?? target) === target;

@@ -1,15 +1,15 @@
 // Judges a command that waits, in both directions: a success must be served, and a problem must have its cause.
-import type { Problem, WaitAnswer } from '../answers.ts';
+import type { PrintedProblem, WaitAnswer } from '../answers.ts';
 import type { Target } from '../targets.ts';
 import type { Evidence } from '../truth.ts';
 import { awaitedRetry, DOUBTS, HARMS, HOLDS, hasCause, NOT_LOADED, names, OBSTACLES } from './codes.ts';
 import type { Exemption } from './exemptions.ts';
 import type { Harms } from './harms.ts';
-import { covers, type Question } from './question.ts';
+import { covers, type WaitQuestion } from './question.ts';
 import { type Verdict, wrong } from './verdict.ts';
 
 export function* judgeWait(
-  question: Question,
+  question: WaitQuestion,
   answer: WaitAnswer,
   evidence: Evidence,
   harms: Harms,
@@ -22,7 +22,7 @@ export function* judgeWait(
 
 /** Only the removal of a last server is refused, and always if nothing else is wrong with its file. */
 function* judgeStoring(
-  { target, removesLastServer, isChange, isForced }: Question,
+  { target, removesLastServer, isChange, isForced }: WaitQuestion,
   { isStored }: WaitAnswer,
   evidence: Evidence,
 ): Generator<Verdict> {
@@ -33,7 +33,7 @@ function* judgeStoring(
 }
 
 function* judgeSuccess(
-  question: Question,
+  question: WaitQuestion,
   { problems: warnings }: WaitAnswer,
   evidence: Evidence,
   harms: Harms,
@@ -66,7 +66,7 @@ function* judgeSuccess(
 }
 
 /** After the correction of a health check, HAProxy needs several checks to take a server for up. */
-function isStillDown({ target, key, isChange }: Question, evidence: Evidence): boolean {
+function isStillDown({ target, key, isChange }: WaitQuestion, evidence: Evidence): boolean {
   return (
     isChange &&
     target !== undefined &&
@@ -77,7 +77,7 @@ function isStillDown({ target, key, isChange }: Question, evidence: Evidence): b
 }
 
 /** The rule: what is known to be wrong is a failure, and only `--strict` fails on a doubt. */
-function mayFail(question: Question, problem: Problem, evidence: Evidence, harms: Harms): boolean {
+function mayFail(question: WaitQuestion, problem: PrintedProblem, evidence: Evidence, harms: Harms): boolean {
   const { target, code, isWarning } = problem;
   if (target !== undefined && HARMS.includes(code)) return harms.mayFail(question, target, evidence);
   if (question.isStrict) return true;
@@ -91,7 +91,7 @@ function mayFail(question: Question, problem: Problem, evidence: Evidence, harms
 }
 
 function* judgeFailure(
-  question: Question,
+  question: WaitQuestion,
   { problems, isUnobservable }: WaitAnswer,
   evidence: Evidence,
   harms: Harms,
@@ -108,7 +108,7 @@ function* judgeFailure(
     yield wrong('false alarm', 'the command fails, but names no problem that would make it fail');
 
   // No value of `text` is ever at fault.
-  const blamesText = ({ code, advice: [first = []] }: Problem): boolean =>
+  const blamesText = ({ code, advice: [first = []] }: PrintedProblem): boolean =>
     code === 'ServiceRejected' && first[0] === 'rollback' && first[1] === `/${target?.name}/text`;
   if (key === 'text' && target && evidence.certainly(target, 'stopped') && problems.some(blamesText))
     yield wrong('useless advice', `a stopped service can't have rejected the text of ${target.name}`);
@@ -125,8 +125,8 @@ function* judgeFailure(
 }
 
 function* judgeProblem(
-  question: Question,
-  { target, code, isWarning }: Problem,
+  question: WaitQuestion,
+  { target, code, isWarning }: PrintedProblem,
   evidence: Evidence,
 ): Generator<Verdict> {
   if (target === undefined) {

@@ -2,7 +2,7 @@ import { type Log, logTo } from '../../../../src/lib/io/log.ts';
 import type { OnceResult } from '../../../../src/render/index.ts';
 import type { ManagedFile } from '../managed-file.ts';
 import type { World } from '../world.ts';
-import type { Question } from './problem-check.ts';
+import type { CheckedQuestion } from './problem-check.ts';
 
 /** Compares the exit code and the messages of one one-shot with what is the case. */
 export class OneShotCheck {
@@ -10,7 +10,7 @@ export class OneShotCheck {
   readonly log: Log;
   readonly #world: World;
   readonly #strict: boolean;
-  readonly #question: Question;
+  readonly #question: CheckedQuestion;
   /** Each warning and error, with its fields. */
   readonly #lines: string[] = [];
 

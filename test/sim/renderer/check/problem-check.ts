@@ -15,7 +15,7 @@ const OF_SERVICE: readonly string[] = [...NOT_LOADED, 'ServiceCrashed', 'StartWo
 const OF_GROUP: readonly string[] = ['GroupBlocked', 'GroupRolledBack'];
 
 /** A request for the status, a wait or a one-shot. Its answer may describe any moment since it was asked. */
-export interface Question {
+export interface CheckedQuestion {
   readonly askedAtMs: number;
   /** When each file was last known to be up to date. No earlier failure may be reported. */
   readonly fineAtMs: ReadonlyMap<ManagedFile, number>;
@@ -28,7 +28,7 @@ export interface Question {
 interface Evidence {
   readonly world: World;
   readonly file: ManagedFile;
-  readonly question: Question;
+  readonly question: CheckedQuestion;
   /** Whether a cause has applied since the question was asked. */
   readonly is: (cause: Cause) => boolean;
   /** Whether a cause has applied since the file was last up to date. */
@@ -104,17 +104,17 @@ export class ProblemCheck {
     this.#world = world;
   }
 
-  ask(): Question {
+  ask(): CheckedQuestion {
     return { askedAtMs: this.#world.clock.monotonicMs(), fineAtMs: new Map(this.#fineAtMs) };
   }
 
   /** An answer has called the file up to date. */
-  onUpToDate(file: ManagedFile, { askedAtMs }: Question): void {
+  onUpToDate(file: ManagedFile, { askedAtMs }: CheckedQuestion): void {
     this.#fineAtMs.set(file, askedAtMs);
   }
 
   /** `codes` are the reason and the warnings that an answer has for the file. */
-  checkTrue(file: ManagedFile, codes: readonly string[], question: Question, answer: string): void {
+  checkTrue(file: ManagedFile, codes: readonly string[], question: CheckedQuestion, answer: string): void {
     for (const code of codes as readonly ReasonCode[]) {
       // The checks of liveness show that nothing stays pending.
       if (REASONS[code].state === 'Pending') continue;
@@ -131,7 +131,7 @@ export class ProblemCheck {
   checkNamed(
     file: ManagedFile,
     codes: readonly string[],
-    question: Question,
+    question: CheckedQuestion,
     answer: string,
     exemptions: Exemptions = {},
   ): void {
@@ -155,12 +155,16 @@ export class ProblemCheck {
   }
 
   /** Whether any problem, or any warning, would be true of the file. */
-  hasAny(kind: 'problem' | 'warning', file: ManagedFile, question: Question): boolean {
+  hasAny(kind: 'problem' | 'warning', file: ManagedFile, question: CheckedQuestion): boolean {
     const codes = kind === 'problem' ? [...Object.keys(PROBLEMS), 'GroupBlocked'] : Object.keys(WARNINGS);
     return codes.some((code) => this.#isTrue(code as ReasonCode, file, question));
   }
 
-  #exemptionsOf(code: ReasonCode, file: ManagedFile, { askedAtMs, hasTimedOut }: Question): Exemptions {
+  #exemptionsOf(
+    code: ReasonCode,
+    file: ManagedFile,
+    { askedAtMs, hasTimedOut }: CheckedQuestion,
+  ): Exemptions {
     const { causes, destinations, diskFaults, host } = this.#world;
     // The file that holds up a group may have left it.
     const files = OF_GROUP.includes(code) ? destinations : [file];
@@ -181,7 +185,7 @@ export class ProblemCheck {
     };
   }
 
-  #isTrue(code: ReasonCode, file: ManagedFile, question: Question): boolean {
+  #isTrue(code: ReasonCode, file: ManagedFile, question: CheckedQuestion): boolean {
     if (!OF_GROUP.includes(code))
       return (PROBLEMS[code] ?? WARNINGS[code])?.(this.#evidence(file, question)) === true;
     const others = file.program?.files().filter((other) => other !== file) ?? [];
@@ -191,7 +195,11 @@ export class ProblemCheck {
     });
   }
 
-  #evidence(file: ManagedFile, question: Question, fineAtMs = question.fineAtMs.get(file) ?? 0): Evidence {
+  #evidence(
+    file: ManagedFile,
+    question: CheckedQuestion,
+    fineAtMs = question.fineAtMs.get(file) ?? 0,
+  ): Evidence {
     const world = this.#world;
     return {
       world,

@@ -5,7 +5,7 @@ import type { Daemon } from '../host.ts';
 import type { ManagedFile } from '../managed-file.ts';
 import type { World } from '../world.ts';
 import type { Exemptions } from './exemptions.ts';
-import { NOT_LOADED, type Question } from './problem-check.ts';
+import { type CheckedQuestion, NOT_LOADED } from './problem-check.ts';
 
 export const codeOf = ({ status }: ResourceStatus): string => status?.reason?.code ?? '';
 
@@ -80,7 +80,7 @@ export class StatusCheck {
     file: ManagedFile,
     status: ResourceStatus,
     { sourceRevision: revision, filesKnown }: RenderStatusResponse,
-    { askedAtMs }: Question,
+    { askedAtMs }: CheckedQuestion,
   ): void {
     const world = this.#world;
     const { dest, text, loaded, program, service } = file;

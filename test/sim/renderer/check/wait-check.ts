@@ -10,7 +10,7 @@ import type { Daemon } from '../host.ts';
 import type { ManagedFile, Text } from '../managed-file.ts';
 import type { World } from '../world.ts';
 import type { Exemptions } from './exemptions.ts';
-import { NOT_LOADED, type Question } from './problem-check.ts';
+import { type CheckedQuestion, NOT_LOADED } from './problem-check.ts';
 
 const WAIT_MS = 120_000;
 /** When a wait that is still open is compared with the status. */
@@ -37,7 +37,7 @@ interface Wait {
   readonly changedAt: number;
   /** The revision that is waited for. A repeated change has the newest one. */
   readonly revision: number;
-  readonly question: Question;
+  readonly question: CheckedQuestion;
   /** Whether the daemon was connected to its source when the wait began. */
   readonly hadSource: boolean;
 }

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { readExec } from '../../../../src/render/confdir/exec.ts';
-import type { Problem } from '../../../../src/render/confdir/problem.ts';
+import type { ConfigProblem } from '../../../../src/render/confdir/problem.ts';
 import { Fields } from '../../../../src/render/confdir/toml/fields.ts';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.ts';
 import { Positions } from '../../../../src/render/confdir/toml/positions.ts';
 import { BAD_SIGNAL } from '../../../support/messages.ts';
 
 function read(text: string, command?: readonly string[]) {
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const table = parseToml(text).table ?? {};
   const fields = new Fields(table, [], 'c.toml', new Positions(text), problems);
   const settings = readExec(fields, command);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RawProblem } from '../../../../src/render/status/encode.ts';
-import { listNotices } from '../../../../src/render/status/sum-up.ts';
+import { listNotes } from '../../../../src/render/status/sum-up.ts';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const failed = (subject: string, detail: string): RawProblem => ({
@@ -30,7 +30,7 @@ test("the failures of many other files don't displace the warning that a change 
     subject: '/web',
     reason: { code: 'Unverified', service: 'web', detail: '' },
   };
-  const { listed: notices, more: moreNotices } = listNotices([...others, unverified], []);
+  const { listed: notices, more: moreNotices } = listNotes([...others, unverified], []);
   expect([notices.length, moreNotices]).toEqual([100, 51]);
   expect(notices[0]).toMatchObject({ subject: '/web', reason: { code: 'Unverified' } });
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RenderWaitResponse, Status_State } from '../../../../src/proto/generated/render.ts';
 import { encodeProblem, type RawProblem } from '../../../../src/render/status/encode.ts';
-import { listNotices } from '../../../../src/render/status/sum-up.ts';
+import { listNotes } from '../../../../src/render/status/sum-up.ts';
 import { judgeChange } from '../../../support/judged-wait.ts';
 
 const NOTHING = RenderWaitResponse.fromPartial({});
@@ -21,7 +21,7 @@ test('leaving out notices changes no finding', () => {
     ),
     { subject: '/last', reason: { code: 'ServerNotUp', service: 'web', detail: '' } },
   ];
-  const { listed, more } = listNotices(notices, []);
+  const { listed, more } = listNotes(notices, []);
   expect(more).toBe(50);
   const encoded = listed.map((one) => encodeProblem(one, { dest: one.subject }));
   expect(judgeChange({ ...NOTHING, notices: encoded }).verdict?.findings).toEqual([

@@ -6,7 +6,7 @@ import { hostsOf, namingTitle, titleText } from '../../../../src/ui/model/proble
 import { failed, findingsIn, halted, host, waitingHost } from './support.ts';
 
 const findProblems = (views: readonly HostView[]) => findingsIn(views).problems;
-const findNotices = (views: readonly HostView[]) => findingsIn(views).notices;
+const findNotices = (views: readonly HostView[]) => findingsIn(views).warnings;
 
 function titleOf(cause: Cause): string {
   return `${titleText(namingTitle(cause))} on ${hostsOf(cause).join()}`;

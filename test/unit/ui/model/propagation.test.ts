@@ -21,13 +21,13 @@ test('a change shows which hosts have applied it, and which have failed', () => 
     hosts: 4,
     done: 1,
     failed: ['b'],
-    objections: [],
+    findings: [],
   });
   expect(changePropagation(change(3), ['/x'], views)).toEqual({
     hosts: 4,
     done: 4,
     failed: [],
-    objections: [],
+    findings: [],
   });
 });
 
@@ -69,7 +69,7 @@ test.each([
 ])('the table of success decides whether the warning %s %j qualifies a change', (code, fields, isNamed) => {
   const warnings = [{ dest: '/x', reason: { code, message: '', ...fields } }];
   const views = [host('a', ['/x', '/y'], [], { details: { warnings } })];
-  const counts = ['/x', '/y'].map((file) => changePropagation(change(7), [file], views).objections.length);
+  const counts = ['/x', '/y'].map((file) => changePropagation(change(7), [file], views).findings.length);
   expect(counts).toEqual([Number(isNamed), 0]);
 });
 
@@ -77,14 +77,14 @@ test('a change is no success while its service has crashed, or its hook has fail
   const crashed = reportedFile('/x', 'failed', 'ServiceCrashed', '', { revision: 7 });
   const hook = { name: 'purge#1', state: 'failed', reason: { code: 'HookFailed', message: '' } } as const;
   const view = host('a', ['/x'], [crashed], { details: { hooks: [hook], hookCount: 1 } });
-  const objections = (subtree: string) => {
+  const findings = (subtree: string) => {
     const resources = view.resources && {
       ...view.resources,
       hooks: [{ name: hook.name, subtrees: [subtree] }],
     };
-    return changePropagation(change(7), ['/x'], [{ ...view, resources }]).objections.map(({ dest }) => dest);
+    return changePropagation(change(7), ['/x'], [{ ...view, resources }]).findings.map(({ dest }) => dest);
   };
-  expect([objections('/web'), objections('/db')]).toEqual([['/x', 'purge#1'], ['/x']]);
+  expect([findings('/web'), findings('/db')]).toEqual([['/x', 'purge#1'], ['/x']]);
 });
 
 test.each([
@@ -109,7 +109,7 @@ test("a stopped host hasn't applied a change that its running service lacks", ()
   };
   const views = [stopped('a', ['/web']), stopped('b', ['/db']), stopped('c', [])];
   expect([7, 8].map((revision) => changePropagation(change(revision), ['/x'], views))).toEqual([
-    { hosts: 1, done: 1, failed: [], objections: [] },
-    { hosts: 1, done: 0, failed: [], objections: [] },
+    { hosts: 1, done: 1, failed: [], findings: [] },
+    { hosts: 1, done: 0, failed: [], findings: [] },
   ]);
 });

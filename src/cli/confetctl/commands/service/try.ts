@@ -5,10 +5,10 @@ import { withDeadline } from '../../../../lib/io/index.ts';
 import { type CommandSpec, commandTitle, describeExit } from '../../../../lib/subprocess/index.ts';
 import { oneLine } from '../../../../lib/text/index.ts';
 import {
+  type ConfigProblem,
   type FilledRecipe,
   fillService,
   openDocument,
-  type Problem,
   type Recipes,
   readService,
 } from '../../../../render/confdir/index.ts';
@@ -88,7 +88,7 @@ function serviceLine(name: string, set: readonly string[]): string {
  * reload and verify the service) with the settings filled in.
  */
 function parseServiceLine(line: string, recipes: Recipes, env: CliDeps['env']): FilledRecipe {
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
   const root = openDocument(Buffer.from(line), '', problems)?.root;
   const declaration = root && readService(root, { recipes, cwd: resolve('.'), env });
   if (declaration === undefined || problems.length > 0)

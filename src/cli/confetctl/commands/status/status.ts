@@ -37,15 +37,15 @@ export const status = command({
       throw new ExitError(EXIT.badFeature, 'unsupported output format');
     const indicators = chooseIndicators(deps);
     await showOverview(invocation, { local, limit: DETAILS_LIMIT }, (overview) => {
-      const { daemon, troubles, connection } = overview;
+      const { daemon, clusterProblems, connection } = overview;
       const selection = select(overview, args);
       const own = selectOwn(overview, args);
       const problems = findProblems(overview, selection);
       const { hosts } = selection;
       const incomplete = new Set([...problems.unread, ...problems.truncated]);
       const judged = [
-        ...troubles.filter(({ state }) => state !== 'warning'),
-        // The daemon's list may leave out a file that the arguments name. Its member's entries are among the troubles.
+        ...clusterProblems.filter(({ state }) => state !== 'warning'),
+        // The daemon's list may leave out a file that the arguments name. Its member's entries are among the cluster's.
         ...(own ? [...own.problems.filter(({ scope }) => !scope), ...problemsOfFiles(own)] : []),
         ...hosts
           .filter(({ host }) => host.presence === 'running')

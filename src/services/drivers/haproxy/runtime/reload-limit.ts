@@ -8,7 +8,7 @@ import type { Version } from '../configuration/version.ts';
 import type { Connector } from './connection.ts';
 
 /** The first warning comes this many reloads ahead. */
-const NOTICE_RELOADS = 10;
+const WARNING_RELOADS = 10;
 const SOCKET_TIMEOUT_MS = 1_000;
 
 /**
@@ -34,7 +34,7 @@ export async function findReloadLimitWarnings(
   const limit = stated === undefined ? defaultLimit(list.version) : Number(stated);
   const remaining = limit - oldest.reloads;
   // The limit is NaN if a variable states it.
-  if (!(remaining <= NOTICE_RELOADS)) return [];
+  if (!(remaining <= WARNING_RELOADS)) return [];
   const when =
     remaining <= 0 ? 'this reload' : remaining === 1 ? 'the next reload' : `${remaining} more reloads`;
   const verb = remaining > 1 ? 'close' : 'closes';

@@ -103,7 +103,7 @@ function ordering(name: string, compare: (a: Value, b: Value) => boolean): GoFun
     const result = compare(a, b);
     if (!isDecimal(a) || !isDecimal(b)) return result;
     const message = `${name}: ${NUMBERS_AS_TEXT}`;
-    if (result === compare(new Float64(Number(a)), new Float64(Number(b)))) run.reportDoubt(message);
+    if (result === compare(new Float64(Number(a)), new Float64(Number(b)))) run.reportWarning(message);
     else run.reportMistake(message);
     return result;
   });

@@ -188,14 +188,14 @@ export class SimulatedService implements Service, ProcessMonitor {
     const isImplicit = !this.#hasProbes;
     const probes = isImplicit ? [IMPLICIT_PROBE] : (change.probes ?? []);
     const planned = planProbes(this.spec, { ...change, probes }, this.#baseline);
-    const doubts = await this.repeatProbes(probes);
-    const failed = planned.filter((probe) => doubts.has(probeKey(probe)));
+    const warnings = await this.repeatProbes(probes);
+    const failed = planned.filter((probe) => warnings.has(probeKey(probe)));
     const worst = failed.find(({ before }) => before !== 'failed') ?? failed[0];
     if (worst === undefined) return result;
     const before = isImplicit && worst.before === 'failed' ? undefined : worst.before;
     return judgeByProbe(
       result,
-      { ok: false, text: 'status 503', output: '', before, key: probeKey(worst), doubts },
+      { ok: false, text: 'status 503', output: '', before, key: probeKey(worst), warnings },
       change,
     );
   }

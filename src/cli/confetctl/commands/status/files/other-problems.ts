@@ -11,7 +11,7 @@ const SHOWN_CODES = ['SourceLost', 'ConfigInvalid', 'HostWarning'];
 
 /**
  * Returns the entries that no other part of the output shows. Those of a member, which have a scope, are among the
- * cluster's troubles. The halts of `blockingRollouts` are explained with the files of other hosts.
+ * cluster's problems. The halts of `blockingRollouts` are explained with the files of other hosts.
  */
 export function otherProblems(
   { problems, resources, hooks }: RenderStatusResponse,

@@ -1,7 +1,7 @@
 // The problems that the store's members report, with the commands that depend on this user's flags and on the hosts.
 
 import type { Client } from '../../../../../client/index.ts';
-import { type Host, type HostProblem, isHostOf, type Problem } from '../../../../../fleet/index.ts';
+import { type Host, type HostProblem, isHostOf, type ReportedProblem } from '../../../../../fleet/index.ts';
 import { fails } from '../../../../../grading/index.ts';
 import { codeOf, groupsOf } from '../../../../../lib/index.ts';
 import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.ts';
@@ -90,17 +90,17 @@ export async function readOwnView(client: Client): Promise<readonly ClusterViewR
  * Tells each problem of the members once, with its commands, the most severe first. The member that was asked speaks for the
  * cluster: what only another one says about it is a warning, because members notice a change at different times.
  */
-export function memberTroubles(
+export function memberProblems(
   problems: readonly HostProblem[],
   members: Members | undefined,
   context: Context,
-): readonly Problem[] {
+): readonly ReportedProblem[] {
   const groups = groupsOf(
     problems.filter(({ scope }) => scope),
     ({ subject, reason, scope }) =>
       JSON.stringify([reason.code, subject, scope === 'cluster' || reason.message]),
   );
-  const troubles = groups.map((group): Problem => {
+  const merged = groups.map((group): ReportedProblem => {
     const [first] = group;
     const { host, scope, reason } = first;
     const names = group.map(({ host }) => host).sort();
@@ -118,11 +118,11 @@ export function memberTroubles(
       reason: { ...reason, message: who + reason.message, steps },
     };
   });
-  return troubles.toSorted((a, b) => Number(a.state === 'warning') - Number(b.state === 'warning'));
+  return merged.toSorted((a, b) => Number(a.state === 'warning') - Number(b.state === 'warning'));
 }
 
 function commandsFor(
-  { reason, subject }: Problem,
+  { reason, subject }: ReportedProblem,
   { view, listed }: Members,
   context: Context,
 ): readonly Step[] {

@@ -14,7 +14,7 @@ import {
   type JoinedHost,
   joinHosts,
   limitOwnReport,
-  type Problem,
+  type ReportedProblem,
   readDetails,
   readResources,
   variantsOf,
@@ -30,10 +30,10 @@ import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../
 import { findScope, findStore } from '../../../hosts/scope.ts';
 import type { Invocation } from '../../../invocation/command.ts';
 import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.ts';
+import { clusterProblemsJson, clusterProblemsText } from './cluster-problems.ts';
 import { endedHalts } from './halts.ts';
-import { type Members, memberTroubles, readMembers, readOwnView, requireMembers } from './member-troubles.ts';
+import { type Members, memberProblems, readMembers, readOwnView, requireMembers } from './member-troubles.ts';
 import { checkEtcdSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.ts';
-import { troublesJson, troublesText } from './troubles.ts';
 
 /** The daemon that has answered. */
 export interface AskedDaemon {
@@ -68,7 +68,7 @@ export interface Overview {
   readonly isComplete: boolean;
   readonly space: StoreSpace;
   /** The problems of the members, and of the cluster as a whole. */
-  readonly troubles: readonly Problem[];
+  readonly clusterProblems: readonly ReportedProblem[];
   /** For suggested commands that go through the store. */
   readonly connection: ConnectionContext;
 }
@@ -90,7 +90,7 @@ const NO_REPORTS: Reports = {
 };
 
 /**
- * Prints the troubles of the cluster, and then what `show` returns. Of several endpoints, the first that answers speaks for
+ * Prints the problems of the cluster, and then what `show` returns. Of several endpoints, the first that answers speaks for
  * its cluster; with --local, each is shown. Fails after printing if the other hosts couldn't be asked.
  */
 export async function showOverview(
@@ -104,11 +104,12 @@ export async function showOverview(
   const connection = storeConnection(store);
   const section = async (daemon: AskedDaemon | undefined, reports: Reports): Promise<Section> => {
     const overview = overviewOf(daemon, reports, connection);
-    const { troubles, space, isComplete } = overview;
+    const { clusterProblems, space, isComplete } = overview;
     const { output, paint, check } = await show(overview);
     return {
-      preface: troublesText(troubles, format),
-      output: typeof output === 'string' ? output : { troubles: troublesJson(troubles), ...output },
+      preface: clusterProblemsText(clusterProblems, format),
+      output:
+        typeof output === 'string' ? output : { troubles: clusterProblemsJson(clusterProblems), ...output },
       paint,
       async check() {
         await printIgnored(invocation, reports.ignored);
@@ -171,17 +172,17 @@ function overviewOf(
     // The account may be allowed to use the daemon's socket, but not the store's port.
     members: viewsOf(reports) ?? (status ? [{ name: status.host, problems: status.problems }] : []),
   });
-  const troubles = [
-    ...memberTroubles(joined.problems, members, {
+  const clusterProblems = [
+    ...memberProblems(joined.problems, members, {
       hosts: reports.hosts.map(({ host }) => host),
       store: connection,
       daemon: daemon?.connection,
       isLocal: ownView !== undefined,
     }),
   ];
-  const has = (code: string): boolean => troubles.some(({ reason }) => reason.code === code);
+  const has = (code: string): boolean => clusterProblems.some(({ reason }) => reason.code === code);
   const add = (code: string, message: string) =>
-    troubles.push({ dest: '', state: 'failed', reason: { code, message } });
+    clusterProblems.push({ dest: '', state: 'failed', reason: { code, message } });
   const effect = daemon ? ', so only this host is shown, as with --local' : '';
   if (error !== undefined)
     add(
@@ -189,7 +190,7 @@ function overviewOf(
       `the hosts' reports can't be read${effect}${has('NoLeader') ? '' : `: ${messageOf(error)}`}`,
     );
   if (reports.space.isFull && !has('StoreFull')) add('StoreFull', STORE_FULL_TEXT);
-  // The other entries of the daemons' lists are among the troubles, or are printed with the daemon's own status.
+  // The other entries of the daemons' lists are among the cluster's, or are printed with the daemon's own status.
   const isReported = (one: HostProblem): boolean =>
     isHaltedRollout(one) ? !reports.endedHalts?.includes(one.reason.rollout ?? '') : !one.isOnlyListed;
   return {
@@ -202,7 +203,7 @@ function overviewOf(
     problems: joined.problems.filter(isReported),
     isComplete: error === undefined,
     space: { ...reports.space, isFull: has('StoreFull') },
-    troubles,
+    clusterProblems,
     connection,
   };
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   type Members,
-  memberTroubles,
+  memberProblems,
 } from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.ts';
 import { type Host, joinHosts } from '../../../../../../../src/fleet/index.ts';
 import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.ts';
@@ -10,7 +10,7 @@ import { problemOf } from '../../../../../../../src/server/problems/reasons.ts';
 
 function troublesOf(members: Members, hosts: readonly Host[] = [], isLocal = false) {
   const { problems } = joinHosts({ reports: [], members: [members.view, ...members.others] });
-  return memberTroubles(problems, members, {
+  return memberProblems(problems, members, {
     hosts,
     store: { flags: [], servesKeys: true },
     daemon: undefined,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { Problem } from '../../../../../../../src/fleet/index.ts';
+import type { ReportedProblem } from '../../../../../../../src/fleet/index.ts';
 import { blankRecord } from '../../../../../../../src/fleet/rollout/record.ts';
 import { Mutex } from '../../../../../../../src/lib/index.ts';
 import {
@@ -119,7 +119,7 @@ describe('status', () => {
   test("shows the halt in the hosts' reports once, and only while the rollout is halted", async () => {
     const reason = { code: 'RolloutHalted', message: 'by an operator', rollout: 'web', isError: true };
     // An earlier release writes neither `dest` nor `state`.
-    const details = { problems: [{ subject: 'web', reason, more: 0 } as Problem] };
+    const details = { problems: [{ subject: 'web', reason, more: 0 } as ReportedProblem] };
     const { ctl, set } = await fleet(numbered(2, () => ({ details })));
     expect((await ctl('status')).exitCode).toBe(0);
     await set('/_confetd/rollouts/web', JSON.stringify({ ...blankRecord(''), phase: { state: 'aborted' } }));

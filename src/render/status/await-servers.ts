@@ -14,7 +14,7 @@ import { encodeProblem } from './encode.ts';
 const POLL_MS = 100;
 const KEYS_PER_SLICE = 200;
 
-export interface ReadinessDeps {
+export interface AwaitServersDeps {
   readonly files: FileSet;
   readonly services: Services;
   readonly mirror: Pick<Mirror, 'get' | 'valueRevision'>;
@@ -30,7 +30,7 @@ export async function awaitServers(
   change: Pick<ReadinessRequest, 'since' | 'revision'> & { readonly keys: readonly string[] },
   applied: RenderWaitResponse,
   deadlineMs: number,
-  { files, services, mirror, clock, stopping }: ReadinessDeps,
+  { files, services, mirror, clock, stopping }: AwaitServersDeps,
 ): Promise<readonly Problem[]> {
   // A strict wait fails anyway in these cases, and the service may not have the servers.
   if (
@@ -89,7 +89,7 @@ export function encodeAwaited({ file: { dest }, warning }: Awaited): Problem {
 
 function* describeKeys(
   keys: readonly string[],
-  mirror: ReadinessDeps['mirror'],
+  mirror: AwaitServersDeps['mirror'],
 ): Sliced<ReadinessRequest['keys']> {
   const budget = new SliceBudget(KEYS_PER_SLICE);
   const described = [];

@@ -1,19 +1,19 @@
 // Formats what is wrong with the cluster as a whole. `status` and `why` print it before anything else. Unlike in the hosts'
 // reports, a step's command is a whole line, which confetctl itself has written.
 
-import type { Problem } from '../../../../../fleet/index.ts';
+import type { ReportedProblem } from '../../../../../fleet/index.ts';
 import { type GoJson, printableLines } from '../../../../../lib/text/index.ts';
 import { fieldLine } from '../../../../output/fields.ts';
 import { wrap } from '../../../../output/layout.ts';
 import { goQuote } from '../../../../output/text.ts';
 import { adviceLines } from '../../../invocation/suggestions.ts';
 
-export function troublesText(troubles: readonly Problem[], format: string): string {
+export function clusterProblemsText(problems: readonly ReportedProblem[], format: string): string {
   if (format === 'fields')
-    return troubles
+    return problems
       .map((one) => fieldLine('Trouble', goQuote(`${levelOf(one)}: ${one.reason.message}`)))
       .join('');
-  const lines = troubles.flatMap((one) => [
+  const lines = problems.flatMap((one) => [
     ...wrap(`${levelOf(one)}: ${one.reason.message}`, ''),
     ...(one.reason.steps ?? []).flatMap(({ text, command }) => adviceLines(text, command)),
     '',
@@ -21,8 +21,8 @@ export function troublesText(troubles: readonly Problem[], format: string): stri
   return printableLines(lines);
 }
 
-export function troublesJson(troubles: readonly Problem[]): GoJson {
-  return troubles.map((one) => ({
+export function clusterProblemsJson(problems: readonly ReportedProblem[]): GoJson {
+  return problems.map((one) => ({
     level: levelOf(one),
     code: one.reason.code,
     message: one.reason.message,
@@ -31,6 +31,6 @@ export function troublesJson(troubles: readonly Problem[]): GoJson {
   }));
 }
 
-function levelOf({ state }: Problem): string {
+function levelOf({ state }: ReportedProblem): string {
   return state === 'warning' ? state : 'error';
 }
