@@ -126,15 +126,15 @@ export class StoreHookCoordinator implements HookCoordinator {
     const isWanted = !wait.end.signal.aborted;
     timer.cancel();
     wait.end.abort();
-    if (typeof result === 'string') return { status: 'held', host: result };
-    if (result === undefined || !isWanted) {
-      void result?.release();
+    if (result.status === 'held') return result;
+    if (result.status === 'ended' || !isWanted) {
+      if (result.status === 'acquired') void result.slot.release();
       wait.throwIfFailed();
       return { status: 'ended' };
     }
     const end = new AbortController();
-    this.#claims.set(id, { end, slot: result });
-    void keepLock(result, limitMs, this.#deps, end);
+    this.#claims.set(id, { end, slot: result.slot });
+    void keepLock(result.slot, limitMs, this.#deps, end);
     return { status: 'acquired' };
   }
 

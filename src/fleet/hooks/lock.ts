@@ -1,8 +1,8 @@
 import { sleep, type Timer } from '../../lib/io/index.ts';
 import { printable } from '../../lib/text/index.ts';
 import { deleteOp, modifiedAt } from '../../proto/index.ts';
-import type { LockRequest } from '../../render/hooks/index.ts';
-import { type Entry, singleKey } from '../api.ts';
+import type { HookLock, LockRequest } from '../../render/hooks/index.ts';
+import { type Entry, type KeyChange, singleKey } from '../api.ts';
 import { renewUntilLost } from '../leases/lease.ts';
 import { slotKey } from '../queue/keys.ts';
 import { acquireSlot, type QueueDeps, type Slot } from '../queue/queue.ts';
@@ -31,22 +31,27 @@ export interface LockAttempt extends Omit<LockRequest, 'after'> {
   readonly onError: (error: unknown) => void;
 }
 
+export type LockResult =
+  | { readonly status: 'acquired'; readonly slot: Slot }
+  /** `held`: by a host that the caller doesn't know yet. `ended`: the caller should ask again. */
+  | Exclude<HookLock, { status: 'acquired' }>;
+
 /**
  * Waits for a hook's lock. The host that ran the hook last asks at once. The others stand by, and queue only if the lock
  * is free while they still need it, so they write nothing for an ordinary change.
- * @returns the lock, the name of a holder that the caller doesn't know yet, or undefined if the caller should ask again.
  */
 export async function awaitLock(
   attempt: LockAttempt,
   deps: QueueDeps,
   signal: AbortSignal,
-): Promise<Slot | string | undefined> {
+): Promise<LockResult> {
   const { prefix, host, lastHost, failures, knownHolder, onIgnored, onError } = attempt;
   const isNext = host === lastHost && failures === 0;
   if (lastHost !== '' && lastHost !== host && failures === 0 && knownHolder === undefined)
     await sleep(deps.clock, STANDBY_MS, signal);
   const holder = await awaitRelease(attempt, deps, signal);
-  if (holder !== undefined || signal.aborted) return holder;
+  if (holder !== undefined) return { status: 'held', host: holder };
+  if (signal.aborted) return { status: 'ended' };
   const request = {
     prefix,
     // Hosts with fewer failures go first, or hosts whose command keeps failing could keep a healthy one from its turn.
@@ -58,7 +63,8 @@ export async function awaitLock(
     onIgnored,
     onError,
   };
-  return await acquireSlot(request, deps, signal);
+  const slot = await acquireSlot(request, deps, signal);
+  return slot === undefined ? { status: 'ended' } : { status: 'acquired', slot };
 }
 
 /**
@@ -83,9 +89,11 @@ async function awaitRelease(
     };
     deps.api.txn(request).catch(onError);
   };
-  const update = (entries: ReadonlyMap<string, Entry>, changes: unknown): void => {
+  const update = (entries: ReadonlyMap<string, Entry>, changes: readonly KeyChange[] | undefined): void => {
+    // Any change of the key ends the present holder's turn, even if the next one has taken it at once.
+    const isReleased = changes !== undefined;
     const entry = entries.get(key);
-    const isHeld = entry !== undefined && entry.lease !== 0n && changes === undefined;
+    const isHeld = entry !== undefined && entry.lease !== 0n && !isReleased;
     const holder = isHeld ? printable(entry.value.slice(0, MAX_HOST_NAME_LENGTH)) : undefined;
     if (holder !== knownHolder && holder !== host) newHolder = holder;
     if (!isHeld || newHolder !== undefined) done.abort();

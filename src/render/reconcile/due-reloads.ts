@@ -38,7 +38,7 @@ export class DueReloads {
     if (!isEvaluated && !batch.hasReloaded) return;
     for (const dest of this.#writer.reloadMarks.keys()) {
       const file = managedFiles.get(dest);
-      if (file?.takeover === 'done' && !due.has(file)) await this.#writer.removeReloadMark(dest);
+      if (file?.takeover.isDone && !due.has(file)) await this.#writer.removeReloadMark(dest);
     }
   }
 

@@ -60,13 +60,12 @@ export async function takeOver(
   { locks, writer, policy }: Pick<EvaluateDeps, 'locks' | 'writer' | 'policy'>,
 ): Promise<void> {
   await locks.lock(file.dest);
-  if (file.takeover !== 'due') return;
-  file.takeover = 'done';
+  if (!file.takeover.begin()) return;
   const wasInterrupted = await writer.recover(file.resource, file.record.value.applied?.sha256);
   // The recovery of a journal may have run the reload already.
   const isMarkedDue = policy.runsCommands && writer.reloadMarks.has(file.dest) && !file.loadedSha256;
-  if (wasInterrupted || isMarkedDue) file.takeover = 'reloadDue';
-  file.wasMarked = await writer.isMarked(file.dest);
+  if (wasInterrupted || isMarkedDue) file.takeover.onReloadDue();
+  file.takeover.onMarkRead(await writer.isMarked(file.dest));
 }
 
 /**
@@ -229,9 +228,7 @@ export async function evaluateAll(
     found.flatMap(({ type, changeset, dest }) => (type === 'failed' && changeset !== dest ? changeset : [])),
   );
   for (const file of ready)
-    if (file.takeover === 'reloadDue' && !failed.has(changesetOf(file.resource))) {
-      file.takeover = 'done';
+    if (!failed.has(changesetOf(file.resource)) && file.takeover.takeDueReload())
       all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
-    }
   return { ...all, files: found, deferred };
 }

@@ -66,7 +66,7 @@ export class InclusionTracker {
     const uses = files.length === 0 ? undefined : await this.#findUses(files);
     return uses === undefined
       ? []
-      : files.filter(({ dest }) => !uses.unused?.has(dest) && !uses.unexamined?.has(dest));
+      : files.filter(({ dest }) => !uses.unused?.has(dest) && !uses.maybeUnused?.has(dest));
   }
 
   /** After that reload has succeeded: returns the updates for the files that {@link findIncluded} has found. */
@@ -180,16 +180,16 @@ export class InclusionTracker {
     for (const file of files) if (this.#managedFiles.get(file.dest) === file) this.#setUse(file, uses);
   }
 
-  #setUse(file: ManagedFile, { unused, unexamined, unverified, uncompiled }: FileUses): void {
+  #setUse(file: ManagedFile, { unused, maybeUnused, whyUncertain, uncompiled }: FileUses): void {
     const { service, absent } = file.resource;
     this.#lookedFor.set(file, searchKey(file.resource));
     const { records, listener } = this.#deps;
     const isLoadable = service !== undefined && (!absent || isLeftover(file.reason));
     if (isLoadable && unused?.has(file.dest) === true) this.#exclude(file, service.name);
     // A file that is gone, or has no service any more, leaves nothing to load.
-    else if (file.record.value.isExcluded && !(isLoadable && unexamined?.has(file.dest)))
+    else if (file.record.value.isExcluded && !(isLoadable && maybeUnused?.has(file.dest)))
       records.write([this.#included(file, !isLoadable)]);
-    const detail = unverified?.get(file.dest);
+    const detail = whyUncertain?.get(file.dest);
     const warning =
       service && detail ? ({ code: 'Unverified', service: service.name, detail } as const) : undefined;
     setWarning(file, 'unexamined', warning, listener);

@@ -98,8 +98,7 @@ export class KeyPairs {
         problems.get(dest),
         changesetOf(evaluated.changeset),
       ];
-      if (file !== undefined)
-        file.sharedChangeset = changeset === evaluated.changeset ? undefined : changeset;
+      file?.shareChangeset(changeset === evaluated.changeset ? undefined : changeset);
       evaluated.changeset = changeset;
       if (file === undefined || problem === undefined) return evaluated;
       // Any other path is a quotation of the service's configuration.

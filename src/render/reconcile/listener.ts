@@ -67,11 +67,11 @@ export async function whileRunning<T>(
 ): Promise<T> {
   const running = { kind, sinceMs: clock.monotonicMs() };
   listener.activity({ type: 'command', kind, dests: files.map(({ dest }) => dest) });
-  for (const file of files) file.running = running;
+  for (const file of files) file.onCommand(running);
   try {
     return await run();
   } finally {
-    for (const file of files) file.running = undefined;
+    for (const file of files) file.onCommand(undefined);
     listener.onCommandEnded(kind, clock.monotonicMs() - running.sinceMs);
   }
 }

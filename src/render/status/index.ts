@@ -4,7 +4,7 @@
  * This module only listens. Nothing that decides or acts imports it, and asking it changes nothing. Start with
  * `reporter.ts`, which the reconciler tells what happens, and `progress.ts`, which follows the revisions. `statuses.ts`
  * derives the status. `waits.ts` decides when a wait ends, `wait-response.ts` selects its problems, and `sum-up.ts` has
- * the table in `grading/` grade them.
+ * the table in `grading/` grade them. `history-recorder.ts` writes each file's history.
  */
 
 export { awaitServers, encodeAwaited } from './await-servers.ts';

@@ -1,20 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Mirror } from '../../backends/index.ts';
-import type { Clock, Log } from '../../lib/io/index.ts';
+import type { Log } from '../../lib/io/index.ts';
 import type { Health } from '../../services/index.ts';
 import { assumedConfigOf, type Resource } from '../confdir/index.ts';
-import {
-  type ConfigError,
-  combineUndos,
-  type Evaluation,
-  endingOf,
-  isForeign,
-  isRedefined,
-  type ManagedFile,
-  numberOfLines,
-  type Sensitivity,
-  undoOf,
-} from '../desired/index.ts';
+import { type ConfigError, type Evaluation, type ManagedFile, numberOfLines } from '../desired/index.ts';
 import {
   type Activity,
   activationWarning,
@@ -45,17 +34,15 @@ import type {
   ReportedGroup,
 } from '../reconcile/index.ts';
 import { unifiedDiff } from './diff.ts';
+import { HistoryRecorder, type HistoryRecorderDeps } from './history-recorder.ts';
 import { Meters } from './meters.ts';
-import { missedChange } from './missed-change.ts';
 import { describePrivacy, privateModeOf } from './privacy.ts';
 
 /** A delay by old workers is logged again only after this long without one. */
 const DELAY_QUIET_MS = 600_000;
 
-export interface ReporterDeps {
-  readonly clock: Clock;
+export interface ReporterDeps extends HistoryRecorderDeps {
   readonly log: Log;
-  readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly policy: Pick<Policy, 'logsLikeConfd' | 'isDaemon'>;
   readonly options: Pick<
     RenderOptions,
@@ -72,10 +59,11 @@ export interface ReporterDeps {
   readonly onActivity?: ((activity: Activity) => void) | undefined;
 }
 
-/** Says what happens to files: in the log, as events, in their histories and in metrics. A repeated failure is logged at debug level. */
+/** Says what happens to files: in the log, as events and in metrics. A repeated failure is logged at debug level. */
 export class Reporter implements ReconcileListener {
   readonly meters = new Meters();
   readonly #deps: ReporterDeps;
+  readonly #histories: HistoryRecorder;
   /** Why the last reload of each group has failed, if it has. */
   readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
   /** What the log has last said about whether each group's service runs. */
@@ -91,6 +79,7 @@ export class Reporter implements ReconcileListener {
 
   constructor(deps: ReporterDeps) {
     this.#deps = deps;
+    this.#histories = new HistoryRecorder(deps);
     this.#awaitsCommand = deps.options.startsCommand;
   }
 
@@ -143,18 +132,10 @@ export class Reporter implements ReconcileListener {
   }
 
   onEvaluated(file: ManagedFile, evaluation: Readonly<Evaluation>): void {
-    const { reason, desired, observed, differences, deferred } = evaluation;
-    const { log, policy, sensitivity } = this.#deps;
-    const { dest, resource, history, renderer } = file;
-    if ((desired ?? deferred) !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
-    const before = deferred?.before ?? observed?.file?.content;
-    if (differences.length > 0 || deferred !== undefined)
-      history.replacesForeign = before !== undefined && isForeign(file, before);
-    if (deferred !== undefined && !isDeepStrictEqual(before, deferred.desired.content)) {
-      const { content: after, revision } = deferred.desired;
-      const versions = { before, after, revision, isSensitive: sensitivity.isSensitive(resource) };
-      history.recordUnwritten(versions, stateOf(reason) === 'Failed');
-    } else if (reason !== undefined || differences.length === 0) history.forgetUnwritten();
+    this.#histories.recordEvaluation(file, evaluation);
+    const { reason, differences } = evaluation;
+    const { log, policy } = this.#deps;
+    const { dest, resource } = file;
     if (reason !== undefined) return;
     const level = policy.logsLikeConfd ? 'info' : 'debug';
     for (const difference of differences) log[level]({ dest }, difference);
@@ -162,10 +143,8 @@ export class Reporter implements ReconcileListener {
     else log[level]({ dest, resource: resource.name }, `Target config ${dest} out of sync`);
   }
 
-  onReloaded(files: readonly ManagedFile[], { result, isRuntimeUpdate, isInterrupted }: Reload): void {
-    if (isRuntimeUpdate || isInterrupted) return;
-    for (const { history } of files)
-      history.totals[result.status === 'rejected' ? 'failedReloads' : 'reloads']++;
+  onReloaded(files: readonly ManagedFile[], reload: Reload): void {
+    this.#histories.recordReload(files, reload);
   }
 
   onTakeover({ name, dest }: Resource, path: string): void {
@@ -177,15 +156,13 @@ export class Reporter implements ReconcileListener {
   }
 
   onSwapped(change: Change, awaitsService: boolean): void {
-    const { clock, log } = this.#deps;
     const { file, dirty, desired, observed, isDrift } = change;
     const { resource, history } = file;
     const { name, dest } = resource;
-    history.totals.swaps++;
-    history.totals.swappedAt = clock.wallMs();
+    this.#histories.recordSwap(file);
     const because = isDrift ? 'the file was edited by hand' : history.because(dirty);
     const what = desired.content === undefined ? 'removed' : 'updated';
-    log.info(
+    this.#deps.log.info(
       { dest, resource: name, revision: desired.revision, because },
       `Target config ${dest} has been ${what}${describePrivacy(privateModeOf(observed))}`,
     );
@@ -229,7 +206,7 @@ export class Reporter implements ReconcileListener {
     const [first] = group.managedFiles;
     if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
     for (const file of files) this.#reportDelay(group, file);
-    for (const file of files) this.#recordChange(file);
+    for (const file of files) this.#histories.recordChange(file);
 
     const service = reloads.find(
       (reload) => reload.isService && !reload.isInterrupted && failureInPlace(reload) === undefined,
@@ -244,7 +221,7 @@ export class Reporter implements ReconcileListener {
       const isRequested = dirty?.request === 'retry' && this.#deps.policy.isDaemon;
       const isNew = isRequested || !isDeepStrictEqual(file.history.entries[0]?.reason, reason);
       // A file that has only been recovered has yet to be compared with its keys.
-      if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
+      if (dirty !== undefined || !isFirst) this.#histories.recordOutcome(outcome, reason, beganAtMs, keys);
       if (service !== undefined && change !== undefined && swappedAtMs !== undefined)
         this.#reportWritten(change, this.#isBeforeStart(service) ? undefined : summaryOf(service, file));
       if (reason !== undefined) this.#reportProblem(outcome, reason, isNew, retryAtMs(file));
@@ -264,20 +241,6 @@ export class Reporter implements ReconcileListener {
     const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
     for (const reload of reloads)
       if (!this.#isBeforeStart(reload)) this.#reportReload(group, reload, isRetry);
-  }
-
-  #recordChange({ file, change, result, revision, swappedAtMs }: FileReport): void {
-    if (change === undefined) return;
-    const { history, resource } = file;
-    const versions = {
-      before: change.observed.file?.content,
-      after: change.desired.content,
-      revision,
-      isSensitive: this.#deps.sensitivity.isSensitive(resource),
-    };
-    history.recordLines(versions);
-    if (!('reason' in result) || swappedAtMs !== undefined) history.recordWritten(versions);
-    else history.recordUnwritten(versions, stateOf(result.reason) === 'Failed');
   }
 
   /** Warns when old workers begin to delay a group. Other delays are configured, and need no explanation. */
@@ -385,49 +348,6 @@ export class Reporter implements ReconcileListener {
     const message = this.#explain(warning, { dest });
     this.#deps.log.warn({ dest, resource: name }, message);
     this.emit({ type: 'warning', resource: name, dest, message });
-  }
-
-  #addToHistory(
-    outcome: FileReport,
-    reason: Reason | undefined,
-    beganAtMs: number,
-    keys: () => Mirror,
-  ): void {
-    const { file, dirty, revision, swappedAtMs, endedAtMs } = outcome;
-    const { history, resource, record, renderer } = file;
-    const { trigger = 'retry', cause } = dirty ?? {};
-    const hasFailed = stateOf(reason) === 'Failed';
-    if (hasFailed) history.totals.failures++;
-    // After an edit of the template, a key that has also changed meanwhile is no likely cause.
-    const first =
-      history.isEmpty && hasFailed && !isRedefined(file.definition, record.value.applied)
-        ? missedChange(resource, record.value, renderer.dependencies, keys())
-        : undefined;
-    // A change that arrives before the first reconcile must not be named as the cause of an earlier one's failure.
-    const beforeCause = cause ? (dirty?.extent?.revision ?? cause.revision - 1) : Number.POSITIVE_INFINITY;
-    const missed = first && first.extent.revision < beforeCause ? first : undefined;
-    const at = this.#deps.clock.wallMs();
-    const written = swappedAtMs !== undefined;
-    const change = missed?.cause ?? cause;
-    const undo = change && undoOf(missed ?? dirty ?? {}, keys());
-    // An edited template needn't work with the earlier keys, so their rollback is advised only until they are written.
-    if (undo && history.undo.isFollowedBy(undo) && isRedefined(file.definition, record.value.applied))
-      history.undo.clear();
-    history.undo.record(endingOf(reason ?? file.reloadFailure), undo, written || change !== undefined);
-    const tried =
-      outcome.change?.desired.version ?? (reason === undefined ? record.value.applied : undefined);
-    if (tried !== undefined) history.undo.onContent(tried.sha256);
-    if (missed !== undefined) {
-      const extent = combineUndos([missed.all, ...(dirty?.extent ? [dirty.extent] : [])]);
-      history.undo.widen(undoOf({ extent }, keys()));
-    }
-    history.record(
-      { at, durationMs: endedAtMs - beganAtMs, trigger, revision, written, reason },
-      cause,
-      change,
-    );
-    // The deletion of an item has the same trigger.
-    if (trigger === 'configuration' && !resource.absent) history.recordEdit();
   }
 
   #reportProblem(

@@ -139,9 +139,9 @@ export interface FileUses {
   /** The files that it is certain not to read at all. */
   readonly unused?: ReadonlySet<string>;
   /** The files that may be unused, but for which the analysis has given up. An earlier finding about them stands. */
-  readonly unexamined?: ReadonlySet<string>;
+  readonly maybeUnused?: ReadonlySet<string>;
   /** By destination, why it isn't known whether the service can use a file. Names the file that couldn't be examined. */
-  readonly unverified?: ReadonlyMap<string, string>;
+  readonly whyUncertain?: ReadonlyMap<string, string>;
   /** The scripts that neither its check nor a reload is known to compile. */
   readonly uncompiled?: ReadonlySet<string>;
   /** The files that it may read at any time, and then keep until its next reload. */

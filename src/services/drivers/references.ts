@@ -11,7 +11,7 @@ const STEPS_PER_SLICE = 250;
 const MAX_STEPS = 2_000_000;
 
 type Deps = Pick<OperatingSystem, 'files' | 'clock'>;
-type Verdicts = Required<Pick<FileUses, 'unused' | 'unverified'>>;
+type Verdicts = Required<Pick<FileUses, 'unused' | 'whyUncertain'>>;
 
 export interface Reference {
   /** Absolute, unless it begins with a variable. */
@@ -35,23 +35,26 @@ export function needsReference({ isInstanceAssumed, after }: FileChange): boolea
   return isInstanceAssumed === true && after !== undefined;
 }
 
-/** Adds the files that no reference leads to: as unused, or as unverified if there is any doubt. Never rejects. */
+/** Adds the files that no reference leads to: as unused, or as uncertain if there is any doubt. Never rejects. */
 export async function withUnreferenced(
-  { unused = new Set(), unverified = new Map() }: FileUses,
+  { unused = new Set(), whyUncertain = new Map() }: FileUses,
   files: readonly FileRole[],
   read: () => Promise<References>,
   os: Deps,
 ): Promise<Verdicts> {
-  const open = files.filter(({ dest }) => !unused.has(dest) && !unverified.has(dest));
-  if (open.length === 0) return { unused, unverified };
+  const open = files.filter(({ dest }) => !unused.has(dest) && !whyUncertain.has(dest));
+  if (open.length === 0) return { unused, whyUncertain };
   const search = new Search(open, os);
   const doubt = await read()
     .then((found) => search.follow(found))
     .catch(messageOf);
   const dests = [...search.remaining.keys()];
-  if (doubt === undefined) return { unverified, unused: new Set([...unused, ...dests]) };
+  if (doubt === undefined) return { whyUncertain, unused: new Set([...unused, ...dests]) };
   const detail = `it isn't known whether this instance uses the file, because ${doubt}. Set the service's config`;
-  return { unused, unverified: new Map([...unverified, ...dests.map((dest) => [dest, detail] as const)]) };
+  return {
+    unused,
+    whyUncertain: new Map([...whyUncertain, ...dests.map((dest) => [dest, detail] as const)]),
+  };
 }
 
 /** The destinations that {@link withUnreferenced} would add. */
@@ -60,8 +63,8 @@ export async function findUnreferenced(
   read: () => Promise<References>,
   os: Deps,
 ): Promise<readonly string[]> {
-  const { unused, unverified } = await withUnreferenced({}, files, read, os);
-  return [...unused, ...unverified.keys()];
+  const { unused, whyUncertain } = await withUnreferenced({}, files, read, os);
+  return [...unused, ...whyUncertain.keys()];
 }
 
 /** The paths that a name in a configuration may stand for, if it is relative to one of the directories. */

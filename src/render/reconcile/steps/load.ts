@@ -310,7 +310,7 @@ async function observedReload(
       if (!isNamed) continue;
       // Programs such as Redis Sentinel write to their file as they start, before their restart has ended.
       const isRead = result.status !== 'stopped' && hasRead(file, reloader.spec?.isSupervised === true);
-      managed.loadedSha256 = isRead ? sha256 : undefined;
+      managed.onLoaded(isRead ? sha256 : undefined);
     }
     // A stopped service reads all files when it starts.
     if (!isRuntimeUpdate || result.status === 'stopped') updates.push(...inclusion.onLoaded(included));

@@ -211,20 +211,20 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
   async function analyzeUses(
     { files: changed, main }: AnalyzedChange,
     configuration: HaproxyConfiguration,
-  ): Promise<Pick<Analysis, 'unused' | 'unverified'>> {
+  ): Promise<Pick<Analysis, 'unused' | 'whyUncertain'>> {
     const included = new Set(
       configuration.after.map(({ change, isAssumed }) => (isAssumed ? undefined : change)),
     );
     // Only a running HAProxy shows all of its files. A stopped one has a warning of its own.
     const assumed =
       main === undefined ? [] : changed.filter((file) => needsReference(file) && !included.has(file));
-    const { unused, unverified } = await withUnreferenced(
+    const { unused, whyUncertain } = await withUnreferenced(
       { unused: findUnusedFiles(changed, configuration) },
       assumed,
       () => findReferences(assumed, changed, configuration, os),
       os,
     );
-    return { unused: await withoutReplacedMounts(unused, main, os), unverified };
+    return { unused: await withoutReplacedMounts(unused, main, os), whyUncertain };
   }
 
   async function analyzeNames(

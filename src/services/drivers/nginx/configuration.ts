@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
-import { messageOf } from '../../../lib/index.ts';
+import { compileGlob, messageOf } from '../../../lib/index.ts';
+import type { SyntaxLookup } from '../driver.ts';
 import { hasWildcard, resolveFrom, type Snapshot } from './files.ts';
 import { type Directive, type ParsedFile, REFERENCE } from './syntax.ts';
 
@@ -212,4 +213,19 @@ class Reader {
 
 function hasSameItems(a: readonly NginxStatement[] = [], b: readonly NginxStatement[] = []): boolean {
   return a.length === b.length && a.every((item, index) => item === b[index]);
+}
+
+/** Tells which destinations are included, and so have nginx's syntax, also if a link gives them another path. */
+export async function findSyntaxes(
+  { includes, paths }: NginxConfiguration,
+  snapshot: Snapshot,
+): Promise<SyntaxLookup> {
+  const locate = (path: string): Promise<string> => snapshot.locate(path).catch(() => path);
+  const located = new Set<string>();
+  for (const path of [...includes, ...paths]) located.add(path).add(await locate(path));
+  const globs = [...located]
+    .filter(hasWildcard)
+    .map((pattern) => compileGlob(pattern.replaceAll('[!', '[^')));
+  const isIncluded = (path: string): boolean => located.has(path) || globs.some((glob) => glob.matches(path));
+  return async (dest) => (isIncluded(dest) || isIncluded(await locate(dest)) ? 'nginx' : undefined);
 }

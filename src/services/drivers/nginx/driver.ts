@@ -9,7 +9,7 @@ import type { FileChange, KeyPair, ServiceSpec, ServiceWarning } from '../../typ
 import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.ts';
 import { findUnreferenced, needsReference, withUnreferenced } from '../references.ts';
 import { ServedNames } from '../served-names.ts';
-import { type NginxConfiguration, readConfiguration } from './configuration.ts';
+import { findSyntaxes, type NginxConfiguration, readConfiguration } from './configuration.ts';
 import { findDisplacedCatchAlls } from './default-servers.ts';
 import { findEmptyUpstreams } from './empty-upstreams.ts';
 import { FileCache, Snapshot } from './files.ts';
@@ -19,6 +19,7 @@ import { findListens, socketKey, socketsOf } from './listeners.ts';
 import { findMismatchedPairs } from './mismatched-pairs.ts';
 import { findTransition, isRetiredTitle, isStopping } from './processes.ts';
 import { nginxStrategy } from './proof.ts';
+import { findReferences, NAMING_FILES } from './references.ts';
 import { findRoutes, findSelected, listServers, ROUTING } from './routing.ts';
 import { findSites } from './sites.ts';
 import {
@@ -28,7 +29,7 @@ import {
   findOverlappingSockets,
   quote,
 } from './startup-settings.ts';
-import { findPossiblyUnused, findReferences, findSyntaxes, findUses, NAMING_FILES } from './uses.ts';
+import { findPossiblyUnused, findUses } from './uses.ts';
 import { configuredWorkers, demandedWorkers, demandOf, workerSlotCounter } from './worker-slots.ts';
 
 const SAME: StartupSettings = { state: 'same', loaded: '', example: '' };
@@ -267,7 +268,7 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
     analyze: (change, signal) =>
       analyze(change, signal).catch(async (error: unknown) => ({
         ...NO_ANALYSIS,
-        unexamined: new Set(change.files.map(({ dest }) => dest)),
+        maybeUnused: new Set(change.files.map(({ dest }) => dest)),
         ...(await withUnreferenced({}, change.files.filter(needsReference), () => Promise.reject(error), os)),
         workerSlots: (master) => countSlots(master, {}),
       })),

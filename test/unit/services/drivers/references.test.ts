@@ -21,10 +21,10 @@ async function verdict(service: 'nginx' | 'haproxy', text: string, name: string,
   const dest = `/srv/${name}`;
   const role = name.endsWith('.pem') ? 'certificate' : 'fragment';
   const files = [{ dest, role, isInstanceAssumed, before: undefined, after: Buffer.from('x') }];
-  const { unused, unverified } = await host.finish(
+  const { unused, whyUncertain } = await host.finish(
     driver.analyze({ ...running, files, mayUpdate: false }, signal),
   );
-  if (!unused?.has(dest) && !unverified?.has(dest)) return 'used';
+  if (!unused?.has(dest) && !whyUncertain?.has(dest)) return 'used';
   expect(await host.finish(Promise.resolve(driver.findPossiblyUnused?.(running, files, signal)))).toContain(
     dest,
   );

@@ -320,7 +320,7 @@ describe("a file that the service didn't include", () => {
     const { configuration } = rig.service;
     if (configuration === undefined) throw new Error('the service has no configuration');
     const findUses = configuration.findUses?.bind(configuration);
-    configuration.findUses = async () => ({ unexamined: new Set(['/out/x']) });
+    configuration.findUses = async () => ({ maybeUnused: new Set(['/out/x']) });
     expect((await waitFor(rig, '/a')).codes).toEqual(['NotIncluded']);
     await rig.put({ '/b': '2' });
     expect(codesOf(rig, 'x')).toEqual(['NotIncluded']);

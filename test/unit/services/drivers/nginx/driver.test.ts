@@ -283,15 +283,15 @@ describe('a file is unused', () => {
     expect(addresses.after).toEqual([{ host: undefined, port: 1, protocol: 'tcp', dest: SITE }]);
   });
 
-  test('and unexamined if the analysis gives up', async () => {
+  test('and maybe unused if the analysis gives up', async () => {
     const main = startMaster();
-    expect((await analyze(files, main)).unexamined).toEqual(new Set());
+    expect((await analyze(files, main)).maybeUnused).toEqual(new Set());
     host.texts.set('/etc/nginx/sites/other', 'content_by_php_block { }');
-    expect((await analyze(files, main)).unexamined).toEqual(
+    expect((await analyze(files, main)).maybeUnused).toEqual(
       new Set(['/etc/nginx/available/b', '/etc/nginx/gzip.conf']),
     );
     const aborted = driver.analyze({ spec: SPEC, files, main, mayUpdate: false }, AbortSignal.abort());
-    expect((await host.finish(aborted)).unexamined).toEqual(new Set(files.map(({ dest }) => dest)));
+    expect((await host.finish(aborted)).maybeUnused).toEqual(new Set(files.map(({ dest }) => dest)));
   });
 
   test("but not if another file isn't understood, or nginx runs in a container", async () => {
@@ -335,10 +335,10 @@ test('a file that is left out is named for the files that it may include, or pai
       change(dest, '', '-----BEGIN CERTIFICATE-----', 'certificate'),
     ),
   ];
-  expect((await analyze(files, main)).unverified).toEqual(new Map());
+  expect((await analyze(files, main)).whyUncertain).toEqual(new Map());
   host.texts.set('/etc/nginx/sites/other', 'content_by_php_block { }');
   const cause = expect.stringContaining('/etc/nginx/sites/other');
-  expect([...((await analyze(files, main)).unverified ?? [])]).toEqual([
+  expect([...((await analyze(files, main)).whyUncertain ?? [])]).toEqual([
     ['/etc/nginx/gzip.conf', cause],
     ['/all.crt', cause],
   ]);
