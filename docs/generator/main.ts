@@ -39,7 +39,7 @@ const FILES: Readonly<Record<string, Generate>> = {
   'docs/reference/states.md': (page) => withOutcomes(withGrades(page)),
   'README.md': withFigures,
   'README.zh-CN.md': withFigures,
-  'test/e2e/trials/README.md': withTrials,
+  'test/e2e/recipes/trials/README.md': withTrials,
   ...Object.fromEntries(
     TRIED_RECIPES.map((name) => [
       `src/assets/recipes/${name}.toml`,

@@ -1,5 +1,11 @@
-// The table of test/e2e/trials/README.md and each recipe's tested versions, from the recorded trials.
-import { ALL_SUITES, loadTrials, NAMES, type Results, readResults } from '../../test/e2e/trials/results.ts';
+// The table of test/e2e/recipes/trials/README.md and each recipe's tested versions, from the recorded trials.
+import {
+  ALL_SUITES,
+  loadTrials,
+  NAMES,
+  type Results,
+  readResults,
+} from '../../test/e2e/recipes/trials/results.ts';
 
 const BEGIN = '<!-- Written by `npm run docs` from here to the end. -->\n';
 
