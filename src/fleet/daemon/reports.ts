@@ -40,7 +40,6 @@ export class FleetReports {
     return this.#reporter?.claimId ?? '';
   }
 
-  /** See {@link HostReporter.reportedAs}. */
   get reportedAs(): string {
     return this.#reporter?.reportedAs ?? '';
   }
@@ -62,7 +61,6 @@ export class FleetReports {
     this.#reporter?.changed();
   }
 
-  /** See {@link HostReporter.flush}. */
   async flush(hasProblems: boolean): Promise<void> {
     await this.#reporter?.flush(hasProblems);
   }
@@ -72,7 +70,6 @@ export class FleetReports {
     await this.#reporter?.close();
   }
 
-  /** See {@link HostReporter.leave}. */
   async leave(whyServicesMayRun: () => Promise<string | undefined>): Promise<void> {
     await this.#reporter?.leave(whyServicesMayRun);
   }

@@ -55,12 +55,10 @@ export class FleetSlots implements RolloutSlots {
     this.#listener = listener;
   }
 
-  /** See {@link SlotCoordinator.flush}. */
   async flush(): Promise<void> {
     await (await this.#opening)?.flush();
   }
 
-  /** See {@link SlotCoordinator.reconsider}. */
   reconsider(rollout: string): void {
     this.#coordinator?.reconsider(rollout);
   }

@@ -156,12 +156,10 @@ export class HookSet {
     return names;
   }
 
-  /** See {@link HookWorker.release}. */
   async release(name: string): Promise<boolean> {
     return (await this.#find(name)?.release()) ?? false;
   }
 
-  /** See {@link HookWorker.skip}. */
   async skip(name: string): Promise<HookChanges | undefined> {
     return await this.#find(name)?.skip();
   }

@@ -122,7 +122,6 @@ export class Intake {
     return this.#lookahead?.hasWorkWithoutRevision === true || this.owesKeys;
   }
 
-  /** See `GuardedFeed.owesKeys`. */
   get owesKeys(): boolean {
     return this.#feed?.owesKeys === true;
   }
@@ -132,7 +131,6 @@ export class Intake {
     return this.checkpoint?.guard?.blockage !== undefined;
   }
 
-  /** See `HookFeed.startedAt`. */
   get startedAt(): number | undefined {
     return this.#feed?.startedAt;
   }

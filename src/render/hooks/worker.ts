@@ -391,12 +391,10 @@ export class HookWorker {
     return await precedesStart(change, this.#hook, start, history, signal);
   }
 
-  /** See {@link HookWaits.wait}. */
   wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
     return this.#waits.wait(revision, signal, since);
   }
 
-  /** See {@link HookWaits.outcome}. */
   outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
     return this.#waits.outcome(revision, since);
   }

@@ -95,7 +95,6 @@ export class RenderProgress {
     this.#deps.reporter.emit({ type: 'pending' });
   }
 
-  /** See {@link Waits.onItemsChanged}. */
   onItemsChanged(range: Range, marks: readonly Mark[]): void {
     this.#waits.onItemsChanged(range, marks);
   }
