@@ -2,3 +2,8 @@
 export function defer(cleanUp: () => void): Disposable {
   return { [Symbol.dispose]: cleanUp };
 }
+
+/** Like {@link defer}, for `await using`. */
+export function deferAsync(cleanUp: () => Promise<void>): AsyncDisposable {
+  return { [Symbol.asyncDispose]: cleanUp };
+}

@@ -52,7 +52,7 @@ export {
 } from './change-message.ts';
 export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.ts';
 export { crc32c } from './crc32c.ts';
-export { defer } from './defer.ts';
+export { defer, deferAsync } from './defer.ts';
 export { formatDuration, formatSeconds, parseDuration } from './duration.ts';
 export {
   ConfetdError,

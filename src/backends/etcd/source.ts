@@ -1,5 +1,5 @@
 import type { UserCredentials } from '../../client/index.ts';
-import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import { ConfetdError, deferAsync, messageOf, RESERVED_DIRECTORY } from '../../lib/index.ts';
 import { type Log, sleep, unlessAborted, withDeadline } from '../../lib/io/index.ts';
 import { withoutUserinfo } from '../../lib/text/index.ts';
 import { HttpNodes, type HttpNodesOptions } from '../http-nodes.ts';
@@ -90,11 +90,8 @@ export class EtcdSource implements Source {
       if (missing.includes('')) return;
       throw new Error(`Key not found (${formatSubtrees(missing)}): create it, or take it out of keys`);
     });
-    try {
-      return await v2.load(subtrees, signal);
-    } finally {
-      await v2.close();
-    }
+    await using _ = deferAsync(() => v2.close());
+    return await v2.load(subtrees, signal);
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {

@@ -2,7 +2,7 @@
 // the renderer's thread uses it through a relay. Pages of keys stay encoded, so that the renderer's thread decodes them.
 import { addAbortListener } from 'node:events';
 import type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from '../../client/index.ts';
-import { asBuffer, ConfetdError, codeOf, Mutex, messageOf } from '../../lib/index.ts';
+import { asBuffer, ConfetdError, codeOf, defer, Mutex, messageOf } from '../../lib/index.ts';
 import type {
   RangeRequest,
   RangeResponse,
@@ -101,11 +101,8 @@ export class RelayServer {
   async #read<Result>(id: number, read: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const abort = new AbortController();
     this.#active.set(id, (reason = 'cancelled') => abort.abort(new ConfetdError('cancelled', reason)));
-    try {
-      return await read(abort.signal);
-    } finally {
-      this.#active.delete(id);
-    }
+    using _ = defer(() => this.#active.delete(id));
+    return await read(abort.signal);
   }
 }
 

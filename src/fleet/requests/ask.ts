@@ -1,4 +1,4 @@
-import { ConfetdError, lacksPermission } from '../../lib/index.ts';
+import { ConfetdError, defer, lacksPermission } from '../../lib/index.ts';
 import { type Clock, type Random, sleep } from '../../lib/io/index.ts';
 import { bytesOf, printableLine } from '../../lib/text/index.ts';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
@@ -208,28 +208,25 @@ class Collector<Kind extends RequestKind> {
     const { clock } = this.#deps;
     const startMs = clock.monotonicMs();
     signal?.addEventListener('abort', () => this.#changed.abort(), { signal: this.#done.signal });
-    try {
-      for (;;) {
-        this.#changed = new AbortController();
-        const nowMs = clock.monotonicMs();
-        const deadlineMs = signal?.aborted ? nowMs : startMs + timeoutMs;
-        const states = Object.values(this.#copies).map(({ state }) => state.is);
-        // The first reads end by themselves, and even a timeout of 0 has to name the hosts.
-        let wakeAtMs = states.includes('loading') ? nowMs + GRACE_MS : deadlineMs;
-        if (states.every((state) => state === 'current')) {
-          const { key, revision } = this.#request;
-          if (this.#copies.request.entries.get(key)?.modRevision !== revision) return undefined;
-          const replies = this.#replies(options);
-          onProgress?.(replies);
-          const graceEndsMs = this.#mayBeStarting(replies) ? startMs + GRACE_MS : 0;
-          wakeAtMs = Math.min(deadlineMs, Math.max(graceEndsMs, this.#awaitedUntilMs(replies.silent)));
-          if (wakeAtMs <= nowMs) return replies;
-        } else if (wakeAtMs <= nowMs) return this.#replies(options);
-        await sleep(clock, wakeAtMs - nowMs, this.#changed.signal);
-        await sleep(clock, Math.max(COALESCE_MS, COALESCE_MS_PER_HOST * this.#offlineSince.size));
-      }
-    } finally {
-      this.#done.abort();
+    using _ = defer(() => this.#done.abort());
+    for (;;) {
+      this.#changed = new AbortController();
+      const nowMs = clock.monotonicMs();
+      const deadlineMs = signal?.aborted ? nowMs : startMs + timeoutMs;
+      const states = Object.values(this.#copies).map(({ state }) => state.is);
+      // The first reads end by themselves, and even a timeout of 0 has to name the hosts.
+      let wakeAtMs = states.includes('loading') ? nowMs + GRACE_MS : deadlineMs;
+      if (states.every((state) => state === 'current')) {
+        const { key, revision } = this.#request;
+        if (this.#copies.request.entries.get(key)?.modRevision !== revision) return undefined;
+        const replies = this.#replies(options);
+        onProgress?.(replies);
+        const graceEndsMs = this.#mayBeStarting(replies) ? startMs + GRACE_MS : 0;
+        wakeAtMs = Math.min(deadlineMs, Math.max(graceEndsMs, this.#awaitedUntilMs(replies.silent)));
+        if (wakeAtMs <= nowMs) return replies;
+      } else if (wakeAtMs <= nowMs) return this.#replies(options);
+      await sleep(clock, wakeAtMs - nowMs, this.#changed.signal);
+      await sleep(clock, Math.max(COALESCE_MS, COALESCE_MS_PER_HOST * this.#offlineSince.size));
     }
   }
 

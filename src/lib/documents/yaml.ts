@@ -1,4 +1,5 @@
 import type { Document as LibraryDocument, ParsedNode, Scalar, YAMLMap } from 'yaml';
+import { defer } from '../defer.ts';
 import { loadPackage } from '../package.ts';
 import { byteText } from '../text/byte-text.ts';
 import { type Data, type Document, DocumentError, Reading, Unquoted } from './document.ts';
@@ -44,24 +45,18 @@ function firstDocument(reading: Reading): ParsedNode | null {
   // The library creates an Error for each mistake, and their stack traces would triple its memory.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
-  try {
-    let first: LibraryDocument.Parsed | undefined;
-    for (const document of composer.compose(new Parser().parse(reading.text), true, reading.text.length)) {
-      first ??= document;
-      if (document === first || isEmpty(document)) continue;
-      reading.ignored = reading.errorAt(document.range[0], 'a second document begins here: merge the two');
-      break;
-    }
-    const error = first?.errors[0];
-    if (error === undefined) return first?.contents ?? null;
-    // What follows a colon quotes the input, which may be a password such as `|abc`.
-    throw reading.errorAt(
-      error.pos[0],
-      `not valid YAML or JSON: ${error.message.replace(/(?<=\S): .*/s, '')}`,
-    );
-  } finally {
-    Error.stackTraceLimit = stackTraceLimit;
+  using _ = defer(() => (Error.stackTraceLimit = stackTraceLimit));
+  let first: LibraryDocument.Parsed | undefined;
+  for (const document of composer.compose(new Parser().parse(reading.text), true, reading.text.length)) {
+    first ??= document;
+    if (document === first || isEmpty(document)) continue;
+    reading.ignored = reading.errorAt(document.range[0], 'a second document begins here: merge the two');
+    break;
   }
+  const error = first?.errors[0];
+  if (error === undefined) return first?.contents ?? null;
+  // What follows a colon quotes the input, which may be a password such as `|abc`.
+  throw reading.errorAt(error.pos[0], `not valid YAML or JSON: ${error.message.replace(/(?<=\S): .*/s, '')}`);
 }
 
 /** A `---` at the end of a text begins an empty document. */

@@ -15,7 +15,7 @@ import {
   type PreviewCommandLine,
   VALIDATE_FLAGS,
 } from '../../config/index.ts';
-import { ConfetdError, defer } from '../../lib/index.ts';
+import { ConfetdError, defer, deferAsync } from '../../lib/index.ts';
 import { writeStderr } from '../../lib/log/index.ts';
 import { NodeClock } from '../../lib/node/index.ts';
 import { printableLine } from '../../lib/text/index.ts';
@@ -86,11 +86,8 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
       const timeout = loadTimeout.start();
       return source.load(subtrees, signal).finally(() => timeout.cancel());
     };
-    try {
-      return await use(source, load, abort.signal);
-    } finally {
-      await source.close();
-    }
+    await using _ = deferAsync(() => source.close());
+    return await use(source, load, abort.signal);
   }
 
   const checkBackend = (resources: readonly Resource[]) =>
@@ -171,9 +168,6 @@ async function backupsOf(spec: SourceSpec | undefined): Promise<readonly string[
 
 async function loadMockKeys(paths: readonly string[], signal: AbortSignal): Promise<Snapshot> {
   const source = await openCommandSource(mockSourceSpec(paths), {});
-  try {
-    return await source.load([''], signal);
-  } finally {
-    await source.close();
-  }
+  await using _ = deferAsync(() => source.close());
+  return await source.load([''], signal);
 }

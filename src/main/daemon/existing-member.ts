@@ -14,6 +14,7 @@ import {
 import { lockDirectory } from '../../lib/fs/index.ts';
 import {
   codeOf,
+  deferAsync,
   HOOKS_FILE,
   messageOf,
   refuseNewerFormat,
@@ -52,15 +53,12 @@ export async function archiveMemberIfUnused(flags: DaemonFlags, deps: UnusedMemb
   const directory = dataDirectory(flags);
   if (!(await deps.disk.exists(join(directory, 'member')))) return;
   const lock = await lockDirectory(directory);
-  try {
-    const identity = await findUnusedMember(directory, deps);
-    if (identity === undefined || describesSingleMember(flags, identity)) return;
-    await forgetStore(flags, identity, deps);
-    const path = await archiveUnusedMember(directory, deps);
-    deps.log.info({ path }, 'moved the previous member aside, which never had keys or users');
-  } finally {
-    await lock.release();
-  }
+  await using _ = deferAsync(() => lock.release());
+  const identity = await findUnusedMember(directory, deps);
+  if (identity === undefined || describesSingleMember(flags, identity)) return;
+  await forgetStore(flags, identity, deps);
+  const path = await archiveUnusedMember(directory, deps);
+  deps.log.info({ path }, 'moved the previous member aside, which never had keys or users');
 }
 
 /** Removes the renderer's positions in a member's store. A cluster that has grown from one host has the same ID. */

@@ -38,12 +38,13 @@ export class StartupInterruptedError extends Error {
  * second one exits immediately. SIGHUP counts as one of them on a terminal; otherwise it requests a reload.
  */
 export class Lifecycle {
+  readonly #exit = Promise.withResolvers<number>();
   /** Resolves when the daemon is to stop. Rejects if that is because of an error. */
-  readonly exitCode: Promise<number>;
+  readonly exitCode = this.#exit.promise;
   /** Stops the daemon with this exit code. Only the first call of `stop` or `fail` counts. */
-  stop: (exitCode: number) => void = () => {};
+  readonly stop: (exitCode: number) => void = this.#exit.resolve;
   /** Stops the daemon because of this error, which is the last thing that it prints. */
-  fail: (error: Error) => void = () => {};
+  readonly fail: (error: Error) => void = this.#exit.reject;
   /** Makes a further signal act as SIGTERM does. */
   readonly stopAt: (signal: NodeJS.Signals) => void;
   readonly #log: Log;
@@ -55,10 +56,6 @@ export class Lifecycle {
 
   constructor(process: SignalTarget, clock: Clock, { onTerminal, log }: LifecycleOptions) {
     this.#log = log;
-    this.exitCode = new Promise((resolve, reject) => {
-      this.stop = resolve;
-      this.fail = reject;
-    });
     // This also handles an error during startup, when nothing else awaits the exit code yet.
     const abort = () => this.#closing.abort();
     this.exitCode.then(abort, abort);

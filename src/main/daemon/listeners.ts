@@ -78,9 +78,7 @@ export async function createAccessPolicy(flags: DaemonFlags, clock: Clock): Prom
 /** Both the gate and the history need the owner, and asking the kernel is much of the cost of a connection. */
 function oncePerConnection(find: (socket: Socket) => ConnectionOwner): (socket: Socket) => ConnectionOwner {
   const owners = new WeakMap<Socket, ConnectionOwner>();
-  return (socket) => {
-    return owners.getOrInsertComputed(socket, () => find(socket));
-  };
+  return (socket) => owners.getOrInsertComputed(socket, () => find(socket));
 }
 
 /** Implements --cors and --host-whitelist. */

@@ -234,18 +234,15 @@ export class NodeRenderFiles implements RenderFiles {
 
   async #syncData(file: number, bytes: number): Promise<void> {
     this.#syncing++;
-    try {
-      // Files that are written in the same turn are synced together, which takes hardly longer than one of them.
-      await Promise.resolve();
-      const isDirect = this.#syncing === 1 && this.#direct.allows(bytes);
-      const beganMs = this.#clock.monotonicMs();
-      if (isDirect) fdatasyncSync(file);
-      else await fdatasyncInPool(file);
-      const nowMs = this.#clock.monotonicMs();
-      this.#direct[isDirect ? 'recordBlocking' : 'recordPooled'](nowMs - beganMs, nowMs);
-    } finally {
-      this.#syncing--;
-    }
+    using _ = defer(() => this.#syncing--);
+    // Files that are written in the same turn are synced together, which takes hardly longer than one of them.
+    await Promise.resolve();
+    const isDirect = this.#syncing === 1 && this.#direct.allows(bytes);
+    const beganMs = this.#clock.monotonicMs();
+    if (isDirect) fdatasyncSync(file);
+    else await fdatasyncInPool(file);
+    const nowMs = this.#clock.monotonicMs();
+    this.#direct[isDirect ? 'recordBlocking' : 'recordPooled'](nowMs - beganMs, nowMs);
   }
 
   async rename(from: string, to: string, isLater = false): Promise<void> {

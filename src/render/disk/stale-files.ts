@@ -79,13 +79,9 @@ export class StaleFiles {
       const [, beginning, process] = STAGED_NAME.exec(name) ?? COPY_NAME.exec(name) ?? [];
       if (beginning === undefined) continue;
       const path = join(directory, name);
-      if (process === undefined) append(copies, beginning, path);
-      else append(staged, beginning, { path, process: Number.parseInt(process, 16) });
+      if (process === undefined) copies.getOrInsert(beginning, []).push(path);
+      else staged.getOrInsert(beginning, []).push({ path, process: Number.parseInt(process, 16) });
     }
     return { staged, copies };
   }
-}
-
-function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
-  lists.getOrInsert(key, []).push(item);
 }

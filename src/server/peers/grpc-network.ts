@@ -1,4 +1,4 @@
-import { assert, ConfetdError } from '../../lib/index.ts';
+import { assert, ConfetdError, defer } from '../../lib/index.ts';
 import { type Clock, type Log, type Random, rateLimitedLog } from '../../lib/io/index.ts';
 import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.ts';
 import {
@@ -57,19 +57,13 @@ export class GrpcNetwork implements PeerNetwork {
       throw new ConfetdError('unavailable', `${url}: too many calls to unreachable members are in progress`);
     }
     this.#callsInFlight++;
-    try {
-      const startMs = clock.monotonicMs();
-      const session = await dial(url, { clock, tls, limits: this.#limits }, timeoutMs);
-      try {
-        const hello = request.hello ?? this.#localMember?.hello;
-        const remainingMs = Math.max(1, timeoutMs - (clock.monotonicMs() - startMs));
-        return await unaryCall(session, { ...request, hello }, clock, remainingMs);
-      } finally {
-        session.destroy();
-      }
-    } finally {
-      this.#callsInFlight--;
-    }
+    using _count = defer(() => this.#callsInFlight--);
+    const startMs = clock.monotonicMs();
+    const session = await dial(url, { clock, tls, limits: this.#limits }, timeoutMs);
+    using _session = defer(() => session.destroy());
+    const hello = request.hello ?? this.#localMember?.hello;
+    const remainingMs = Math.max(1, timeoutMs - (clock.monotonicMs() - startMs));
+    return await unaryCall(session, { ...request, hello }, clock, remainingMs);
   }
 
   get transport(): Transport {

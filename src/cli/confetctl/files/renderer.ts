@@ -1,6 +1,6 @@
 import type { Client } from '../../../client/index.ts';
 import { verdictOf } from '../../../grading/index.ts';
-import { codeOf } from '../../../lib/index.ts';
+import { codeOf, defer } from '../../../lib/index.ts';
 import { type Clock, sleep } from '../../../lib/io/index.ts';
 import { groupEqualFiles } from '../../../lib/text/index.ts';
 import type { RenderedFile, RenderWaitRequest, RenderWaitResponse } from '../../../proto/generated/render.ts';
@@ -50,21 +50,18 @@ export async function awaitRender(
     return `waiting for revision ${revision} to be rendered for ${formatElapsed(elapsedMs)}${suffix}`;
   });
   const deadlineMs = clock.monotonicMs() + timeoutMs;
-  try {
-    for (;;) {
-      const remainingMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()));
-      const requestedMs = Math.min(remainingMs, MAX_CALL_MS);
-      const response = await client.renderWait(revision, requestedMs, request);
-      // If the daemon returns early, retrying would be a busy loop.
-      const returnedEarly =
-        deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;
-      const { state, findings } = verdictOf(response);
-      const isPending = state === 'pending' || findings.includes('unhealthy');
-      if (!isPending || remainingMs <= MAX_CALL_MS || returnedEarly) return response;
-    }
-  } finally {
-    done.abort();
-    progress.done();
+  using _progress = defer(() => progress.done());
+  using _requests = defer(() => done.abort());
+  for (;;) {
+    const remainingMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()));
+    const requestedMs = Math.min(remainingMs, MAX_CALL_MS);
+    const response = await client.renderWait(revision, requestedMs, request);
+    // If the daemon returns early, retrying would be a busy loop.
+    const returnedEarly =
+      deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;
+    const { state, findings } = verdictOf(response);
+    const isPending = state === 'pending' || findings.includes('unhealthy');
+    if (!isPending || remainingMs <= MAX_CALL_MS || returnedEarly) return response;
   }
 }
 

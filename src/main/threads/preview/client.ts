@@ -1,5 +1,5 @@
 import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../backends/index.ts';
-import { ConfetdError, Mutex } from '../../../lib/index.ts';
+import { ConfetdError, defer, Mutex } from '../../../lib/index.ts';
 import type { Clock, Timer } from '../../../lib/io/index.ts';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import type { OutdatedFile, ProposedKey, ReadProvenance } from '../../../render/preview/index.ts';
@@ -115,11 +115,8 @@ export class PreviewClient {
     if (this.#pendingCount >= LIMITS[kind].maxPending)
       throw new ConfetdError('resource_exhausted', `confetd: too many ${kind}s at the same time: try again`);
     this.#pendingCount++;
-    try {
-      return await this.#mutex.run(() => this.#run(kind, call));
-    } finally {
-      this.#pendingCount--;
-    }
+    using _ = defer(() => this.#pendingCount--);
+    return await this.#mutex.run(() => this.#run(kind, call));
   }
 
   async #run(kind: Kind, call: Call): Promise<RenderPreviewResponse> {

@@ -8,7 +8,7 @@ import {
   storeFlags,
 } from '../../../config/index.ts';
 import { fleetHostName } from '../../../fleet/index.ts';
-import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.ts';
+import { type Backoff, backoffMs, ConfetdError, defer, messageOf, systemCode } from '../../../lib/index.ts';
 import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.ts';
 import { byteText } from '../../../lib/text/index.ts';
 import {
@@ -276,11 +276,8 @@ export class RendererClient implements RenderControl {
     this.#restartTimer?.cancel();
     await Promise.all([this.#previews.close(), this.#checks.close()]);
     if (this.#downReason !== undefined) return;
-    try {
-      await this.#connection?.call('shutdown', this.#options.flags['shutdown-timeout']);
-    } finally {
-      this.#downReason ??= SHUT_DOWN;
-    }
+    using _ = defer(() => (this.#downReason ??= SHUT_DOWN));
+    await this.#connection?.call('shutdown', this.#options.flags['shutdown-timeout']);
   }
 
   /** Looks once whether this host's services have stopped. Resolves with undefined if so. Never rejects. */

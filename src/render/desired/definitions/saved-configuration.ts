@@ -77,9 +77,7 @@ export class SavedConfiguration {
   /** Never fails, since the running configuration doesn't depend on it. */
   async save({ files, isEmpty, invalidFromStart = [], templates }: ConfigurationCopy): Promise<void> {
     const texts = new Map<string, number>();
-    const indexOf = (text: string): number => {
-      return texts.getOrInsert(text, texts.size);
-    };
+    const indexOf = (text: string): number => texts.getOrInsert(text, texts.size);
     const below = (path: string): string => relative(this.#directory, path);
     const document: Document = {
       version: 1,

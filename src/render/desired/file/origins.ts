@@ -15,9 +15,7 @@ export function originsOf(
   const inUse = files.map(({ resource }) => resource).filter(({ item }) => !item || !names.has(item.of));
   const groups = new Map<string, (readonly Subtree[])[]>();
   for (const resource of new Set([...declared, ...inUse]))
-    for (const name of sharingGroups(resource)) {
-      groups.getOrInsert(name, []).push(resource.subtrees);
-    }
+    for (const name of sharingGroups(resource)) groups.getOrInsert(name, []).push(resource.subtrees);
   const originOf = ({ resource, history }: ManagedFile) => ({
     subtrees: resource.subtrees,
     // What may quote a sensitive file is already redacted.

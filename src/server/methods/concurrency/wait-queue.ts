@@ -1,4 +1,12 @@
-import { type ByteString, ConfetdError, type Thenable, toByteString, toBytes } from '../../../lib/index.ts';
+import { addAbortListener } from 'node:events';
+import {
+  type ByteString,
+  ConfetdError,
+  defer,
+  type Thenable,
+  toByteString,
+  toBytes,
+} from '../../../lib/index.ts';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
 import {
   type KVService,
@@ -210,8 +218,7 @@ export async function* watchBatches(
   let pending: WatchBatch | undefined;
   let compacted = false;
   let wake = (): void => {};
-  const onAbort = (): void => wake();
-  signal.addEventListener('abort', onAbort);
+  using _listener = addAbortListener(signal, () => wake());
   const watcher = member.watch(spec, {
     deliver: (batch) => {
       pending = batch;
@@ -223,22 +230,18 @@ export async function* watchBatches(
       wake();
     },
   });
-  try {
-    for (;;) {
-      if (pending === undefined && !compacted) {
-        await new Promise<void>((resolve) => {
-          wake = resolve;
-        });
-      }
-      signal.throwIfAborted();
-      if (pending === undefined) return;
-      const batch: WatchBatch = pending;
-      pending = undefined;
-      yield batch;
-      watcher.resume();
+  using _watcher = defer(() => watcher.cancel());
+  for (;;) {
+    if (pending === undefined && !compacted) {
+      await new Promise<void>((resolve) => {
+        wake = resolve;
+      });
     }
-  } finally {
-    signal.removeEventListener('abort', onAbort);
-    watcher.cancel();
+    signal.throwIfAborted();
+    if (pending === undefined) return;
+    const batch: WatchBatch = pending;
+    pending = undefined;
+    yield batch;
+    watcher.resume();
   }
 }

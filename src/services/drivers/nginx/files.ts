@@ -104,9 +104,8 @@ export class Snapshot {
     const status = await this.#status(dest);
     if (status !== undefined) this.#destIds.add(status.id);
     else
-      for (let path = location; path.includes('/'); path = dirname(path)) {
+      for (let path = location; path.includes('/'); path = dirname(path))
         this.#newNames.getOrInsertComputed(dirname(path), () => new Set()).add(basename(path));
-      }
   }
 
   /** The destination to which a path leads, if any. */

@@ -23,7 +23,7 @@ import {
   readToEnd,
   withEntry,
 } from '../../../lib/fs/index.ts';
-import { compileGlob, defer, messageOf, systemCode, systemError } from '../../../lib/index.ts';
+import { compileGlob, defer, deferAsync, messageOf, systemCode, systemError } from '../../../lib/index.ts';
 import { searchPath } from '../../../lib/subprocess/index.ts';
 import { isShortage } from '../errors.ts';
 import type { OsFiles } from '../operating-system.ts';
@@ -164,18 +164,15 @@ export const linuxFiles: OsFiles = {
 
   async withPrivateCopy(content, owner, use) {
     const directory = await makeTemporaryDirectory('confetd-compare-');
-    try {
-      const path = join(directory, 'previous');
-      await writeFile(path, content, { mode: 0o600 });
-      if (owner !== undefined) {
-        await chown(path, owner.uid, owner.gid);
-        // The directory remains root's, so that nothing can be exchanged while root removes it.
-        await chmod(directory, 0o711);
-      }
-      return await use(path);
-    } finally {
-      await rm(directory, { recursive: true, force: true });
+    await using _ = deferAsync(() => rm(directory, { recursive: true, force: true }));
+    const path = join(directory, 'previous');
+    await writeFile(path, content, { mode: 0o600 });
+    if (owner !== undefined) {
+      await chown(path, owner.uid, owner.gid);
+      // The directory remains root's, so that nothing can be exchanged while root removes it.
+      await chmod(directory, 0o711);
     }
+    return await use(path);
   },
 
   async hasProgram(name) {

@@ -14,20 +14,17 @@ const READS_PER_SLICE = 8;
 
 /** Yields the lines in chunks, because the table of a busy host is large. Closes the file. */
 export async function* readLines(file: FileHandle): AsyncGenerator<readonly string[]> {
-  try {
-    const chunk = Buffer.alloc(CHUNK_BYTES);
-    let partialLine = '';
-    for (let reads = 1; ; reads++) {
-      if (reads % READS_PER_SLICE === 0) await setImmediate();
-      // The first read of a small table searches all of the kernel's buckets.
-      const bytesRead = reads === 1 ? (await file.read(chunk)).bytesRead : readSync(file.fd, chunk);
-      if (bytesRead === 0) return;
-      const lines = (partialLine + chunk.toString('latin1', 0, bytesRead)).split('\n');
-      partialLine = lines.pop() ?? '';
-      yield lines;
-    }
-  } finally {
-    await file.close();
+  await using _ = file;
+  const chunk = Buffer.alloc(CHUNK_BYTES);
+  let partialLine = '';
+  for (let reads = 1; ; reads++) {
+    if (reads % READS_PER_SLICE === 0) await setImmediate();
+    // The first read of a small table searches all of the kernel's buckets.
+    const bytesRead = reads === 1 ? (await file.read(chunk)).bytesRead : readSync(file.fd, chunk);
+    if (bytesRead === 0) return;
+    const lines = (partialLine + chunk.toString('latin1', 0, bytesRead)).split('\n');
+    partialLine = lines.pop() ?? '';
+    yield lines;
   }
 }
 

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, etcdError, Mutex, unreachable } from '../../../lib/index.ts';
+import { ConfetdError, codeOf, defer, etcdError, Mutex, unreachable } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import type * as rpc from '../../../proto/generated/etcd_rpc.ts';
 import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.ts';
@@ -160,11 +160,8 @@ export class Membership {
   async change(change: MemberChange): Promise<MembersChanged> {
     if (this.#pending >= MAX_PENDING_CHANGES) throw etcdError('tooManyRequests');
     this.#pending++;
-    try {
-      return await this.#mutex.run(() => this.#propose(change));
-    } finally {
-      this.#pending--;
-    }
+    using _ = defer(() => this.#pending--);
+    return await this.#mutex.run(() => this.#propose(change));
   }
 
   async #propose(change: MemberChange): Promise<MembersChanged> {

@@ -20,7 +20,7 @@
  * there on, and doesn't displace what other clients read. Instead, a periodic sweep drops the spans that no read has used
  * since the sweep before. That also empties the cache of an idle member.
  */
-import { type ByteString, INFINITY, toByteString, toBytes } from '../../../lib/index.ts';
+import { type ByteString, defer, INFINITY, toByteString, toBytes } from '../../../lib/index.ts';
 import type { Clock, Timer } from '../../../lib/io/index.ts';
 import { type OrderedMap, orderedMap } from '../ordered-map.ts';
 import { EMPTY_VALUE } from '../record.ts';
@@ -121,11 +121,8 @@ export class CachedBackend implements Backend {
 
   async write(writes: Iterable<Write>): Promise<void> {
     this.#isWriting = true;
-    try {
-      await this.#backend.write({ [Symbol.iterator]: () => this.#invalidating(writes) });
-    } finally {
-      this.#isWriting = false;
-    }
+    using _ = defer(() => (this.#isWriting = false));
+    await this.#backend.write({ [Symbol.iterator]: () => this.#invalidating(writes) });
   }
 
   size(): StateSize {

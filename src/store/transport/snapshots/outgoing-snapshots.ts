@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../../lib/index.ts';
+import { ConfetdError, defer, messageOf } from '../../../lib/index.ts';
 import { type Clock, sleep, type Timer } from '../../../lib/io/index.ts';
 import {
   HandshakeResult,
@@ -83,20 +83,17 @@ export class OutgoingSnapshots {
   async #transfer(message: Message, url: string): Promise<void> {
     const { handler, limits } = this.#deps;
     const copy = await handler.openSnapshot();
+    using _ = defer(() => this.#remove(copy));
+    const session = await dial(url, this.#deps, limits.handshakeMs, this.#closing.signal);
+    const abort = (): void => session.destroy(new ConfetdError('unavailable', 'this member is stopping'));
+    this.#closing.signal.addEventListener('abort', abort, { once: true });
     try {
-      const session = await dial(url, this.#deps, limits.handshakeMs, this.#closing.signal);
-      const abort = (): void => session.destroy(new ConfetdError('unavailable', 'this member is stopping'));
-      this.#closing.signal.addEventListener('abort', abort, { once: true });
-      try {
-        await this.#stream(message, copy, session.call(PeerService.installSnapshot), session.markAlive);
-      } catch (error) {
-        throw session.failure ?? error;
-      } finally {
-        this.#closing.signal.removeEventListener('abort', abort);
-        session.destroy();
-      }
+      await this.#stream(message, copy, session.call(PeerService.installSnapshot), session.markAlive);
+    } catch (error) {
+      throw session.failure ?? error;
     } finally {
-      this.#remove(copy);
+      this.#closing.signal.removeEventListener('abort', abort);
+      session.destroy();
     }
   }
 

@@ -1,5 +1,5 @@
 import { flag } from '../../../../lib/flags/index.ts';
-import { Mutex, RESERVED_DIRECTORY, toBytes, withoutReserved } from '../../../../lib/index.ts';
+import { defer, Mutex, RESERVED_DIRECTORY, toBytes, withoutReserved } from '../../../../lib/index.ts';
 import { unlessAborted } from '../../../../lib/io/index.ts';
 import { bytesOf, byteText } from '../../../../lib/text/index.ts';
 import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.ts';
@@ -72,14 +72,11 @@ export const execWatch = command({
       await deps.stderr(`warning: /${key} is not watched (${end.reason})\n`);
       return await given.ended;
     });
-    try {
-      const end = await unlessAborted(Promise.race([given.ended, otherEnded ?? given.ended]), interrupted);
-      if (end !== undefined)
-        throw new ExitError(EXIT.interrupted, `watch is canceled by the server (${end.reason})`);
-    } finally {
-      given.close();
-      other?.close();
-    }
+    using _other = defer(() => other?.close());
+    using _given = defer(() => given.close());
+    const end = await unlessAborted(Promise.race([given.ended, otherEnded ?? given.ended]), interrupted);
+    if (end !== undefined)
+      throw new ExitError(EXIT.interrupted, `watch is canceled by the server (${end.reason})`);
   },
 });
 

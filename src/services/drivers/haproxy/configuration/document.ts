@@ -226,7 +226,5 @@ export function disabledProxies(
 /** Caches a function of a section or a line, which stay the same objects for as long as they don't change. */
 export function memoize<K extends object, V extends object>(compute: (key: K) => V): (key: K) => V {
   const values = new WeakMap<K, V>();
-  return (key) => {
-    return values.getOrInsertComputed(key, () => compute(key));
-  };
+  return (key) => values.getOrInsertComputed(key, () => compute(key));
 }

@@ -1,6 +1,6 @@
 import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
-import { isOutOfSpace } from '../../../../lib/index.ts';
+import { defer, isOutOfSpace } from '../../../../lib/index.ts';
 import type { TableName } from '../backend.ts';
 import { checkBatchNumbers, numberBatch } from './batch-numbers.ts';
 import { checkSchema, connect, createTables, DATABASE_FILE, readSchema, rollBack } from './database.ts';
@@ -114,11 +114,8 @@ export class SqliteWriter {
   /** See {@link copyDatabase}. */
   async copy(target: string): Promise<void> {
     this.#copiesInProgress++;
-    try {
-      await this.#run(copyDatabase(this.#directory, target));
-    } finally {
-      this.#copiesInProgress--;
-    }
+    using _ = defer(() => this.#copiesInProgress--);
+    await this.#run(copyDatabase(this.#directory, target));
   }
 
   /** Makes each verification and copy fail after its present step. Batches can still be written. */
