@@ -1,14 +1,16 @@
 // Names what keeps the programs from starting. Node.js itself would print a stack trace.
 const { existsSync } = require('node:fs');
 const paths = require('node:path');
-const { isSupported, required } = require('./node-version.cjs');
 
 function fail(message) {
   process.stderr.write(`${message}\n`);
   process.exit(1);
 }
 
-if (!isSupported) {
+const required = require('../package.json').engines.node.replace('>=', '');
+const [major, minor] = required.split('.').map(Number);
+const [ownMajor, ownMinor] = process.versions.node.split('.').map(Number);
+if (ownMajor < major || (ownMajor === major && ownMinor < minor)) {
   const found = `${process.execPath} is version ${process.versions.node}`;
   fail(
     `confetd needs Node.js ${required} or newer, but ${found}: install a newer one, or confetd's Debian package, which has its own`,

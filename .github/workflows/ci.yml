@@ -23,10 +23,6 @@ concurrency:
 jobs:
   # The first answer for a change: it needs neither root nor any other program.
   quick:
-    strategy:
-      fail-fast: false
-      matrix:
-        node: ['20.19', '26']
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -35,7 +31,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: '26'
           cache: npm
       - run: npm ci
       - run: npm run check

@@ -49,7 +49,7 @@ export const TLS_FLAGS = {
   }),
   ...under('TLS for both', {
     'insecure-listen': flag.boolean(
-      "don't warn about ports that are open to the network without TLS or authentication, nor that their clients can crash an old Node.js",
+      "don't warn about ports that are open to the network without TLS or authentication",
     ),
     'self-signed-cert-validity': flag.integer(
       'years for which certificates of --auto-tls and --peer-auto-tls are valid',

@@ -93,7 +93,6 @@ async function listen(
   { clock, log }: MetricsListenerOptions,
   tls?: () => Promise<ListenerTls>,
 ): Promise<MetricsListener> {
-  // No HTTP/2: a metrics port is often open to all, and a client can crash an old Node.js through that parser.
   const listener = new Listener({
     http: httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log }),
     limits: LIMITS,

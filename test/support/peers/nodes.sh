@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the versions of Node.js that nodes/package-lock.json pins, into a cache outside the checkout. Prints the
-# directory that has one package for each.
+# Installs the Node.js that nodes/package-lock.json pins, into a cache outside the checkout. Prints the
+# directory that has its package.
 set -euo pipefail
 pinned=$(dirname "$0")/nodes
 directory="${XDG_CACHE_HOME:-$HOME/.cache}/confetd-peers/nodes"

@@ -5,11 +5,13 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.ts';
 import { scratch } from '../../support/daemon.ts';
+import { NPM_PATH } from '../../support/programs.ts';
 
 /** Runs before the program and gives this Node.js another version. */
 const fake = (version: string) =>
   `data:text/javascript,${encodeURIComponent(
-    `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`,
+    `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } });
+    Object.defineProperty(process, 'version', { value: 'v${version}' })`,
   )}`;
 
 const start = (program: string, version: string, ...args: readonly string[]) =>
@@ -25,6 +27,16 @@ test.each(['confetd', 'confetctl'])('%s says which Node.js it needs', async (pro
   });
   await expect(start(program, '26.14.9', '--help')).rejects.toMatchObject({ code: 1 });
   expect((await start(program, '26.15.0', '--help')).stdout).toContain('Usage:');
+});
+
+test('npm ci names the Node.js that it needs, before it installs anything', async () => {
+  const cwd = scratch();
+  for (const name of ['package.json', 'package-lock.json', '.npmrc']) cpSync(name, join(cwd, name));
+  const env = { PATH: NPM_PATH, NODE_OPTIONS: `--import=${fake('24.20.4')}` };
+  expect(await run('npm', ['ci', '--offline', '--dry-run', '--ignore-scripts'], { cwd, env })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('npm error notsup Required: {"node":">=26.15"}'),
+  });
 });
 
 test.each(['confetd', 'confetctl'])("%s says in one line that its checkout isn't built", async (program) => {
