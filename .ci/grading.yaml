@@ -1,4 +1,4 @@
-# The files in src/ that may use the codes of some reasons, and why that is no grading. See grading.mjs.
+# The files in src/ that may use the codes of some reasons, and why that is no grading. See grading.ts.
 
 # These choose words, advice or a view.
 cli/confetctl/commands/status/explanation/history.ts: NotIncluded

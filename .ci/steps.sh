@@ -105,7 +105,7 @@ install_peers() {
 # Prints the failures and, as the last line, the total of all reports. Exits with 1 if a step has failed.
 finish() {
   echo "::: $SECONDS s in all"
-  node .ci/report.mjs "$REPORTS" | tee "$REPORTS/summary"
+  node .ci/report.ts "$REPORTS" | tee "$REPORTS/summary"
   [ ! -s "$REPORTS/failed-steps" ]
   exit
 }

@@ -1,4 +1,4 @@
-# What may import what in src/. `npm run check` enforces this file with .ci/layers.mjs, also for types and dynamic imports.
+# What may import what in src/. `npm run check` enforces this file with .ci/layers.ts, also for types and dynamic imports.
 #
 # Two rules hold everywhere:
 # - A directory with an index.ts is a module. Code outside a module imports only its index.ts, and code inside never does.

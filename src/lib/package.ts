@@ -34,7 +34,7 @@ export function listPackageFiles(directory: string): string[] {
   return names.filter((name) => statSync(join(root, name)).isFile()).sort();
 }
 
-/** The command that starts a helper process. The names are entries in build.mjs. */
+/** The command that starts a helper process. The names are entries in build.ts. */
 export function helperCommand(
   name: `${'account' | 'mount' | 'sandbox'}-helper`,
 ): [program: string, script: string] {
@@ -44,7 +44,7 @@ export function helperCommand(
   return [readlinkSync(running) === process.execPath ? process.execPath : running, `__${name}`];
 }
 
-/** The packages that synchronous code loads on first use. build.mjs makes a file of each. */
+/** The packages that synchronous code loads on first use. build.ts makes a file of each. */
 interface LazyPackages {
   diff: typeof import('diff');
   'handlebars/dist/handlebars.js': typeof import('handlebars');

@@ -7,7 +7,7 @@
  * model/ derive what to show, and the components in views/ render it. Every write of a key is a compare-and-swap, so it
  * never overwrites a change that the user hasn't seen. Start with state.ts, then read live.ts and page.tsx.
  *
- * This file is the entry point of the browser's bundle (build.mjs). No other module imports src/ui.
+ * This file is the entry point of the browser's bundle (build.ts). No other module imports src/ui.
  */
 
 import { takePageToken } from './api/page-token.ts';

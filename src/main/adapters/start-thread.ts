@@ -4,7 +4,7 @@ import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { isExecutable, PACKAGE_ROOT, readPackageFile } from '../../lib/index.ts';
 import { heapLimit } from './thread-limits.ts';
 
-/** Starts a worker thread. The names are entries in build.mjs. */
+/** Starts a worker thread. The names are entries in build.ts. */
 export function startThread(
   name: 'bcrypt-thread' | 'preview-thread' | 'renderer-thread' | 'snapshot-thread' | 'state-thread',
   given: WorkerOptions = {},

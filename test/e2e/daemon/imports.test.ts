@@ -32,9 +32,9 @@ async function startRecorded(args: readonly string[]) {
   writeFiles(cwd, {
     'templates/a.tmpl': '{{getv "/a" "none"}}\n',
     'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${cwd}/a.out"\nkeys = ["/a"]\n`,
-    'recorder.cjs': RECORDER,
+    'recorder.ts': RECORDER,
   });
-  const env = { LOADED: join(cwd, 'loaded'), NODE_OPTIONS: `--require ${join(cwd, 'recorder.cjs')}` };
+  const env = { LOADED: join(cwd, 'loaded'), NODE_OPTIONS: `--require ${join(cwd, 'recorder.ts')}` };
   const daemon = new Child(...withArguments(NPM_CONFETD, ['--confdir', cwd, ...args]), { cwd, env });
   onTestFinished(async () => {
     await daemon.end('SIGTERM');

@@ -39,14 +39,14 @@ test(
 );
 
 describe('the build refuses a package', () => {
-  /** Calls a function of third-party.mjs in a project whose only package has this entry in the lock file. */
+  /** Calls a function of third-party.ts in a project whose only package has this entry in the lock file. */
   async function failureOf(call: string, locked: object): Promise<string> {
     const cwd = scratch();
     writeFiles(cwd, {
       'package-lock.json': JSON.stringify({ packages: { 'node_modules/a': locked } }),
       'node_modules/a/package.json': '{"name": "a", "version": "1.0.0", "license": "MIT"}',
     });
-    const script = `import('${resolve('packaging/third-party.mjs')}').then((module) => module.${call})`;
+    const script = `import('${resolve('packaging/third-party.ts')}').then((module) => module.${call})`;
     const { code, stderr } = await run(process.execPath, ['-e', script], { cwd });
     expect(code).toBe(1);
     return stderr;

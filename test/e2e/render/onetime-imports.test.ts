@@ -16,7 +16,7 @@ const RECORDER = `process.once('exit', () => {
 async function loadedBy(...source: readonly string[]): Promise<readonly string[]> {
   const directory = scratch();
   const list = join(directory, 'loaded');
-  const recorder = join(directory, 'recorder.cjs');
+  const recorder = join(directory, 'recorder.ts');
   writeFiles(directory, {
     'templates/a.tmpl': '{{getv "/a" "none"}}\n',
     'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/a.out"\n`,

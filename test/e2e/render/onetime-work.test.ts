@@ -28,11 +28,11 @@ async function replaceFile(settings: string, source: readonly string[]): Promise
     'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/a"]\n${settings}`,
     'a.out': 'old',
     'keys.json': '{"b": "1"}',
-    'recorder.cjs': RECORDER,
+    'recorder.ts': RECORDER,
   });
   await run(...withArguments(NPM_CONFETD, ['--onetime', '--confdir', directory, ...source]), {
     cwd: directory,
-    env: { WORK: work, NODE_OPTIONS: '--require ./recorder.cjs' },
+    env: { WORK: work, NODE_OPTIONS: '--require ./recorder.ts' },
   });
   expect(readFileSync(dest, 'utf8')).toBe('new');
   return JSON.parse(readFileSync(work, 'utf8'));

@@ -19,7 +19,7 @@ afterEach(removeScratch);
 
 /** The beginnings of the messages after these files have been added to SOURCES. */
 function problemsWith(files: Readonly<Record<string, string>>): readonly string[] {
-  const { status, stderr } = spawnSync(process.execPath, [resolve('.ci/grading.mjs')], {
+  const { status, stderr } = spawnSync(process.execPath, [resolve('.ci/grading.ts')], {
     cwd: directoryWith({ ...SOURCES, ...files }),
     encoding: 'utf8',
   });

@@ -42,7 +42,7 @@ afterEach(removeScratch);
 /** The problems that the checker finds after these files have been added to SOURCES. */
 function problemsWith(files: Readonly<Record<string, string>>): readonly string[] {
   const sources = Object.entries({ ...SOURCES, ...files }).map(([path, text]) => [`src/${path}`, text]);
-  const { status, stderr } = spawnSync(process.execPath, [resolve('.ci/layers.mjs')], {
+  const { status, stderr } = spawnSync(process.execPath, [resolve('.ci/layers.ts')], {
     cwd: directoryWith(Object.fromEntries(sources)),
     encoding: 'utf8',
   });

@@ -4,23 +4,23 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'rolldown';
-import { bundledPackages, components, notices, sbom } from './packaging/third-party.mjs';
+import { build, type Plugin } from 'rolldown';
+import { bundledPackages, components, notices, sbom } from './packaging/third-party.ts';
 
 /**
  * Loads Node's larger modules on first use. Many files import one for a single function that most runs don't call, and
  * each takes up to 4 ms. The first use replaces the proxy with the module, so later ones cost nothing extra.
  */
-function lazyBuiltins() {
+function lazyBuiltins(): Plugin {
   const IMPORT =
     /^let (\w+) = (require\("node:(?:child_process|crypto|dgram|dns|dns\/promises|fs\/promises|net|os|timers\/promises|tls|tty|v8|vm|zlib)"\));$/gm;
   let hasMatched = false;
   return {
     name: 'lazy-builtins',
     renderChunk(original) {
-      const code = original.replace(IMPORT, (line, name, load) => {
+      const code = original.replace(IMPORT, (line, name: string, load: string) => {
         // The proxy can only stand in for reading a property, not for the module as a whole.
-        const wholeUses = original.match(new RegExp(`\\b${name}(?![.\\w$])`, 'g')).length - 1;
+        const wholeUses = [...original.matchAll(new RegExp(`\\b${name}(?![.\\w$])`, 'g'))].length - 1;
         return wholeUses > 0
           ? line
           : `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${load})[key] });`;
@@ -30,7 +30,7 @@ function lazyBuiltins() {
     },
     generateBundle() {
       if (!hasMatched)
-        this.error('no import was replaced: adapt lazyBuiltins in build.mjs to this version of rolldown');
+        this.error('no import was replaced: adapt lazyBuiltins in build.ts to this version of rolldown');
     },
   };
 }
@@ -39,7 +39,7 @@ function lazyBuiltins() {
  * Hides the environment from bundled packages. Their variables are meant for other programs that use them, and some
  * change TLS (GRPC_SSL_CIPHER_SUITES) or print secrets (GRPC_TRACE, and LOG_TOKENS in yaml). Only PATH remains.
  */
-function withoutPackageVariables() {
+function withoutPackageVariables(): Plugin {
   const READ = /\b(?:node_)?process\.env\.(?!PATH\b)\w+\b(?! =[^=])/g;
   return {
     name: 'without-package-variables',
@@ -153,7 +153,7 @@ const programs = await build({
   },
 });
 
-const inPackage = (path) => join(import.meta.dirname, path);
+const inPackage = (path: string) => join(import.meta.dirname, path);
 copyFileSync(inPackage('src/main/library/api.d.ts'), inPackage('dist/main/library.d.cts'));
 writeFileSync(
   inPackage('dist/conf.d.schema.json'),
@@ -170,7 +170,7 @@ const page = await build({
   treeshake: { moduleSideEffects: false },
   output: { dir: 'dist/ui', entryFileNames: '[name].js', minify: true },
 });
-const [source, target] = ['src/ui', 'dist/ui'].map(inPackage);
+const [source, target] = [inPackage('src/ui'), inPackage('dist/ui')];
 copyFileSync(join(source, 'index.html'), join(target, 'index.html'));
 // The order matters: later rules win.
 const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'records', 'narrow'].map((name) =>

@@ -4,13 +4,13 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
+const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 
 /**
  * Returns the directory of a package that the lock file in the directory `project` pins. Unless that version is
  * installed, it is downloaded and checked against the lock file.
  */
-export function platformPackage(project, name) {
+export function platformPackage(project: string, name: string): string {
   const { version, integrity } = readJson(join(project, 'package-lock.json')).packages[
     `node_modules/${name}`
   ];
@@ -20,11 +20,11 @@ export function platformPackage(project, name) {
 
   mkdirSync(dirname(directory), { recursive: true });
   const stage = mkdtempSync(`${directory}.download-`);
-  const run = (program, ...args) =>
+  const run = (program: string, ...args: string[]) =>
     execFileSync(program, args, { cwd: stage, stdio: ['ignore', 'ignore', 'inherit'] });
   try {
     run('npm', 'pack', '--loglevel=error', '--prefer-offline', '--ignore-scripts', `${name}@${version}`);
-    const [archive] = readdirSync(stage);
+    const [archive = ''] = readdirSync(stage);
     const digest = createHash('sha512')
       .update(readFileSync(join(stage, archive)))
       .digest('base64');

@@ -1,4 +1,5 @@
-// Describes the messages that the web page decodes, for generate.mjs. The full descriptors would make the page too large.
+// Describes the messages that the web page decodes, for generate.ts. The full descriptors would make the page too large.
+import type { FieldDescriptorProtoJson, FileDescriptorProtoJson } from '@bufbuild/protobuf/wkt';
 
 const PACKAGE = 'confetdpb';
 
@@ -6,36 +7,40 @@ const PACKAGE = 'confetdpb';
 const RESPONSES = ['RenderStatusResponse', 'RenderAcceptResponse', 'ClusterViewResponse'];
 
 /** Returns the code of `PAGE_MESSAGES`, `PAGE_ENUMS` and `PageMessages`. `files` are the descriptors of the .proto files. */
-export function pageMessagesCode(files) {
-  const messages = new Map();
-  const enums = new Map();
+export function pageMessagesCode(files: readonly FileDescriptorProtoJson[]) {
+  const messages = new Map<string, { module: string; fields: Record<string, string> }>();
+  const enums = new Map<string, Record<string, number>>();
 
-  function addType(name) {
+  function addType(name: string): string {
     const [outer, inner] = name.split('.');
     const file = files.find(
       ({ package: scope, messageType }) => scope === PACKAGE && named(messageType, outer),
     );
-    const message = named(file.messageType, outer);
+    const message = named(file?.messageType, outer);
+    if (file?.name === undefined || message === undefined)
+      throw new Error(`${PACKAGE} has no message ${outer}`);
     if (inner !== undefined) {
-      const { value } = named(message.enumType, inner);
+      const value = named(message.enumType, inner)?.value ?? [];
       enums.set(name, Object.fromEntries(value.map(({ name, number = 0 }) => [name, number])));
     } else if (!messages.has(name)) {
-      const fields = {};
+      const fields: Record<string, string> = {};
       messages.set(name, { module: file.name.replace('.proto', ''), fields });
-      for (const field of message.field) fields[field.jsonName] = typeOf(field) + suffixOf(field);
+      for (const field of message.field ?? []) fields[field.jsonName ?? ''] = typeOf(field) + suffixOf(field);
     }
     return name;
   }
 
-  function typeOf({ name, type, typeName, options }) {
+  function typeOf({ name, type, typeName, options }: FieldDescriptorProtoJson): string {
     if (typeName !== undefined) return addType(typeName.slice(`.${PACKAGE}.`.length));
     if (type === 'TYPE_BYTES') throw new Error(`the web page can't decode bytes: make ${name} a string`);
-    if (type.endsWith('64')) return options?.jstype === 'JS_NUMBER' ? 'number' : 'bigint';
-    return { TYPE_STRING: 'string', TYPE_BOOL: 'boolean' }[type] ?? 'number';
+    if (type?.endsWith('64')) return options?.jstype === 'JS_NUMBER' ? 'number' : 'bigint';
+    if (type === 'TYPE_STRING') return 'string';
+    return type === 'TYPE_BOOL' ? 'boolean' : 'number';
   }
 
   for (const name of RESPONSES) addType(name);
-  const block = (entries, line) => `{\n${[...entries].map((entry) => `  ${line(...entry)}\n`).join('')}}`;
+  const block = <T>(entries: ReadonlyMap<string, T>, line: (name: string, value: T) => string) =>
+    `{\n${[...entries].map((entry) => `  ${line(...entry)}\n`).join('')}}`;
   const modules = new Set([...messages.values()].map(({ module }) => module));
   const imports = [...modules]
     .map((module) => `import type * as ${module} from "./${module}.ts";\n`)
@@ -53,11 +58,11 @@ export const PAGE_ENUMS: Readonly<Record<string, Readonly<Record<string, number>
   return { imports, declarations };
 }
 
-function named(items, name) {
+function named<T extends { name?: string }>(items: readonly T[] | undefined, name: string | undefined) {
   return items?.find((item) => item.name === name);
 }
 
-function suffixOf({ label, proto3Optional }) {
+function suffixOf({ label, proto3Optional }: FieldDescriptorProtoJson): string {
   if (label === 'LABEL_REPEATED') return '[]';
   return proto3Optional ? '?' : '';
 }

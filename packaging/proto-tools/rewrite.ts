@@ -1,15 +1,23 @@
-// Rewrites the code that ts-proto generates, for generate.mjs. A pattern that no longer fits the generator's output would
+// Rewrites the code that ts-proto generates, for generate.ts. A pattern that no longer fits the generator's output would
 // silently drop a check, so every rewrite is verified.
 
 /** Occurs once for each type of message, and so for each decoder. */
 const MESSAGE = /^function createBase/gm;
+
+interface Rewrite {
+  readonly from: RegExp;
+  /** The replacement, or a function that makes it from the whole file. */
+  readonly to: string | ((code: string) => string);
+  readonly oncePer?: RegExp;
+  readonly removes?: RegExp;
+}
 
 /**
  * `from` is replaced with `to`, in this order, and must match in at least one file. `oncePer`: it must match as often as
  * this in every file. `removes`: no file may match this afterwards. Both are looser than `from`, so they also find a place
  * that is written in another way.
  */
-const REWRITES = [
+const REWRITES: readonly Rewrite[] = [
   // Like Go's code, reject what isn't a valid message. Otherwise a damaged put would be one without a value.
   {
     from: /if \(\(tag & 7\) === 4 \|\| tag === 0\) \{\s*break;\s*\}\s*reader\.skip\(tag & 7\);/g,
@@ -55,7 +63,7 @@ const REWRITES = [
 
   {
     from: /import \{ BinaryReader, BinaryWriter \} from "@bufbuild\/protobuf\/wire";/g,
-    to: (_line, _offset, code) =>
+    to: (code) =>
       `import { BinaryReader, type BinaryWriter, ${/\bEMPTY\b/.test(code) ? 'EMPTY, ' : ''}takeWriter, wrongWireType } from "../wire.ts";`,
     removes: /@bufbuild/,
   },
@@ -65,17 +73,19 @@ const REWRITES = [
  * Takes and returns a map from the name of a file to its code. Throws if a rewrite doesn't match where it should, and
  * names the rewrite and the file.
  */
-export function rewrite(generated) {
+export function rewrite(generated: ReadonlyMap<string, string>): Map<string, string> {
   const files = new Map(generated);
   for (const { from, to, oncePer, removes } of REWRITES) {
-    const failure = (what) =>
-      new Error(`the rewrite of ${from} ${what}: adapt src/proto/rewrite.mjs to the output of ts-proto`);
+    const failure = (what: string) =>
+      new Error(
+        `the rewrite of ${from} ${what}: adapt packaging/proto-tools/rewrite.ts to the output of ts-proto`,
+      );
     let total = 0;
     for (const [name, before] of files) {
       const matches = count(from, before);
       const expected = oncePer === undefined ? matches : count(oncePer, before);
       if (matches !== expected) throw failure(`matched ${matches} of ${expected} places in ${name}`);
-      const after = before.replace(from, to);
+      const after = before.replace(from, typeof to === 'string' ? to : to(before));
       if (removes?.test(after)) throw failure(`left ${removes} in ${name}`);
       files.set(name, after);
       total += matches;
@@ -85,6 +95,6 @@ export function rewrite(generated) {
   return files;
 }
 
-function count(pattern, text) {
+function count(pattern: RegExp, text: string): number {
   return text.match(pattern)?.length ?? 0;
 }

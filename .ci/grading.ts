@@ -11,16 +11,22 @@ const table = readFileSync('src/grading/table.ts', 'utf8');
 const codes = new Set(table.match(/(?<=^ {2})[A-Z]\w+(?=: +\[)/gm));
 if (codes.size === 0) throw new Error('src/grading/table.ts has no rows');
 
+interface Use {
+  readonly file: string;
+  readonly code: string;
+}
+
 /** The codes that a file has as strings, other than in `{ code: 'X' }` and `problemOf('X')`. */
-function mentionsIn(file) {
+function mentionsIn(file: string) {
   const text = readFileSync(`src/${file}`, 'utf8');
-  const raised = new Set();
-  const mentions = [];
+  const raised = new Set<unknown>();
+  const mentions: (Use & { line: number })[] = [];
   new Visitor({
-    Property: ({ key, value }) => key.name === 'code' && raised.add(value),
-    CallExpression: ({ callee, arguments: [first] }) => callee.name === 'problemOf' && raised.add(first),
+    Property: ({ key, value }) => key.type === 'Identifier' && key.name === 'code' && raised.add(value),
+    CallExpression: ({ callee, arguments: [first] }) =>
+      callee.type === 'Identifier' && callee.name === 'problemOf' && raised.add(first),
     Literal(node) {
-      if (codes.has(node.value) && !raised.has(node))
+      if (typeof node.value === 'string' && codes.has(node.value) && !raised.has(node))
         mentions.push({ file, code: node.value, line: text.slice(0, node.start).split('\n').length });
     },
   }).visit(parseSync(file, text).program);
@@ -32,10 +38,11 @@ const mentions = DIRECTORIES.flatMap((directory) =>
     .filter((file) => /\.tsx?$/.test(file))
     .flatMap((file) => mentionsIn(`${directory}/${file}`)),
 );
-const allowed = Object.entries(parse(readFileSync(EXCEPTIONS, 'utf8'))).flatMap(([file, names]) =>
+const allowed = Object.entries<string>(parse(readFileSync(EXCEPTIONS, 'utf8'))).flatMap(([file, names]) =>
   names.split(' ').map((code) => ({ file, code })),
 );
-const lacks = (list, { file, code }) => !list.some((one) => one.file === file && one.code === code);
+const lacks = (list: readonly Use[], { file, code }: Use) =>
+  !list.some((one) => one.file === file && one.code === code);
 
 const problems = [
   ...mentions

@@ -1,21 +1,28 @@
 // Writes src/proto/generated from the .proto files: `npm run proto`. It installs buf and ts-proto from the lock file in
-// packaging/proto-tools. The output is committed, so building needs neither tool.
+// this directory. The output is committed, so building needs neither tool.
 // With --check, it changes nothing, and fails if the output would differ from what is there.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
-import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
-import { pageMessagesCode } from './page-messages.mjs';
-import { rewrite } from './rewrite.mjs';
+import {
+  type DescriptorProto,
+  type DescriptorProtoJson,
+  type EnumDescriptorProtoJson,
+  type FileDescriptorProto,
+  FileDescriptorProtoSchema,
+  type FileDescriptorSetJson,
+  FileDescriptorSetSchema,
+} from '@bufbuild/protobuf/wkt';
+import { pageMessagesCode } from './page-messages.ts';
+import { rewrite } from './rewrite.ts';
 
 const { check } = parseArgs({ options: { check: { type: 'boolean' } } }).values;
-const here = dirname(fileURLToPath(import.meta.url));
-const out = join(here, 'generated');
-const tools = join(here, '../../packaging/proto-tools');
+const tools = import.meta.dirname;
+const protos = join(tools, '../../src/proto');
+const out = join(protos, 'generated');
 execFileSync(
   'npm',
   ['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'],
@@ -25,9 +32,9 @@ execFileSync(
   },
 );
 const bin = join(tools, 'node_modules/.bin');
-const buf = (...args) =>
+const buf = (...args: string[]) =>
   execFileSync(join(bin, 'buf'), args, {
-    cwd: here,
+    cwd: protos,
     // buf looks for ts-proto on the PATH.
     env: { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` },
     stdio: ['inherit', 'pipe', 'inherit'],
@@ -35,7 +42,7 @@ const buf = (...args) =>
   });
 
 /** The name and text of each file in a directory. */
-const readFiles = (directory) =>
+const readFiles = (directory: string) =>
   new Map(readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]));
 
 function runTsProto() {
@@ -63,49 +70,59 @@ const CLIENT_API = [
   'render.proto',
 ];
 const REFLECTED = [...CLIENT_API, 'grpc_health.proto', 'grpc_reflection.proto'];
-const { file: files } = JSON.parse(
+const { file: files = [] }: FileDescriptorSetJson = JSON.parse(
   buf('build', '--as-file-descriptor-set', '-o', '-#format=json').toString(),
 );
-const messages = {};
-const enums = {};
-const methods = {};
+const messages: Record<string, { type: string }[]> = {};
+const enums: Record<string, Record<string, number>> = {};
+const methods: Record<string, { request: string; response: string }> = {};
 
 /** etcd's names are in upper case: NOT_EQUAL for NotEqual. */
-const etcdName = (name) => name.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase();
+const etcdName = (name: string) => name.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toUpperCase();
 
-function addEnum(scope, { name, value }) {
+function addEnum(scope: string, { name, value = [] }: EnumDescriptorProtoJson): void {
   enums[`${scope}.${name}`] = Object.fromEntries(
-    value.map(({ name, number = 0 }) => [etcdName(name), number]),
+    value.map(({ name = '', number = 0 }) => [etcdName(name), number]),
   );
 }
 
-function addMessage(scope, { name, field = [], oneofDecl = [], nestedType = [], enumType = [] }) {
+function addMessage(
+  scope: string,
+  { name, field = [], oneofDecl = [], nestedType = [], enumType = [] }: DescriptorProtoJson,
+): void {
   const own = `${scope}.${name}`;
-  messages[own] = field.map(({ name, jsonName, number, label, type, typeName, oneofIndex }) => ({
+  messages[own] = field.map(({ name, jsonName, number, label, type = '', typeName, oneofIndex }) => ({
     name,
     ...(jsonName === name ? {} : { jsonName }),
     number,
     type: type.replace('TYPE_', '').toLowerCase(),
     ...(typeName === undefined ? {} : { typeName: typeName.slice(1) }),
     ...(label === 'LABEL_REPEATED' ? { repeated: true } : {}),
-    ...(oneofIndex === undefined ? {} : { oneof: oneofDecl[oneofIndex].name }),
+    ...(oneofIndex === undefined ? {} : { oneof: oneofDecl[oneofIndex]?.name }),
   }));
   for (const nested of nestedType) addMessage(own, nested);
   for (const nested of enumType) addEnum(own, nested);
 }
 
-for (const { package: scope, messageType = [], enumType = [], service = [] } of files.filter(({ name }) =>
-  CLIENT_API.includes(name),
+for (const { package: scope = '', messageType = [], enumType = [], service = [] } of files.filter(
+  ({ name = '' }) => CLIENT_API.includes(name),
 )) {
   for (const message of messageType) addMessage(scope, message);
   for (const item of enumType) addEnum(scope, item);
-  for (const { name, method } of service)
-    for (const { name: own, inputType, outputType } of method)
+  for (const { name, method = [] } of service)
+    for (const { name: own, inputType = '', outputType = '' } of method)
       methods[`/${scope}.${name}/${own}`] = { request: inputType.slice(1), response: outputType.slice(1) };
 }
 
+type Scope = { readonly name: string } & {
+  readonly [Kind in 'messageType' | 'nestedType' | 'enumType' | 'service' | 'method']?: readonly Scope[];
+};
+
 /** The names of all types, services and methods below a scope. */
-function symbolsIn(scope, { messageType = [], nestedType = [], enumType = [], service = [], method = [] }) {
+function symbolsIn(
+  scope: string,
+  { messageType = [], nestedType = [], enumType = [], service = [], method = [] }: Scope,
+): string[] {
   return [...messageType, ...nestedType, ...enumType, ...service, ...method].flatMap((item) => {
     const own = `${scope}.${item.name}`;
     return [own, ...symbolsIn(own, item)];
@@ -113,13 +130,13 @@ function symbolsIn(scope, { messageType = [], nestedType = [], enumType = [], se
 }
 
 /** Gives the values of all enums below a message or file etcd's names. */
-function renameValues({ messageType = [], nestedType = [], enumType }) {
-  for (const { value } of enumType) for (const item of value) item.name = etcdName(item.name);
-  for (const nested of [...messageType, ...nestedType]) renameValues(nested);
+function renameValues(scope: FileDescriptorProto | DescriptorProto): void {
+  for (const { value } of scope.enumType) for (const item of value) item.name = etcdName(item.name);
+  for (const nested of 'messageType' in scope ? scope.messageType : scope.nestedType) renameValues(nested);
 }
 
 // Server reflection sends the description of each file as a message.
-const descriptors = {};
+const descriptors: Record<string, object> = {};
 const set = buf('build', '--as-file-descriptor-set', '--exclude-source-info', '-o', '-');
 for (const file of fromBinary(FileDescriptorSetSchema, set).file) {
   if (!REFLECTED.includes(file.name)) continue;
@@ -131,9 +148,9 @@ for (const file of fromBinary(FileDescriptorSetSchema, set).file) {
   };
 }
 
-const mapValues = (entries, convert) =>
+const mapValues = <T>(entries: Record<string, T>, convert: (value: T) => string) =>
   Object.fromEntries(Object.entries(entries).map(([name, value]) => [name, convert(value)]));
-const lines = (entries) =>
+const lines = (entries: Record<string, string>) =>
   `{\n${Object.entries(entries)
     .map(([name, value]) => `  ${JSON.stringify(name)}: ${value},\n`)
     .join('')}}`;
@@ -142,7 +159,7 @@ const types = Object.values(messages).flatMap((fields) => fields.map(({ type }) 
 const page = pageMessagesCode(files);
 generated.set(
   'descriptors.ts',
-  `// Generated by src/proto/generate.mjs from ${CLIENT_API.join(', ')}.
+  `// Generated by packaging/proto-tools/generate.ts from ${CLIENT_API.join(', ')}.
 
 ${page.imports}
 export interface FieldDescriptor {
@@ -176,7 +193,7 @@ ${page.declarations}`,
 
 generated.set(
   'reflected-files.ts',
-  `// Generated by src/proto/generate.mjs from ${REFLECTED.join(', ')}.
+  `// Generated by packaging/proto-tools/generate.ts from ${REFLECTED.join(', ')}.
 
 export interface ReflectedFile {
   /** The names of other files. */

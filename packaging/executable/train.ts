@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { NODE_FLAGS } from './node-flags.ts';
 
 const TEMPLATES = {
   'a.tmpl': '{{range gets "/web/*"}}{{base .Key}} {{.Value}}\n{{end}}{{getv "/web/a" "none"}}\n',
@@ -15,8 +16,8 @@ const COMMANDS = 'check_cmd = "test -s {{.src}}"\nreload_cmd = "true"\n';
 const TIMEOUT = '5m';
 const KILL_AFTER_MS = 15 * 60_000;
 
-/** `node` is the runtime with its flags. Fills the code caches that sea.json in `directory` names. */
-export async function train([node, ...flags], directory) {
+/** Runs confetd with `node`, and fills the code caches that sea.json in `directory` names. */
+export async function train(node: string, directory: string): Promise<void> {
   const cwd = join(directory, 'training');
   // Two processes never work on one destination.
   for (const confdir of ['daemon', 'onetime'].map((name) => join(cwd, name))) {
@@ -29,9 +30,9 @@ export async function train([node, ...flags], directory) {
     }
   }
   const program = [
-    ...flags,
+    ...NODE_FLAGS,
     '--require',
-    join(import.meta.dirname, 'recorder.cjs'),
+    join(import.meta.dirname, 'recorder.ts'),
     join(import.meta.dirname, 'loader.cjs'),
   ];
   const env = {
@@ -40,9 +41,9 @@ export async function train([node, ...flags], directory) {
     CONFETD_STATE_HOME: resolve(cwd, 'state'),
   };
   const ended = new AbortController();
-  const options = { cwd, timeout: KILL_AFTER_MS, killSignal: 'SIGKILL', signal: ended.signal };
+  const options = { cwd, timeout: KILL_AFTER_MS, killSignal: 'SIGKILL', signal: ended.signal } as const;
   /** Rejects with the standard error of the process. */
-  const confetd = (line, keys) =>
+  const confetd = (line: string, keys: NodeJS.ProcessEnv = {}) =>
     promisify(execFile)(node, [...program, ...line.split(' ')], { ...options, env: { ...env, ...keys } });
 
   // A socket in the directory, so that the build needs no free port.

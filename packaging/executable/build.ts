@@ -17,13 +17,20 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { minifySync } from 'rolldown/utils';
-import { components, nodeComponents, notices, sbom } from '../third-party.mjs';
-import { NODE_FLAGS } from './node-flags.mjs';
-import { platformPackage } from './platform-package.mjs';
-import { train } from './train.mjs';
+import { components, nodeComponents, notices, sbom } from '../third-party.ts';
+import { NODE_FLAGS } from './node-flags.ts';
+import { platformPackage } from './platform-package.ts';
+import { train } from './train.ts';
 
-/** By Debian's name: the name in Node.js, and the prefix of binutils. */
-const ARCHITECTURES = {
+interface Architecture {
+  /** The name in Node.js. */
+  readonly cpu: string;
+  /** The prefix of binutils. */
+  readonly triplet: string;
+}
+
+/** By Debian's name. */
+const ARCHITECTURES: Readonly<Record<string, Architecture>> = {
   amd64: { cpu: 'x64', triplet: 'x86_64-linux-gnu' },
   arm64: { cpu: 'arm64', triplet: 'aarch64-linux-gnu' },
 };
@@ -38,14 +45,15 @@ const target = arch === undefined ? native : ARCHITECTURES[arch];
 if (target === undefined) throw new Error(`--arch is ${arch}: expected amd64 or arm64`);
 const root = resolve(import.meta.dirname, '../..');
 const output = resolve(quick ?? join(root, arch === undefined ? 'out/confetd' : `out/confetd-${arch}`));
-const run = (program, args, cwd = root) =>
+const run = (program: string, args: readonly string[], cwd = root) =>
   execFileSync(program, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
 
 /** The directory of the pinned Node.js. */
-const runtimeFor = ({ cpu }) => platformPackage(join(root, 'packaging/runtime'), `node-linux-${cpu}`);
+const runtimeFor = ({ cpu }: Architecture) =>
+  platformPackage(join(root, 'packaging/runtime'), `node-linux-${cpu}`);
 
 /** A file of the bundle as the loader expects it. Without indentation and comments, it takes less memory. */
-function asFunction(name, code) {
+function asFunction(name: string, code: string): string {
   const wrapped = `(function (exports, require, module, __filename, __dirname) {${code}\n})`;
   const options = { compress: false, mangle: false, codegen: { removeWhitespace: true, asciiOnly: true } };
   const { code: text, errors } = minifySync(name, wrapped, options);
@@ -54,8 +62,10 @@ function asFunction(name, code) {
   return text;
 }
 
-function filesBelow(directory) {
-  const names = readdirSync(join(root, directory), { recursive: true }).map((name) => join(directory, name));
+function filesBelow(directory: string): string[] {
+  const names = readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' }).map((name) =>
+    join(directory, name),
+  );
   return names.filter((name) => statSync(join(root, name)).isFile()).sort();
 }
 
@@ -63,19 +73,22 @@ const { cpu, triplet } = target;
 const runtime = runtimeFor(target);
 const targetNode = join(runtime, 'bin/node');
 const node = join(runtimeFor(native), 'bin/node');
-const strip = target === native ? 'strip' : `${triplet}-strip`;
+/** V8 doesn't promise that its compiled code suits another architecture. */
+const isNative = target === native;
+const strip = isNative ? 'strip' : `${triplet}-strip`;
 if (quick === undefined && spawnSync(strip, ['--version']).error !== undefined)
   throw new Error(
-    `${strip} is missing: apt install ${target === native ? 'binutils' : `binutils-${triplet.replace('_', '-')}`}`,
+    `${strip} is missing: apt install ${isNative ? 'binutils' : `binutils-${triplet.replace('_', '-')}`}`,
   );
 if (quick === undefined) run('npm', ['run', '--silent', 'prepack']);
 mkdirSync(dirname(output), { recursive: true });
 const stage = mkdtempSync(`${output}.build-`);
 try {
   const koffiAddon = platformPackage(root, `@koromix/koffi-linux-${cpu}`);
+  const loader = join(import.meta.dirname, 'loader.cjs');
   /** The file that each asset is made from. */
-  const assets = {
-    'loader.cjs': join(import.meta.dirname, 'loader.cjs'),
+  const assets: Record<string, string> = {
+    'loader.cjs': loader,
     koffi: join(koffiAddon, `linux_${cpu}/koffi.node`),
   };
   for (const path of ['package.json', ...['dist/ui', 'src/assets'].flatMap(filesBelow)])
@@ -92,29 +105,32 @@ try {
 
   // Afterwards, `strip` would damage the assets.
   if (quick === undefined) run(strip, ['-o', 'node', targetNode], stage);
-  copyFileSync(assets['loader.cjs'], join(stage, 'loader'));
+  copyFileSync(loader, join(stage, 'loader'));
   const config = {
     main: 'loader',
     executable: quick === undefined ? 'node' : targetNode,
     output: 'confetd',
     assets,
+    // Otherwise Node.js takes the loader's compiled code from the directory in NODE_COMPILE_CACHE.
+    useCodeCache: isNative,
     execArgv: NODE_FLAGS,
     execArgvExtension: 'none',
     disableExperimentalSEAWarning: true,
   };
   writeFileSync(join(stage, 'sea.json'), JSON.stringify(config));
-  // V8 doesn't promise that its compiled code suits another architecture.
-  if (target === native) await train([node, ...NODE_FLAGS], stage);
+  if (isNative) await train(node, stage);
   run(node, ['--build-sea', 'sea.json'], stage);
   // An older build may be running.
   renameSync(join(stage, 'confetd'), output);
 
   // The licence of koffi covers its addon.
   const koffi = join(root, 'node_modules/koffi');
-  const ofBundle = (name) => readFileSync(join(root, 'dist', name), 'utf8');
+  const ofBundle = (name: string) => readFileSync(join(root, 'dist', name), 'utf8');
   writeFileSync(`${output}.notices`, `${notices([runtime, koffi])}${ofBundle('THIRD-PARTY-NOTICES')}`);
   const parts = [
-    ...nodeComponents(JSON.parse(execFileSync(node, ['-p', 'JSON.stringify(process.versions)']))),
+    ...nodeComponents(
+      JSON.parse(execFileSync(node, ['-p', 'JSON.stringify(process.versions)'], { encoding: 'utf8' })),
+    ),
     ...components([koffi, koffiAddon]),
     ...JSON.parse(ofBundle('sbom.cdx.json')).components,
   ];

@@ -1,14 +1,29 @@
 // Describes other people's code in confetd's bundle and executable: its licences, and a software bill of materials (SBOM).
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { RolldownOutput } from 'rolldown';
+
+/** What a package.json, or an entry of a lock file, says about a package. */
+interface Manifest {
+  readonly name: string;
+  readonly version: string;
+  readonly license?: string;
+  readonly dev?: boolean;
+}
+
+/** A component of an SBOM, which its `purl` identifies. */
+interface Component {
+  readonly purl: string;
+  readonly [field: string]: unknown;
+}
 
 const ROOT = join(import.meta.dirname, '..');
-const readJson = (...path) => JSON.parse(readFileSync(join(...path), 'utf8'));
-const manifestOf = (directory) => readJson(directory, 'package.json');
+const readJson = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'));
+const manifestOf = (directory: string): Manifest => readJson(directory, 'package.json');
 
 /** The directories of the packages of which the result of rolldown's `build` contains code. */
-export function bundledPackages({ output }) {
-  const modules = output.flatMap((file) => file.moduleIds ?? []);
+export function bundledPackages({ output }: RolldownOutput): string[] {
+  const modules = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
   return modules.flatMap((id) => /^\/.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []);
 }
 
@@ -16,11 +31,13 @@ export function bundledPackages({ output }) {
  * The licences of a package, and of the code in its directories `dependencies` and `vendor`, which is compiled into it.
  * licenses/ has those of the packages that are published without theirs.
  */
-function licences(directory) {
+function licences(directory: string): string[] {
   const nested = ['dependencies', 'vendor']
     .filter((name) => existsSync(join(directory, name)))
     .flatMap((name) =>
-      readdirSync(join(directory, name), { recursive: true }).map((file) => join(name, file)),
+      readdirSync(join(directory, name), { recursive: true, encoding: 'utf8' }).map((file) =>
+        join(name, file),
+      ),
     );
   const found = [...readdirSync(directory), ...nested]
     .filter((file) => /^(?:licen[cs]e|copying|copyright|notice)/i.test(basename(file)))
@@ -34,17 +51,17 @@ function licences(directory) {
 }
 
 /** Each licence of the packages in these directories once, verbatim, after the packages that use it. */
-export function notices(directories) {
-  const users = new Map();
+export function notices(directories: readonly string[]): string {
+  const users = new Map<string, string[]>();
   for (const directory of new Set(directories.toSorted())) {
     const { name, version } = manifestOf(directory);
     const origin = `${name} ${version} <https://www.npmjs.com/package/${name}>`;
-    for (const text of licences(directory)) users.set(text, [...(users.get(text) ?? []), origin]);
+    for (const text of licences(directory)) users.getOrInsert(text, []).push(origin);
   }
   return [...users].map(([text, names]) => `${'-'.repeat(80)}\n${names.join('\n')}\n\n${text}\n\n`).join('');
 }
 
-function component({ name, version, license }) {
+function component({ name, version, license }: Manifest): Component {
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
   return { type: 'library', name, version, purl, ...(license && { licenses: [{ expression: license }] }) };
 }
@@ -53,8 +70,8 @@ function component({ name, version, license }) {
  * The packages in these directories, as components of an SBOM. Throws unless the lock file in the directory `project`
  * has each of them for production, because `npm audit --omit=dev` and other scanners would skip it.
  */
-export function components(directories, project = ROOT) {
-  const locked = Object.entries(readJson(project, 'package-lock.json').packages);
+export function components(directories: readonly string[], project = ROOT): Component[] {
+  const locked = Object.entries<Omit<Manifest, 'name'>>(readJson(project, 'package-lock.json').packages);
   return [...new Set(directories)].map((directory) => {
     const { name, version } = manifestOf(directory);
     const entries = locked
@@ -74,12 +91,12 @@ export function components(directories, project = ROOT) {
 const NOT_LIBRARIES = ['node', 'modules', 'napi', 'cldr', 'tz', 'unicode'];
 
 /** Node.js and its libraries, such as OpenSSL, as components of an SBOM. `versions` is its `process.versions`. */
-export function nodeComponents(versions) {
-  const generic = (name, type) => ({
+export function nodeComponents(versions: NodeJS.ProcessVersions): Component[] {
+  const generic = (name: string, type: string) => ({
     type,
     name,
     version: versions[name],
-    purl: `pkg:generic/${name}@${encodeURIComponent(versions[name])}`,
+    purl: `pkg:generic/${name}@${encodeURIComponent(versions[name] ?? '')}`,
   });
   const libraries = Object.keys(versions).filter((name) => versions[name] && !NOT_LIBRARIES.includes(name));
   return [
@@ -89,7 +106,7 @@ export function nodeComponents(versions) {
 }
 
 /** An SBOM of confetd in CycloneDX's JSON, with each of these components once. It has no date, so each build has the same. */
-export function sbom(parts) {
+export function sbom(parts: readonly Component[]): string {
   const unique = new Map(parts.map((part) => [part.purl, part]));
   const bom = {
     bomFormat: 'CycloneDX',
