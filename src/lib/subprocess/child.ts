@@ -118,6 +118,7 @@ function start(spawn: Spawn, command: CommandSpec, options: Options): Started {
     return {
       pid: child.pid,
       exited: new Promise((resolve) => {
+        // As in run.ts, a signal without a name passes for the exit code 0.
         child.once('exit', (code, signal) => resolve(signal === null ? { exitCode: code ?? 0 } : { signal }));
       }),
       signal: (signal) => void child.kill(signal),

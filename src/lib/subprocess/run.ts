@@ -80,6 +80,7 @@ async function run(
     });
     if (child.pid === undefined) throw await failure();
     const exit = new Promise<ChildExit>((resolve) => {
+      // For a signal without a name, such as SIGRTMIN, Node.js 26.15 reports the exit code 0: see docs/known-limits.md.
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
     });
     if (input !== undefined) stdinPipe?.write(input);
