@@ -1,22 +1,35 @@
 /*
  * confetd often shares its environment with an application, as the entry point of a container. Variables that are meant
- * for that application's Node.js must not weaken confetd's TLS or make it print secrets. So they are kept under another
- * name, which threads and helper processes inherit, and are restored for templates and for other programs.
- * build.mjs deals with the variables that bundled packages read.
+ * for that application's Node.js must not weaken confetd's TLS, make it print secrets, or choose its code. So they are
+ * kept under another name, which threads and helper processes inherit, and are restored for templates and for other
+ * programs. build.ts deals with the variables that bundled packages read.
  */
+import { isExecutable } from './package.ts';
 
 const PREFIX = '_CONFETD_MASKED_';
 
 /** The options of Node.js that change TLS, log its keys or contents, or relax the parser of HTTP. */
 const UNSAFE_OPTION = /--(?:tls|trace[-_]tls|openssl|insecure)/;
 
-/** The variables to mask, and when Node.js or OpenSSL reads each. */
-const VARIABLES: Readonly<Record<string, 'at startup' | 'on use'>> = {
+/**
+ * The variables to mask, and when Node.js or OpenSSL reads each. The executable's build overrides those that act only on
+ * the npm package. Other names, such as NODE_ENV, stay, because a template's helper may read them in `process.env`.
+ */
+const VARIABLES: Readonly<Record<string, 'at startup' | 'at startup of the npm package' | 'on use'>> = {
   // Both print requests, and the environments of commands.
   NODE_DEBUG: 'at startup',
   NODE_DEBUG_NATIVE: 'at startup',
+  NODE_ICU_DATA: 'at startup',
   NODE_OPTIONS: 'at startup',
+  NODE_PENDING_DEPRECATION: 'at startup',
+  NODE_PRESERVE_SYMLINKS: 'at startup',
+  NODE_REDIRECT_WARNINGS: 'at startup',
+  NODE_V8_COVERAGE: 'at startup',
   OPENSSL_CONF: 'at startup',
+  NODE_COMPILE_CACHE: 'at startup of the npm package',
+  NODE_USE_SYSTEM_CA: 'at startup of the npm package',
+  // It changes only Node's global agents, which confetd doesn't use, so it isn't worth a restart.
+  NODE_USE_ENV_PROXY: 'on use',
   NODE_TLS_REJECT_UNAUTHORIZED: 'on use',
   SSLKEYLOGFILE: 'on use',
 };
@@ -31,7 +44,9 @@ export function maskVariables(env: NodeJS.ProcessEnv): readonly string[] {
     env[PREFIX + name] = env[name];
     delete env[name];
   }
-  return names.filter((name) => VARIABLES[name] === 'at startup');
+  return names.filter((name) =>
+    isExecutable() ? VARIABLES[name] === 'at startup' : VARIABLES[name] !== 'on use',
+  );
 }
 
 /** Undoes {@link maskVariables} in `env`, and returns it. */

@@ -153,9 +153,14 @@ const ENVIRONMENT = section(
     ],
     [
       'NODE_TLS_REJECT_UNAUTHORIZED, NODE_DEBUG, NODE_DEBUG_NATIVE, OPENSSL_CONF, SSLKEYLOGFILE, GRPC_X',
-      'confetd and confetctl ignore these variables, which may be meant for another program, but pass them on to templates and commands. The executable also ignores `NODE_OPTIONS`; the npm package ignores it only if it contains an option for TLS',
+      'confetd and confetctl ignore these variables, which may be meant for another program, but pass them on to templates and commands',
     ],
     ['NODE_EXTRA_CA_CERTS', 'additional CAs for connections without a configured CA'],
+    ['NODE_NO_WARNINGS, NODE_DISABLE_COMPILE_CACHE', 'as in Node.js'],
+    [
+      'NODE_X',
+      "The executable ignores the other variables of Node.js too, and passes them on. There are two exceptions: it doesn't start with `NODE_REPL_EXTERNAL_MODULE`, and if it was built on another architecture, it takes the code of its first file from `NODE_COMPILE_CACHE`. The npm package always does the latter, and then restarts without that variable, so don't let it name a directory that another account can write. The npm package also follows `NODE_PATH`, and `NODE_OPTIONS` unless that has an option for TLS. It may not start with `NODE_PRESERVE_SYMLINKS` or `NODE_PRESERVE_SYMLINKS_MAIN`, or with `NODE_USE_ENV_PROXY` and a proxy that is no URL",
+    ],
     [
       'SSL_CERT_FILE, SSL_CERT_DIR',
       "the host's CAs, by default in /etc/ssl/certs, which are read once. Without a configured CA, they verify endpoints, backends and webhooks, but never peers or clients",
