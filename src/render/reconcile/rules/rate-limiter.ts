@@ -1,14 +1,17 @@
 /** How soon a group may reload again. All waiting happens before the swap, so that later changes join it. */
 
 import type { Pressure } from '../../../services/index.ts';
-import type { ChangeFacts, PendingReason, ReloadLoop, ReloadSettings } from '../../model/index.ts';
 import {
+  type ChangeFacts,
   isRelatedToLoop,
   isSelfTriggered,
   LOOP_THRESHOLD,
   type Loop,
   loopEndsAtMs,
   nextLoopCount,
+  type PendingReason,
+  type ReloadLoop,
+  type ReloadSettings,
 } from '../../model/index.ts';
 
 /** Applies where nothing shows what a reload costs. The reload may be a restart, and systemd limits those. */
