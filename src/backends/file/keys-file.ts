@@ -153,17 +153,13 @@ function contentsOf(
 
 /** True for `{}` and `{deny: []}`, but not for `{web: null}`. */
 function hasOnlyCollections(data: Data): boolean {
-  return (data instanceof Map || Array.isArray(data)) && [...data.values()].every(hasOnlyCollections);
+  return (data instanceof Map || Array.isArray(data)) && data.values().every(hasOnlyCollections);
 }
 
 const FLAT_FIELDS: readonly string[] = ['key', 'key_base64', 'value', 'value_base64'];
 
 function flatEntry(item: Data, where: string): [key: string, value: string | Unquoted] {
-  if (
-    !(item instanceof Map) ||
-    item.size === 0 ||
-    [...item.keys()].some((name) => !FLAT_FIELDS.includes(name))
-  )
+  if (!(item instanceof Map) || item.size === 0 || item.keys().some((name) => !FLAT_FIELDS.includes(name)))
     throw new Error(`${where}: expected the fields key and value, or a map of keys at the top`);
   const key = writtenText(flatField(item, 'key', where));
   if (key === '') throw new Error(`${where}: the key is empty`);

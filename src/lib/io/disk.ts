@@ -1,3 +1,5 @@
+import { deferAsync } from '../defer.ts';
+
 /**
  * The file system operations that the WAL, the member and the renderer's state need. Paths are absolute, or relative as
  * the implementation defines. Errors are Node system errors (`code` is `ENOENT`, `ENOSPC`, …).
@@ -58,30 +60,24 @@ export async function writeFile(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
 ): Promise<void> {
   const file = await disk.open(path, 'create');
-  try {
-    let position = 0;
-    let synced = 0;
-    for await (const chunk of chunks) {
-      await file.write(position, chunk);
-      position += chunk.length;
-      if (position - synced < SYNC_BYTES) continue;
-      await file.sync();
-      synced = position;
-    }
+  await using _ = deferAsync(() => file.close());
+  let position = 0;
+  let synced = 0;
+  for await (const chunk of chunks) {
+    await file.write(position, chunk);
+    position += chunk.length;
+    if (position - synced < SYNC_BYTES) continue;
     await file.sync();
-  } finally {
-    await file.close();
+    synced = position;
   }
+  await file.sync();
 }
 
 /** Reads a whole file. */
 export async function readFile(disk: Pick<ReadOnlyDisk, 'open'>, path: string): Promise<Buffer> {
   const file = await disk.open(path, 'read');
-  try {
-    return await file.read(0, await file.size());
-  } finally {
-    await file.close();
-  }
+  await using _ = deferAsync(() => file.close());
+  return await file.read(0, await file.size());
 }
 
 /** The part of {@link Disk} that only reads. */

@@ -40,9 +40,7 @@ export async function findLocalSockets(env: Environment): Promise<readonly Local
     ...found.filter((directory) => directory.isTrusted),
     ...found.filter((directory) => !directory.isTrusted).slice(0, MAX_UNTRUSTED),
   ];
-  const sockets: LocalSocket[] = [];
-  for (const directory of directories) sockets.push(...(await socketsIn(directory)));
-  return sockets;
+  return (await Array.fromAsync(directories, (directory) => socketsIn(directory))).flat();
 }
 
 export async function socketDirectories(env: Environment): Promise<readonly SocketDirectory[]> {

@@ -1,7 +1,7 @@
 import { closeSync, constants, type Dirent, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { completeFiles, readdir, realpath, stat } from '../../lib/fs/index.ts';
-import { isBackup, messageOf, systemCode, VOLUME_LINK } from '../../lib/index.ts';
+import { defer, isBackup, messageOf, systemCode, VOLUME_LINK } from '../../lib/index.ts';
 import { type ConfigProblem, fileProblem } from './problem.ts';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */
@@ -112,14 +112,11 @@ export function readCurrentBytes(path: string, maxBytes: number): Buffer | strin
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
     const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    try {
-      const stats = fstatSync(file);
-      if (!stats.isFile()) return 'not a regular file: remove it from this directory';
-      if (stats.size > maxBytes) return `longer than the maximum of ${maxBytes} bytes`;
-      return readFileSync(file);
-    } finally {
-      closeSync(file);
-    }
+    using _ = defer(() => closeSync(file));
+    const stats = fstatSync(file);
+    if (!stats.isFile()) return 'not a regular file: remove it from this directory';
+    if (stats.size > maxBytes) return `longer than the maximum of ${maxBytes} bytes`;
+    return readFileSync(file);
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return 'no such file, or a link to a file that does not exist';
     if (systemCode(error) === 'EACCES') return 'no permission to read it: change its mode or its owner';

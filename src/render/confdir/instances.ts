@@ -120,8 +120,7 @@ export function findSettingConflicts(
   // For each setting of each instance, the first resource with each value.
   const values = new Map<string, Map<string, Resource>>();
   for (const { key, value, resource } of assignments) {
-    const known = values.get(key) ?? new Map<string, Resource>();
-    if (!known.has(value)) values.set(key, known.set(value, resource));
+    values.getOrInsertComputed(key, () => new Map()).getOrInsert(value, resource);
   }
   const established = new Map(assignmentsOf(previous).map(({ key, value }) => [key, value]));
   const conflicts = new Map<Resource, string>();

@@ -41,8 +41,7 @@ export async function resourcesFromArguments(
   args: readonly string[],
   options: ArgumentOptions,
 ): Promise<readonly Resource[]> {
-  const resources: Resource[] = [];
-  for (const arg of args) resources.push(...(await resourcesFromArgument(arg, options)));
+  const resources = (await Array.fromAsync(args, (arg) => resourcesFromArgument(arg, options))).flat();
   for (const { srcPath } of resources) await rejectEnvsubst(srcPath);
   await rejectOverlaps(resources);
   if (options.helpersDirectory !== undefined)
@@ -91,8 +90,7 @@ async function resourcesFromDirectory(
     const resource = resourceFor(relative(optionsContext(options).cwd, srcPath), srcPath, dest, options);
     return { ...resource, src: name, includeDirectory: input, createDestDirs: true };
   });
-  const included = new Set<string>();
-  for (const resource of all) for (const path of await options.includesOf(resource)) included.add(path);
+  const included = new Set((await Array.fromAsync(all, (one) => options.includesOf(one))).flat());
   const resources = all.filter(({ srcPath }) => !included.has(srcPath));
   if (resources.length === 0) throw invalid(arg, `${input} has no templates`);
   return resources;

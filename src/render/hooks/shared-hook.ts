@@ -1,4 +1,5 @@
 import type { SourcePosition } from '../../backends/index.ts';
+import { deferAsync } from '../../lib/index.ts';
 import type { Clock, Timer } from '../../lib/io/index.ts';
 import type { Hook } from '../confdir/index.ts';
 import { type AttemptCount, type Checkpoint, identityOf } from './checkpoints.ts';
@@ -93,11 +94,8 @@ export class SharedHook {
 
   /** Resolves when another host has delivered an event after `after`, or when `pause` does. */
   async awaitOthers(after: SourcePosition, pause: Promise<void>): Promise<void> {
-    try {
-      await Promise.race([pause, this.#coordinator.advanced(this.#id, after)]);
-    } finally {
-      await this.#endWait();
-    }
+    await using _ = deferAsync(() => this.#endWait());
+    await Promise.race([pause, this.#coordinator.advanced(this.#id, after)]);
   }
 
   /** Runs `task` with the lock, unless the position moves first, or `close` is called. */
@@ -107,11 +105,8 @@ export class SharedHook {
     const onLost = (): void => lost.abort();
     void this.#coordinator.lockEnded(this.#id).then(onLost, onLost);
     const endMs = this.#clock.monotonicMs() + TURN_MS;
-    try {
-      await task({ lost: lost.signal, hasTime: () => this.#clock.monotonicMs() < endMs });
-    } finally {
-      await this.#coordinator.unlock(this.#id);
-    }
+    await using _ = deferAsync(() => this.#coordinator.unlock(this.#id));
+    await task({ lost: lost.signal, hasTime: () => this.#clock.monotonicMs() < endMs });
   }
 
   /** Ends a wait for the lock, but not a turn. Never rejects. */

@@ -158,8 +158,7 @@ export class ClusterProxy {
       tls,
     });
     this.#api = api;
-    const bound = [];
-    for (const url of urls) bound.push(await api.listen(url, suggestion));
+    const bound = await Array.fromAsync(urls, (url) => api.listen(url, suggestion));
     // The ports must be open first, to detect a client URL that leads to one of them. Requests wait for the result.
     void this.#membership?.refresh();
     return bound;

@@ -7,6 +7,8 @@ import { EMPTY_VALUE } from './record.ts';
 /** Approximate memory per row in addition to its bytes. */
 const ROW_OVERHEAD_BYTES = 100;
 
+const newTable = () => orderedMap<Buffer | null>();
+
 /** Ordered changes that aren't in the backend yet. `null` is a tombstone: it marks a removed row. */
 export class Memtable {
   readonly #tables = new Map<TableName, OrderedMap<Buffer | null>>();
@@ -41,11 +43,7 @@ export class Memtable {
   }
 
   set(name: TableName, key: ByteString, value: Buffer | null): void {
-    let table = this.#tables.get(name);
-    if (table === undefined) {
-      table = orderedMap();
-      this.#tables.set(name, table);
-    }
+    const table = this.#tables.getOrInsertComputed(name, newTable);
     if (table.set(key, value)) {
       this.#rows++;
       this.#bytes += key.length + ROW_OVERHEAD_BYTES;

@@ -1,4 +1,4 @@
-import { type ByteString, ConfetdError, predecessorKey, toBytes } from '../../lib/index.ts';
+import { type ByteString, ConfetdError, deferAsync, predecessorKey, toBytes } from '../../lib/index.ts';
 import type { DiskFile } from '../../lib/io/index.ts';
 import { KeyValue } from '../../proto/generated/etcd_kv.ts';
 import { StoredEvent, StoredEvent_Kind, StoredEvent_Previous } from '../../proto/generated/store.ts';
@@ -154,29 +154,26 @@ async function writeRetainedVersions(
     const revision = modRevisionOf(record);
     return revision < compacted ? sort.add({ revision, key }) : undefined;
   };
-  try {
-    for await (const rows of scanTable(options, 'latest')) {
-      for (const { key, value } of rows) await add(key, value);
+  await using _ = deferAsync(() => sort.close());
+  for await (const rows of scanTable(options, 'latest')) {
+    for (const { key, value } of rows) await add(key, value);
+  }
+  for await (const rows of scanTable(options, 'past', pastKey(compacted + 1, ''))) {
+    for (const { key, value } of rows) await add(keyOfPast(key), value);
+  }
+  let last: KeyAtRevision | undefined;
+  let sub = 0;
+  for await (const batch of sort.sorted()) {
+    for (const entry of batch) {
+      const { revision, key } = entry;
+      sub = revision === last?.revision ? sub + 1 : 0;
+      last = entry;
+      await writer.put(
+        writeRevision({ revision, sub, isDelete: false }),
+        KeyValue.encode(readVersion(state, key, revision)).finish(),
+      );
     }
-    for await (const rows of scanTable(options, 'past', pastKey(compacted + 1, ''))) {
-      for (const { key, value } of rows) await add(keyOfPast(key), value);
-    }
-    let last: KeyAtRevision | undefined;
-    let sub = 0;
-    for await (const batch of sort.sorted()) {
-      for (const entry of batch) {
-        const { revision, key } = entry;
-        sub = revision === last?.revision ? sub + 1 : 0;
-        last = entry;
-        await writer.put(
-          writeRevision({ revision, sub, isDelete: false }),
-          KeyValue.encode(readVersion(state, key, revision)).finish(),
-        );
-      }
-      options.check();
-    }
-  } finally {
-    await sort.close();
+    options.check();
   }
 }
 

@@ -1,4 +1,4 @@
-import { ConfetdError, firstTermAfter } from '../../lib/index.ts';
+import { ConfetdError, deferAsync, firstTermAfter } from '../../lib/index.ts';
 import { type Clock, type Random, silentLog } from '../../lib/io/index.ts';
 import { ConfChange, ConfState } from '../../proto/generated/raft.ts';
 import { bootstrapEntries, hashClusterToken, type InitialCluster } from '../cluster/index.ts';
@@ -83,23 +83,20 @@ export async function restoreMember(
         if (full) fail(new ConfetdError('disk', `can't write ${directory}: ${why}`));
       },
     });
-    try {
-      const { revision, compacted } = await Promise.race([
-        importState(database, tables, options.dropAuth),
-        failure,
-      ]);
-      restoredRevision = revision + options.bumpRevision;
-      const compaction = options.bumpRevision > 0 ? restoredRevision : compacted;
-      tables.beginEntry();
-      if (compaction > 0) tables.put('meta', 'compacted', encodeCompacted(compaction));
-      tables.put('meta', CONF_STATE_ROW, ConfState.encode(confState).finish());
-      for (const { data } of entries)
-        applyMemberChange({ table: (name) => tableRows(tables, name) }, ConfChange.decode(data));
-      tables.endEntry({ index, term, revision: restoredRevision });
-      await Promise.race([tables.flush(), failure]);
-    } finally {
-      await tables.stopWithoutFlush();
-    }
+    await using _ = deferAsync(() => tables.stopWithoutFlush());
+    const { revision, compacted } = await Promise.race([
+      importState(database, tables, options.dropAuth),
+      failure,
+    ]);
+    restoredRevision = revision + options.bumpRevision;
+    const compaction = options.bumpRevision > 0 ? restoredRevision : compacted;
+    tables.beginEntry();
+    if (compaction > 0) tables.put('meta', 'compacted', encodeCompacted(compaction));
+    tables.put('meta', CONF_STATE_ROW, ConfState.encode(confState).finish());
+    for (const { data } of entries)
+      applyMemberChange({ table: (name) => tableRows(tables, name) }, ConfChange.decode(data));
+    tables.endEntry({ index, term, revision: restoredRevision });
+    await Promise.race([tables.flush(), failure]);
   };
   try {
     await createMember(

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError, messageOf } from '../../lib/index.ts';
+import { ConfetdError, deferAsync, messageOf } from '../../lib/index.ts';
 import { type Clock, type Disk, type Log, sleep } from '../../lib/io/index.ts';
 import { type BackendCopy, removeDatabase } from '../mvcc/index.ts';
 
@@ -144,11 +144,8 @@ export class Snapshots {
 
 async function fileSize(disk: Disk, path: string): Promise<number> {
   const file = await disk.open(path, 'read');
-  try {
-    return await file.size();
-  } finally {
-    await file.close();
-  }
+  await using _ = deferAsync(() => file.close());
+  return await file.size();
 }
 
 async function* withDigest(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { ConfetdError, crc32c, refuseNewerFormat } from '../../lib/index.ts';
+import { ConfetdError, crc32c, deferAsync, refuseNewerFormat } from '../../lib/index.ts';
 import type { Disk, DiskFile } from '../../lib/io/index.ts';
 import { Entry, HardState, type SnapshotMetadata } from '../../proto/generated/raft.ts';
 import { Metadata, type Record } from '../../proto/generated/wal.ts';
@@ -63,43 +63,37 @@ export async function recover(disk: Disk, directory: string, afterIndex: number)
   for (const segment of segments.slice(0, -1)) {
     const path = `${directory}/${segment.name}`;
     const file = await disk.open(path, 'read');
-    try {
-      const end = await scanSegment(file, await file.size(), path, segment, chain);
-      if (end.problem !== undefined) throw corruptError(path, end.offset, end.problem);
-    } finally {
-      await file.close();
-    }
+    await using _ = deferAsync(() => file.close());
+    const end = await scanSegment(file, await file.size(), path, segment, chain);
+    if (end.problem !== undefined) throw corruptError(path, end.offset, end.problem);
   }
 
   const path = `${directory}/${last.name}`;
   const file = await disk.open(path, 'write');
-  try {
-    const size = await file.size();
-    const end = await scanSegment(file, size, path, last, chain);
-    const dataEnd = await endOfData(file, end.offset, size);
-    if (dataEnd > end.offset) {
-      if (!end.torn)
-        throw corruptError(path, end.offset, end.problem ?? 'a zero length field followed by data');
-      await fillZeros(file, end.offset, dataEnd);
-    }
-    const contents = buildContents(path, chain, afterIndex, dataEnd - end.offset);
-    await file.sync();
-    for (const name of await disk.list(directory)) {
-      if (isTemporaryName(name)) await disk.remove(`${directory}/${name}`);
-    }
-    await disk.syncDirectory(directory);
-    await disk.syncDirectory(dirname(directory));
-    return {
-      contents,
-      segments,
-      metadata: chain.metadata as Buffer,
-      tail: { used: end.offset, size },
-      crc: chain.crc ?? 0,
-      index: replay.index,
-    };
-  } finally {
-    await file.close();
+  await using _ = deferAsync(() => file.close());
+  const size = await file.size();
+  const end = await scanSegment(file, size, path, last, chain);
+  const dataEnd = await endOfData(file, end.offset, size);
+  if (dataEnd > end.offset) {
+    if (!end.torn)
+      throw corruptError(path, end.offset, end.problem ?? 'a zero length field followed by data');
+    await fillZeros(file, end.offset, dataEnd);
   }
+  const contents = buildContents(path, chain, afterIndex, dataEnd - end.offset);
+  await file.sync();
+  for (const name of await disk.list(directory)) {
+    if (isTemporaryName(name)) await disk.remove(`${directory}/${name}`);
+  }
+  await disk.syncDirectory(directory);
+  await disk.syncDirectory(dirname(directory));
+  return {
+    contents,
+    segments,
+    metadata: chain.metadata as Buffer,
+    tail: { used: end.offset, size },
+    crc: chain.crc ?? 0,
+    index: replay.index,
+  };
 }
 
 /** State that is carried from one segment to the next. */

@@ -212,9 +212,7 @@ export const shippedRecipes = {
     return shippedNames;
   },
   read(name: string): RecipeOrError {
-    const recipe = shippedCache.get(name) ?? readShipped(name);
-    shippedCache.set(name, recipe);
-    return recipe;
+    return shippedCache.getOrInsertComputed(name, () => readShipped(name));
   },
 };
 

@@ -39,9 +39,7 @@ export class Claims {
     const destination = this.#destinations.get(dest) ?? { path, claimants: new Map<string, Resource>() };
     this.#destinations.set(dest, destination);
     destination.claimants.set(name, resource);
-    const aliases = this.#aliases.get(destination.path) ?? new Set();
-    this.#aliases.set(destination.path, aliases.add(dest));
-    return [...aliases];
+    return [...this.#aliases.getOrInsertComputed(destination.path, () => new Set()).add(dest)];
   }
 
   /** Withdraws a claim, if there is one. Returns the destinations for which the decision may change. */

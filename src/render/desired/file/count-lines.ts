@@ -24,9 +24,7 @@ export function countLines(
     if (count === 0) added++;
     else surplus.set(line, count - 1);
   }
-  let removed = 0;
-  for (const count of surplus.values()) removed += count;
-  return { added, removed };
+  return { added, removed: surplus.values().reduce((sum, count) => sum + count, 0) };
 }
 
 /** Cuts off the lines at the start and at the end that both texts have. */

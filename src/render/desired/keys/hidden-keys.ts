@@ -33,11 +33,9 @@ export class HiddenKeys {
   }
 
   #loadOnce(keys: Mirror, subtrees: readonly Subtree[]): Promise<Mirror | undefined> {
-    const reads = this.#reads.get(keys) ?? new Map<string, Promise<Mirror | undefined>>();
+    const reads = this.#reads.getOrInsertComputed(keys, () => new Map());
     const id = JSON.stringify(subtrees);
-    const read = reads.get(id) ?? this.#load(keys, subtrees).catch(() => undefined);
-    this.#reads.set(keys, reads.set(id, read));
-    return read;
+    return reads.getOrInsertComputed(id, () => this.#load(keys, subtrees).catch(() => undefined));
   }
 
   #load({ origin, revision }: Mirror, subtrees: readonly Subtree[]): Promise<Mirror | undefined> {

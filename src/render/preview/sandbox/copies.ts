@@ -87,9 +87,7 @@ export async function runOnCopies(
 
   try {
     await tree.write();
-    const results: SandboxResult[] = [];
-    for (const command of commands) results.push(await runCommand(command));
-    return results;
+    return await Array.fromAsync(commands, (command) => runCommand(command));
   } finally {
     await deps.run(['rm', '-rf', root], { timeoutMs: CLEANUP_TIMEOUT_MS, ...(isRoot && NOBODY) });
     await tree.remove();

@@ -23,9 +23,7 @@ export async function runAtDestinations(
   const restores: (() => Promise<void>)[] = [];
   try {
     for (const file of files) restores.unshift(await install(file, deps.files));
-    const results: SandboxResult[] = [];
-    for (const command of commands) results.push(await runCommand(deps, command, signal));
-    return results;
+    return await Array.fromAsync(commands, (command) => runCommand(deps, command, signal));
   } catch (error) {
     const reason = `the files can't be written to their destinations: ${messageOf(error)}`;
     return commands.map(() => ({ type: 'unfinished', reason }));

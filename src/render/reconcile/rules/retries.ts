@@ -302,8 +302,7 @@ function withoutBatch(queue: readonly RetryBatch[], { changes, batch }: BatchAtt
 function ordered(queue: readonly RetryBatch[]): readonly RetryBatch[] {
   const byChangesets = new Map<string, RetryBatch>();
   for (const batch of queue.toSorted((a, b) => a.dueAtMs - b.dueAtMs))
-    if (batch.changesets.length > 0 && !byChangesets.has(idOf(batch.changesets)))
-      byChangesets.set(idOf(batch.changesets), batch);
+    if (batch.changesets.length > 0) byChangesets.getOrInsert(idOf(batch.changesets), batch);
   return [...byChangesets.values()];
 }
 

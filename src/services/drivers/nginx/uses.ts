@@ -85,8 +85,7 @@ export async function findPossiblyUnused(
     .map(({ dest }) => dest);
   if (others.length === 0) return [];
   for (const dest of others) await snapshot.addDestination(dest);
-  const linked = new Set<string | undefined>();
-  for (const path of paths) linked.add(await snapshot.destinationAt(path));
+  const linked = new Set(await Array.fromAsync(paths, (path) => snapshot.destinationAt(path)));
   return others.filter((dest) => !linked.has(dest));
 }
 

@@ -1,4 +1,4 @@
-import { ConfetdError, isSameHistory, messageOf } from '../../../lib/index.ts';
+import { ConfetdError, deferAsync, isSameHistory, messageOf } from '../../../lib/index.ts';
 import { type Disk, type Log, readFile, writeFile } from '../../../lib/io/index.ts';
 import { ConfState } from '../../../proto/generated/raft.ts';
 import { type Backend, CONF_STATE_ROW, readApplied, type Write } from '../../mvcc/index.ts';
@@ -201,15 +201,12 @@ export class StateDirectory {
   /** Writes a compact copy of the live state, durably. */
   async #copyTo(path: string, index: number): Promise<void> {
     const copy = await this.#backend.copy();
-    try {
-      const backend = await this.#deps.importBackend(path, copy.chunks());
-      const copied = readApplied(backend).index;
-      await backend.close();
-      if (copied !== index)
-        throw new ConfetdError('internal', `the copy holds entry ${copied}, and the state ${index}`);
-    } finally {
-      await copy.close();
-    }
+    await using _ = deferAsync(() => copy.close());
+    const backend = await this.#deps.importBackend(path, copy.chunks());
+    const copied = readApplied(backend).index;
+    await backend.close();
+    if (copied !== index)
+      throw new ConfetdError('internal', `the copy holds entry ${copied}, and the state ${index}`);
   }
 
   /** Removes the previous state's files. Its backend must be closed. */

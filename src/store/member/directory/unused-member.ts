@@ -1,4 +1,4 @@
-import { RESERVED, RESERVED_DIRECTORY, toByteString } from '../../../lib/index.ts';
+import { deferAsync, RESERVED, RESERVED_DIRECTORY, toByteString } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import type { RequestOp } from '../../../proto/generated/etcd_rpc.ts';
 import { type Entry, EntryType } from '../../../proto/generated/raft.ts';
@@ -29,21 +29,18 @@ export async function findUnusedMember(
   try {
     await checkFormat(deps.disk, `${directory}/member/snap`);
     const { backend } = await StateDirectory.open(`${directory}/member/snap`, deps);
-    try {
-      const identity = readIdentity(directory, backend);
-      const startedAsSingleMember =
-        !identity.joinedExistingCluster && identity.clusterId === clusterId([identity.memberId]);
-      if (!startedAsSingleMember || isStateUsed(backend)) return undefined;
-      // After a crash, the newest changes are only in the log.
-      const { index } = readApplied(backend);
-      const walDirectory = await resolveWalDirectory(directory, undefined, deps);
-      const { wal, contents } = await Wal.open(deps.disk, walDirectory, index, { clock: deps.clock });
-      await wal.close();
-      const isComplete = wal.lastIndex >= index && (contents.snapshot?.index ?? 0) <= index;
-      return isComplete && !contents.entries.some(indicatesUse) ? identity : undefined;
-    } finally {
-      await backend.close();
-    }
+    await using _ = deferAsync(() => backend.close());
+    const identity = readIdentity(directory, backend);
+    const startedAsSingleMember =
+      !identity.joinedExistingCluster && identity.clusterId === clusterId([identity.memberId]);
+    if (!startedAsSingleMember || isStateUsed(backend)) return undefined;
+    // After a crash, the newest changes are only in the log.
+    const { index } = readApplied(backend);
+    const walDirectory = await resolveWalDirectory(directory, undefined, deps);
+    const { wal, contents } = await Wal.open(deps.disk, walDirectory, index, { clock: deps.clock });
+    await wal.close();
+    const isComplete = wal.lastIndex >= index && (contents.snapshot?.index ?? 0) <= index;
+    return isComplete && !contents.entries.some(indicatesUse) ? identity : undefined;
   } catch {
     // A damaged member may contain data. The next attempt to open it reports the damage.
     return undefined;

@@ -1,3 +1,4 @@
+import { deferAsync } from '../../../lib/index.ts';
 import type { Disk } from '../../../lib/io/index.ts';
 
 const TRUNCATE_STEP_BYTES = 8 * 1024 * 1024;
@@ -16,14 +17,11 @@ export async function removeDatabase(
   const path = `${directory}/${name}`;
   if (await disk.exists(path)) {
     const file = await disk.open(path, 'write');
-    try {
-      for (let bytes = await file.size(); bytes > TRUNCATE_STEP_BYTES;) {
-        bytes -= TRUNCATE_STEP_BYTES;
-        await file.truncate(bytes);
-        await pause?.();
-      }
-    } finally {
-      await file.close();
+    await using _ = deferAsync(() => file.close());
+    for (let bytes = await file.size(); bytes > TRUNCATE_STEP_BYTES;) {
+      bytes -= TRUNCATE_STEP_BYTES;
+      await file.truncate(bytes);
+      await pause?.();
     }
   }
   await disk.remove(directory);

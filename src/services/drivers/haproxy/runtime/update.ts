@@ -52,8 +52,7 @@ export class ServerUpdate {
       if (this.#draining.size > MAX_DRAINING)
         throw new Error('too many removed servers still have connections');
       await this.#draining.delete(this.#socket, this.#signal);
-      const plans = [];
-      for (const change of changes) plans.push(await this.#plan(change));
+      const plans = await Array.fromAsync(changes, (change) => this.#plan(change));
       await this.#queues.prepare(plans);
       for (const { name, added } of plans) for (const server of added) await this.#add(name, server);
       // Servers are taken out of service last, so that a backend never has too few.

@@ -13,6 +13,7 @@ import { TableReader } from './table-reader.ts';
 export class SqliteReader {
   readonly #connection: Connection;
   readonly #tables = new Map<TableName, TableReader>();
+  readonly #newTable = (name: TableName) => new TableReader(this.#connection, name);
 
   constructor(directory: string) {
     this.#connection = connect(directory, 'rw');
@@ -47,12 +48,7 @@ export class SqliteReader {
 
   #table(name: TableName): TableReader {
     this.#beginTransaction();
-    let table = this.#tables.get(name);
-    if (table === undefined) {
-      table = new TableReader(this.#connection, name);
-      this.#tables.set(name, table);
-    }
-    return table;
+    return this.#tables.getOrInsertComputed(name, this.#newTable);
   }
 
   #beginTransaction(): void {

@@ -25,6 +25,7 @@ export class SqliteWriter {
   readonly #directory: string;
   #openConnection: Connection | undefined;
   readonly #tables = new Map<TableName, TableWriter>();
+  readonly #newTable = (name: TableName) => new TableWriter(this.#connection, name);
   #copiesInProgress = 0;
   #isAborted = false;
 
@@ -143,12 +144,7 @@ export class SqliteWriter {
   }
 
   #table(name: TableName): TableWriter {
-    let table = this.#tables.get(name);
-    if (table === undefined) {
-      table = new TableWriter(this.#connection, name);
-      this.#tables.set(name, table);
-    }
-    return table;
+    return this.#tables.getOrInsertComputed(name, this.#newTable);
   }
 
   /**
