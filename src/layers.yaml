@@ -92,13 +92,13 @@ layers:
     - desired/
     - disk/
     - model/
-    - confdir/ guards/
+    - confdir/ key-loss/
 
   render/desired/:
     - index.ts
     - evaluator.ts lookup-poller.ts
     - file/
-    - edit-window.ts key-guard.ts lookup-guard.ts pauses.ts snapshot.ts validate.ts
+    - edit-window.ts key-guard.ts lookup-guard.ts output-format.ts pauses.ts snapshot.ts
     - near-miss.ts
     - lists.ts
     - definitions/ certificates/
@@ -153,19 +153,19 @@ only:
   store/v2/: store/auth/ store/lease/ store/mvcc/ proto/
 
   render/: render/daemon/ render/status/ render/reconcile/ render/hooks/ render/desired/ render/disk/ render/model/
-    render/releases/ render/confdir/ templates/ render/guards/ services/ backends/ grading/ proto/
+    render/releases/ render/confdir/ templates/ render/key-loss/ services/ backends/ grading/ proto/
   render/preview/: render/status/ render/reconcile/ render/desired/ render/disk/ render/model/ render/confdir/
     templates/ services/ backends/ grading/ proto/
-  render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/confdir/ render/guards/
+  render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/confdir/ render/key-loss/
     services/ backends/ proto/
   render/reconcile/: render/ services/ templates/ backends/ proto/
   render/releases/: render/desired/ render/disk/ render/model/ render/confdir/
-  render/hooks/: render/model/ render/confdir/ render/guards/ backends/
+  render/hooks/: render/model/ render/confdir/ render/key-loss/ backends/
   render/desired/: render/ services/ templates/ backends/ proto/
   render/disk/: render/model/ render/confdir/ services/
   render/model/: render/confdir/ services/ grading/ proto/
   render/confdir/: services/
-  render/guards/: backends/
+  render/key-loss/: backends/
 
   services/: lib/
   templates/: backends/

@@ -24,7 +24,7 @@
  * - `desired/` finds out what each file should be, and whether it may be replaced.
  * - `disk/` reads and replaces destinations, and keeps the state directory.
  * - `model/` has the records, the reasons, and the rules for reloads and statuses. It does no I/O.
- * - `confdir/` reads conf.d, and `guards/` tells lost keys from deleted ones.
+ * - `confdir/` reads conf.d, and `key-loss/` tells lost keys from deleted ones.
  *
  * Three libraries beside this directory do the rest: `backends/` supplies the keys, `templates/` turns them into text, and
  * `services/` reloads a service, and proves that it has loaded its files.

@@ -14,7 +14,7 @@ import {
   strictest,
   type Trial,
 } from '../desired/index.ts';
-import { countKeys } from '../guards/index.ts';
+import { countKeys } from '../key-loss/index.ts';
 import { findLastServers, type TriedFile } from './last-servers.ts';
 import type { DaemonParts } from './parts.ts';
 

@@ -6,7 +6,7 @@
 import type { SourcePosition } from '../../backends/index.ts';
 import type { PauseOrigin } from '../../lib/text/index.ts';
 import type { Resource } from '../confdir/index.ts';
-import { hasHistory } from '../guards/index.ts';
+import { hasHistory } from '../key-loss/index.ts';
 import type { GuardReason } from '../model/index.ts';
 
 type Block<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;

@@ -1,5 +1,5 @@
 import { inSubtree, type KeyUpdate, type Mirror } from '../../backends/index.ts';
-import type { Outage } from '../guards/index.ts';
+import type { Outage } from '../key-loss/index.ts';
 import type { KeyLookups } from './lists.ts';
 
 /** The keys at one revision, and the expired keys that files keep at that revision. It never changes. */

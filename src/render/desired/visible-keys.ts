@@ -6,7 +6,7 @@ import {
   textPrefix,
 } from '../../backends/index.ts';
 import type { Resource } from '../confdir/index.ts';
-import { hasHistory } from '../guards/index.ts';
+import { hasHistory } from '../key-loss/index.ts';
 import type { FileVersion } from '../model/index.ts';
 
 /** Keys are counted for each render, so the count stops here. */

@@ -9,7 +9,7 @@ import {
   type SourcePosition,
 } from '../../backends/index.ts';
 import { compareBytes } from '../../lib/text/index.ts';
-import { hasHistory } from '../guards/index.ts';
+import { hasHistory } from '../key-loss/index.ts';
 import { type Checkpoint, LOST_CHECKPOINT } from './checkpoints.ts';
 import { changeOfPut, type HookEvent } from './event.ts';
 import type { Gap, HookBatch } from './input.ts';

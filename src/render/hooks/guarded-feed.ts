@@ -22,7 +22,7 @@ import {
   populatedIn,
   unexplainedDeletions,
   wasPopulated,
-} from '../guards/index.ts';
+} from '../key-loss/index.ts';
 import { explain } from '../model/index.ts';
 import { Blockage, type LossCause } from './blockage.ts';
 import type { Checkpoint, Loss } from './checkpoints.ts';

@@ -7,7 +7,7 @@ import {
 } from '../../backends/index.ts';
 import type { Clock, Log } from '../../lib/io/index.ts';
 import type { Hook } from '../confdir/index.ts';
-import { hasHistory } from '../guards/index.ts';
+import { hasHistory } from '../key-loss/index.ts';
 import type { Backlog } from './backlog.ts';
 import { maxBatchOf } from './batch.ts';
 import type { Checkpoint } from './checkpoints.ts';

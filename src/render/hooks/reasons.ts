@@ -1,7 +1,7 @@
 // Describes what has happened to a hook as entries of the table of reasons, so that the log and the status agree.
 
 import { printableLine, wellFormed } from '../../lib/text/index.ts';
-import { backendOf, entryName } from '../guards/index.ts';
+import { backendOf, entryName } from '../key-loss/index.ts';
 import type { HookChanges, HookLoop, Reason, Situation } from '../model/index.ts';
 import type { HookInput } from './input.ts';
 import type { HookBlock, HookReport, HookRun, HookState } from './report.ts';

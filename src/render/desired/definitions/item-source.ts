@@ -3,7 +3,7 @@
 
 import { ENVIRONMENT, type LayerKeys, type Mirror } from '../../../backends/index.ts';
 import { clusterOf } from '../../../lib/index.ts';
-import { backendOf, hasHistory, hasKeys, isLocal } from '../../guards/index.ts';
+import { backendOf, hasHistory, hasKeys, isLocal } from '../../key-loss/index.ts';
 import type { FileVersion } from '../../model/index.ts';
 
 /** A path such as that of a shell's `<(command)`, which names another file of keys in each run. */

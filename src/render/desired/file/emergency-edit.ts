@@ -4,7 +4,7 @@ import type { RootFileSystem } from '../../../lib/fs/index.ts';
 import { bytesOf } from '../../../lib/text/index.ts';
 import type { Resource } from '../../confdir/index.ts';
 import type { ReadonlyRecord } from '../../disk/index.ts';
-import { hasHistory } from '../../guards/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
 import { isEdited, type KeyBaseline } from '../../model/index.ts';
 import { scopeOf } from '../definitions/definition.ts';
 import type { DriftTracker } from '../drift.ts';

@@ -17,7 +17,7 @@ import {
 } from '../../../templates/index.ts';
 import { needsServiceForSyntax, type Resource, syntaxOf } from '../../confdir/index.ts';
 import { sha256 } from '../../disk/index.ts';
-import { hasHistory } from '../../guards/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
 import type { FileVersion, Secrecy, Warning } from '../../model/index.ts';
 import type { DesiredDeps } from '../deps.ts';
 import { Inputs } from '../inputs.ts';

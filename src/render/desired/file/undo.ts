@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Mirror } from '../../../backends/index.ts';
-import { hasHistory } from '../../guards/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
 import { type Reason, stateOf, type Undo } from '../../model/index.ts';
 import { type Dirty, isClientWrite } from './dirty.ts';
 import { coveringPaths, covers, MAX_PATHS } from './key-paths.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../../backends/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import type { ChangedKey } from '../../../proto/generated/render.ts';
-import { unexplainedDeletions } from '../../guards/index.ts';
+import { unexplainedDeletions } from '../../key-loss/index.ts';
 import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.ts';
 import { SourceState } from './source-state.ts';
 

@@ -1,6 +1,6 @@
 import { denialOf, Mirror, type Source, type Subtree } from '../../../backends/index.ts';
 import { type Clock, withDeadline } from '../../../lib/io/index.ts';
-import { hasHistory } from '../../guards/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
 
 /** The file's reload group waits for the read. */
 const READ_TIMEOUT_MS = 5_000;

@@ -1,6 +1,6 @@
 import { isRestoredSince, type Snapshot, type SourcePosition } from '../../../backends/index.ts';
 import { clusterOf } from '../../../lib/index.ts';
-import { hasHistory } from '../../guards/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
 import type { GuardReason } from '../../model/index.ts';
 
 export type SourceChange = Extract<GuardReason, { code: 'SourceChanged' }>;

@@ -1,5 +1,5 @@
 import { isRestoredSince, type Source, type SourceListener } from '../../../backends/index.ts';
-import { hasHistory } from '../../guards/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
 import type { SourceGuard } from './source-guard.ts';
 
 /**

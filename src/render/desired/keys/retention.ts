@@ -4,7 +4,7 @@ import { Mutex, messageOf, type StateFileName } from '../../../lib/index.ts';
 import type { Clock, Log } from '../../../lib/io/index.ts';
 import type { Resource } from '../../confdir/index.ts';
 import type { StateDirectory } from '../../disk/index.ts';
-import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.ts';
+import { type KeyReaders, LeaseGuard, type Outage } from '../../key-loss/index.ts';
 
 /** Name of the file in the state directory. */
 const STATE_FILE: StateFileName = 'retained-keys';

@@ -1,5 +1,5 @@
 import type { Snapshot, SourcePosition } from '../../../backends/index.ts';
-import { hasHistory } from '../../guards/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
 import {
   changeBetween,
   type KnownStore,

@@ -32,7 +32,7 @@ import {
   type TagNames,
   type Validation,
 } from '../../../templates/index.ts';
-import { isVault } from '../../guards/index.ts';
+import { isVault } from '../../key-loss/index.ts';
 
 /** The part of the mirror that a resource's template may see. */
 export interface Visible {

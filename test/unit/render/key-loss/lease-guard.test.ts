@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Mirror } from '../../../../src/backends/mirror.ts';
 import type { KeyUpdate, Pair } from '../../../../src/backends/source.ts';
 import { MirrorView } from '../../../../src/render/desired/keys/view.ts';
-import { type KeyReader, LeaseGuard } from '../../../../src/render/guards/lease-guard.ts';
+import { type KeyReader, LeaseGuard } from '../../../../src/render/key-loss/lease-guard.ts';
 
 /** `expire` and `delete` come from a source that reports the author, `vanish` from one that doesn't. */
 type Step = readonly [action: 'expire' | 'delete' | 'vanish' | 'put', atSeconds: number, ...keys: string[]];
