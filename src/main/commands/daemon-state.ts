@@ -19,6 +19,13 @@ export async function findDaemonState(flags: DaemonFlags): Promise<string | unde
   ].find((directory) => directory !== undefined && isReadable(directory));
 }
 
+/** Like {@link findDaemonState}, for a one-shot run. */
+export async function findOneShotState(flags: DaemonFlags): Promise<string | undefined> {
+  if (flags['state-dir'] !== '') return namedStateDirectory(flags);
+  const path = (await findDefaultDirectory(flags, process.env))?.path;
+  return path !== undefined && isReadable(path) ? path : undefined;
+}
+
 function isReadable(directory: string): boolean {
   try {
     accessSync(directory, constants.R_OK | constants.X_OK);

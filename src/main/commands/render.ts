@@ -36,7 +36,7 @@ import {
   withLosses,
 } from '../../render/preview/index.ts';
 import { renderDeps } from '../adapters/render-deps.ts';
-import { findDaemonState } from './daemon-state.ts';
+import { findDaemonState, findOneShotState } from './daemon-state.ts';
 import { execAtExit } from './exec.ts';
 import { messageLog } from './log.ts';
 import { runPreviewCommand } from './preview-command.ts';
@@ -180,19 +180,22 @@ export async function runRender(
   const { strict } = flags;
   const readsLatest = mock.length === 0 && revision === 0 && between === undefined;
   // The renderer's saved state describes conf.d with the latest keys only.
-  const daemonState = !isFromArguments && readsLatest ? await findDaemonState(flags) : undefined;
-  // A state that the user hasn't named only shows lost keys, so that a paused or edited file still gets its diff.
-  const namedState = flags['state-dir'] === '' ? undefined : daemonState;
+  const hasState = !isFromArguments && readsLatest;
+  const isStateImplicit = flags['state-dir'] === '';
+  const oneShot =
+    hasState && flags.onetime ? { isStateImplicit, acceptSource: flags['accept-source'] } : undefined;
+  const daemonState = hasState ? await (oneShot ? findOneShotState : findDaemonState)(flags) : undefined;
   const requestFor = (
     source: RenderRequest['source'],
     withDeps: RenderDeps,
     onKeysLoaded = () => {},
-    stateDirectory = namedState,
+    // A state that the user hasn't named only shows losses, so that a paused or edited file still gets its diff.
+    usesState = !isStateImplicit,
   ): RenderRequest => {
     const previewer = new Previewer({
       deps: withDeps,
       confdir: isFromArguments ? undefined : resolve(flags.confdir),
-      stateDirectory,
+      ...(usesState && { stateDirectory: daemonState, oneShot }),
       source,
       strict,
       signal,
@@ -218,8 +221,9 @@ export async function runRender(
       progress.loading(spec);
       if (between !== undefined) return report(await renderBetweenRevisions(request, between));
       const result = await renderAtRevision(request, { revision, disk });
-      if (!disk || daemonState === namedState) return await finish(result, deps);
-      return report(await withLosses(result, requestFor(source, deps, undefined, daemonState)));
+      if (!disk || !isStateImplicit || (daemonState ?? oneShot) === undefined)
+        return await finish(result, deps);
+      return report(await withLosses(result, requestFor(source, deps, undefined, true)));
     } finally {
       progress.done();
       timeout.cancel();

@@ -22,6 +22,8 @@ export interface Policy {
   readonly isStateImplicit?: boolean;
   /** Whether files are only evaluated: nothing is locked or created, and a paused file is rendered like any other. */
   readonly isDryRun: boolean;
+  /** Set in a dry run that shows what a one-shot run would do, instead of a daemon. */
+  readonly previewsOneShot?: boolean;
   /** Whether the log is the result of the run, as in confd: it shows how each file differs, and every problem is an error. */
   readonly logsLikeConfd: boolean;
 }

@@ -46,6 +46,7 @@ export interface ReporterDeps extends HistoryRecorderDeps {
   readonly policy: Pick<Policy, 'logsLikeConfd' | 'isDaemon'>;
   readonly options: Pick<
     RenderOptions,
+    | 'acceptSource'
     | 'diffs'
     | 'diffContext'
     | 'startsCommand'
@@ -370,7 +371,10 @@ export class Reporter implements ReconcileListener {
       );
     // The errors of a one-shot run are its result. A file that was left behind fails only a strict one.
     else if (this.#deps.policy.logsLikeConfd && isLeftover(reason))
-      log[isNew ? 'warn' : 'debug']({ dest, resource }, message);
+      log[isNew ? 'warn' : 'debug'](
+        { dest, resource },
+        this.#deps.options.acceptSource ? describeReason(reason, dest) : message,
+      );
     else if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
     else if (state === 'Failed') {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.

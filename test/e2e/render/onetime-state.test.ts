@@ -163,3 +163,44 @@ test('a preview, and a run that opts out, create no directory', async () => {
   expect(readdirSync(env.CONFETD_STATE_HOME)).toEqual([]);
   expect(existsSync(join(directory, 'none'))).toBe(false);
 });
+
+test('succeeds without any item once the files that it has kept are removed by hand', async () => {
+  const directory = directoryWith({ ...ITEMS, 'a.yaml': 'sites: {x: 1, y: 1}' });
+  await onetime(directory, 'file --file a.yaml');
+  writeFiles(directory, { 'a.yaml': '' });
+  rmSync(join(directory, 'x.site'));
+  expect(await onetime(directory, 'file --file a.yaml')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('1 files without an item are kept'),
+  });
+  rmSync(join(directory, 'y.site'));
+  expect(await onetime(directory, 'file --file a.yaml --strict')).toMatchObject({ code: 0, stderr: '' });
+});
+
+test('names a file that it accepts as left behind, without asking for that again', async () => {
+  const directory = directoryWith({ ...ITEMS, 'a.yaml': 'sites: {x: 1, y: 1}' });
+  await onetime(directory, 'file --file a.yaml');
+  writeFiles(directory, { 'a.yaml': 'sites: {x: 1}', 'y.site': 'edited' });
+  const { code, stderr } = await onetime(directory, 'file --file a.yaml --strict --accept-source');
+  expect([code, stderr]).toEqual([0, expect.stringContaining('y.site is no longer wanted')]);
+  expect(stderr).not.toContain('--accept-source');
+});
+
+test('--noop shows the removals that the run would make, and no others', async () => {
+  const directory = directoryWith({ ...ITEMS, 'a.yaml': 'sites: {x: 1, y: 1}', 'b.yaml': 'sites: {x: 1}' });
+  await onetime(directory, 'file --file a.yaml');
+  expect((await onetime(directory, 'file --file b.yaml --noop')).stdout).not.toContain('-site');
+  writeFiles(directory, { 'a.yaml': 'sites: {x: 1}' });
+  expect((await onetime(directory, 'file --file a.yaml --noop')).stdout).toContain('-site');
+  expect(sitesIn(directory)).toEqual(['x.site', 'y.site']);
+});
+
+test('--noop fails where the run would keep its file', async () => {
+  const directory = confdir('', { 'a.yaml': 'app: {a: 1}', 'b.yaml': '' });
+  const noop = async (args: string) => (await onetime(directory, `file --noop --file ${args}`)).code;
+  await onetime(directory, 'file --file a.yaml');
+  expect([await noop('a.yaml --prefix /typo'), await noop('b.yaml')]).toEqual([1, 0]);
+  writeFiles(directory, { 'a.yaml': '' });
+  expect([await noop('a.yaml'), await noop('a.yaml --accept-source')]).toEqual([1, 0]);
+  expect((await onetime(directory, 'file --file a.yaml')).stderr).toMatch(KEYS_LOST);
+});

@@ -23,9 +23,9 @@ export const MAX_ITEMS = 10_000;
 const MAX_ATTRIBUTED = 100;
 
 export interface ExpansionDeps {
-  readonly files: Pick<RenderFiles, 'resolve'>;
+  readonly files: Pick<RenderFiles, 'resolve' | 'version'>;
   readonly mirror: Mirror;
-  readonly policy: Pick<Policy, 'isDaemon' | 'isDryRun' | 'isStateImplicit'>;
+  readonly policy: Pick<Policy, 'isDaemon' | 'isDryRun' | 'isStateImplicit' | 'previewsOneShot'>;
   /** The files that earlier processes have created for items. */
   readonly knownItems: () => Promise<readonly KnownItem[]>;
   /** See `FileRecord.isLeftBehind`. */
@@ -214,6 +214,7 @@ export class Expansion {
     for (const dest of [...this.#former.keys()])
       if (this.#claims.hasPath(await this.#real(dest).catch(() => dest))) this.#former.delete(dest);
     const { resources } = this.#decide([...claimed, ...this.#created.keys(), ...this.#former.keys()]);
+    if (this.#isOneShot) await this.#dropMissingKeptFiles();
     return { resources, ...this.#problems() };
   }
 
@@ -383,7 +384,7 @@ export class Expansion {
   #otherInput(item: Resource, dest: string): keyof typeof OTHER_INPUTS | undefined {
     const { policy, mirror } = this.#deps;
     const { scope, source = {} } = this.#created.get(dest) ?? {};
-    if (policy.isDaemon || policy.isDryRun || scope === undefined) return undefined;
+    if (!this.#isOneShot || scope === undefined) return undefined;
     const hasOtherKeys = policy.isStateImplicit
       ? scopeOf(item) !== scope
       : item.prefix !== parseScope({ scope }).prefix;
@@ -394,6 +395,19 @@ export class Expansion {
   #isKept({ resource, matches }: Parent, dest: string): boolean {
     const hasTooFew = (matches?.items.size ?? 0) < resource.minEntries && !this.#emptied.has(resource);
     return hasTooFew && !this.#deps.isLeftBehind(dest);
+  }
+
+  /** A file that isn't there has nothing to lose, so too few items are no error for it. Its record and backups stay. */
+  async #dropMissingKeptFiles(): Promise<void> {
+    for (const parent of this.#parents.values())
+      for (const dest of parent.orphans.keys())
+        if (this.#isKept(parent, dest) && (await this.#deps.files.version(dest)) === 'missing')
+          parent.orphans.delete(dest);
+  }
+
+  get #isOneShot(): boolean {
+    const { isDaemon, isDryRun, previewsOneShot = false } = this.#deps.policy;
+    return isDryRun ? previewsOneShot : !isDaemon;
   }
 
   #problems(): Pick<Expanded, 'errors' | 'warnings'> {
