@@ -1,4 +1,4 @@
-import { ConfetdError, GRPC_STATUS, messageOf } from '../../lib/index.ts';
+import { ConfetdError, GRPC_STATUS, messageOf, originalError } from '../../lib/index.ts';
 import type { Log } from '../../lib/io/index.ts';
 /** The status codes of gRPC. */
 export const Status = {
@@ -48,7 +48,8 @@ const UNEXPECTED: GrpcStatus = {
  * Converts anything that a handler threw to a status. Errors other than ConfetdErrors are bugs: they are logged here,
  * once, and not revealed to the client.
  */
-export function toGrpcStatus(error: unknown, log: Log): GrpcStatus {
+export function toGrpcStatus(thrown: unknown, log: Log): GrpcStatus {
+  const error = originalError(thrown);
   if (error instanceof ConfetdError) {
     return { code: GRPC_STATUS[error.code], details: error.message };
   }

@@ -1,11 +1,12 @@
-import { ConfetdError, isAddonError, messageOf, systemCode } from '../../lib/index.ts';
+import { ConfetdError, isAddonError, messageOf, originalError, systemCode } from '../../lib/index.ts';
 import { BackendFullError } from '../mvcc/index.ts';
 
 /**
  * Converts an exception that halts a member, or keeps it from starting, into an error for the user. A disk error isn't
  * reported as a bug.
  */
-export function toFatalError(error: unknown): ConfetdError {
+export function toFatalError(thrown: unknown): ConfetdError {
+  const error = originalError(thrown);
   if (error instanceof ConfetdError) return error;
   const text = messageOf(error);
   const cause = { cause: error };

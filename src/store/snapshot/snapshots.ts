@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError, deferAsync, messageOf } from '../../lib/index.ts';
+import { ConfetdError, codeOf, deferAsync, messageOf } from '../../lib/index.ts';
 import { type Clock, type Disk, type Log, sleep } from '../../lib/io/index.ts';
 import { type BackendCopy, removeDatabase } from '../mvcc/index.ts';
 
@@ -111,7 +111,7 @@ export class Snapshots {
     } catch (error) {
       this.#remove(target);
       if (signal.aborted) throw new ConfetdError('cancelled', 'confetd: the snapshot was cancelled');
-      if (error instanceof ConfetdError) throw error;
+      if (codeOf(error) !== undefined) throw error;
       throw new ConfetdError(
         'disk',
         `can't write a snapshot to ${file}: ${messageOf(error)}; a snapshot needs about as much disk space as the state`,

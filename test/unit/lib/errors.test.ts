@@ -9,6 +9,9 @@ import {
   systemError,
 } from '../../../src/lib/errors.ts';
 import { ConfetdError, defer } from '../../../src/lib/index.ts';
+import { silentLog } from '../../../src/lib/io/index.ts';
+import { toGrpcStatus } from '../../../src/server/grpc/status.ts';
+import { toFatalError } from '../../../src/store/member/halt.ts';
 import { CorruptionError, isCorruption } from '../../../src/store/mvcc/backend/sqlite/errors.ts';
 
 /** What a caller catches if a block throws `error`, and two disposals fail too. */
@@ -41,4 +44,10 @@ test('a full disk, a bug and a damaged database are recognized through failing d
   expect([systemCode(full), isOutOfSpace(full)]).toEqual(['ENOSPC', true]);
   expect(isBug(throughDisposals(new TypeError('a mistake')))).toBe(true);
   expect(isCorruption(throughDisposals(new CorruptionError('a wrong checksum')))).toBe(true);
+});
+
+test('a client and the log of a halted member get the original error', () => {
+  const error = new ConfetdError('wal_corrupt', 'the log is damaged');
+  expect(toFatalError(throughDisposals(error))).toBe(error);
+  expect(toGrpcStatus(throughDisposals(error), silentLog)).toEqual({ code: 15, details: error.message });
 });

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { ConfetdError, messageOf } from '../../errors.ts';
+import { ConfetdError, messageOf, originalError } from '../../errors.ts';
 import { type Log, logTo } from '../../io/log.ts';
 import { prctl } from '../../linux/libc.ts';
 import type { HelperMessage, PathOperation, Request, Response } from './protocol.ts';
@@ -37,7 +37,8 @@ async function respond(operation: AnyOperation | undefined, args: Request['args'
     if (operation === undefined) throw new Error('confetd was upgraded while it ran: restart it');
     if (operation.bytes !== undefined) send({ type: 'size', bytes: operation.bytes(...args) });
     return { type: 'result', value: await operation.run(...args) };
-  } catch (error) {
+  } catch (thrown) {
+    const error = originalError(thrown);
     const message = messageOf(error);
     if (error instanceof ConfetdError) return { type: 'confetdError', message, code: error.code };
     return { type: 'systemError', message, fields: { ...(error as object) } };
