@@ -13,7 +13,7 @@ cli/confetctl/commands/status/hosts/overview.ts: NoLeader StoreFull
 fleet/hosts/details.ts: HostWarning KeysSkipped SourceBehind SourceChanged # The last two show a restored store.
 
 # These select the problems that concern a caller, which the table then grades.
-cli/confetctl/commands/status/hosts/member-troubles.ts: NoLeader MemberDown MemberNotStarted
+cli/confetctl/commands/status/hosts/member-problems.ts: NoLeader MemberDown MemberNotStarted
 cli/confetctl/commands/status/status.ts: SourceLost
 server/methods/render-redaction.ts: SourceLost
 

@@ -32,7 +32,7 @@ import type { Invocation } from '../../../invocation/command.ts';
 import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.ts';
 import { clusterProblemsJson, clusterProblemsText } from './cluster-problems.ts';
 import { endedHalts } from './halts.ts';
-import { type Members, memberProblems, readMembers, readOwnView, requireMembers } from './member-troubles.ts';
+import { type Members, memberProblems, readMembers, readOwnView, requireMembers } from './member-problems.ts';
 import { checkEtcdSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.ts';
 
 /** The daemon that has answered. */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import {
   type Members,
   memberProblems,
-} from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-troubles.ts';
+} from '../../../../../../../src/cli/confetctl/commands/status/hosts/member-problems.ts';
 import { type Host, joinHosts } from '../../../../../../../src/fleet/index.ts';
 import { ClusterViewResponse } from '../../../../../../../src/proto/generated/cluster_view.ts';
 import { Member } from '../../../../../../../src/proto/generated/etcd_rpc.ts';
