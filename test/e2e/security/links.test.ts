@@ -222,18 +222,21 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     });
 
     test("doesn't redirect pruning", async () => {
-      const run = (env: Readonly<Record<string, string>>) =>
-        runConfetd(['--onetime', '--backend', 'env', '--confdir', top, '--state-dir', at('state')], { env });
+      const run = (sites: Readonly<Record<string, number>>) => {
+        writeFiles(top, { 'keys.json': JSON.stringify({ sites }) });
+        const source = ['--backend', 'file', '--file', at('keys.json')];
+        return runConfetd(['--onetime', ...source, '--confdir', top, '--state-dir', at('state')]);
+      };
       directory('app/sites');
       writeFiles(top, {
         'templates/site.tmpl': SECRET,
         'conf.d/site.toml': `[template]\nsrc = "site.tmpl"\ndest = "${top}/app/sites/{{name}}.conf"\nfor_each = "/sites/*"\nkeys = ["/sites/{{name}}"]\nprune = true\n`,
       });
-      await run({ SITES_APP: '1', SITES_OTHER: '1' });
+      await run({ app: 1, other: 1 });
       expect(text('app/sites/app.conf')).toBe(SECRET);
       rmSync(at('app/sites'), { recursive: true });
       link('app/sites', '../private');
-      expect((await run({ SITES_OTHER: '1' })).stderr).toMatch(
+      expect((await run({ other: 1 })).stderr).toMatch(
         /app\.conf: the symbolic link \S+ isn't followed/,
       );
       expectPrivateUntouched();
