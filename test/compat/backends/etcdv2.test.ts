@@ -178,7 +178,7 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
 test('-backend etcd reads confetd through v3, which has the keys of v2 too', async () => {
   const server = await startServer('confetd');
   onTestFinished(() => server.stop());
-  expect(await runOnce(node(server))).toMatchObject({ code: 0, text: '\n' });
+  expect(await runOnce([...node(server), '-accept-source'])).toMatchObject({ code: 0, text: '\n' });
   // A listing of the v2 API would leave this key out.
   await set(server, '/app/_a', '1');
   expect((await runOnce(node(server))).text).toBe('_a=1 \n');

@@ -6,6 +6,7 @@ import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/c
 import { runConfetctl } from '../../support/daemon.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { peer } from '../../support/peers.ts';
+import { reasonText } from '../../support/reasons.ts';
 import { startRedis } from '../../support/redis.ts';
 
 describe("a source that comes back empty doesn't empty a file", { timeout: 90_000 }, () => {
@@ -139,14 +140,16 @@ describe("a source that comes back empty doesn't empty a file", { timeout: 90_00
         rpc.close();
       };
       const directory = confdir();
-      const once = () => confetd(directory, ['etcdv3', '-n', etcd.endpoint, '-onetime', '-state-dir=state']);
+      const once = (...flags: string[]) =>
+        confetd(directory, ['etcdv3', '-n', etcd.endpoint, '-onetime', '-state-dir=state', ...flags]);
       await put('/app/a');
       await once();
       await etcd.restart({ token: 'first' });
       await put('/x', '/y', '/z');
-      expect(await once()).toMatchObject({ code: 1, stderr: expect.stringMatching(KEYS_LOST) });
+      const lostData = reasonText({ code: 'SourceChanged', kind: 'lostRevision' });
+      expect(await once()).toMatchObject({ code: 1, stderr: expect.stringContaining(lostData) });
       await put('/app/b');
-      await once();
+      await once('-accept-source');
       expect(rendered(directory)).toBe('b=1 \n');
       await runConfetctl(['--endpoints', etcd.endpoint, 'del', '/app/b']);
       expect((await once()).code).toBe(0);
