@@ -7,6 +7,11 @@ export const TOO_LARGE = `larger than ${MAX_DOCUMENT_BYTES >> 20} MiB: split it 
 
 /** Lists and maps count too, and an alias counts as everything that it refers to. */
 const MAX_VALUES = 1_000_000;
+/** Bounds the text of all names and values. Only aliases can give more than the document has. */
+export const MAX_TEXT_LENGTH = 4 * MAX_DOCUMENT_BYTES;
+
+/** Begins like the error of Go's JSON reader. */
+export const TOO_DEEP = 'exceeded max depth: lists and maps are nested too deeply';
 
 /** A value without quotes, such as `1.10`, `off` or `null`. The text is empty for a name without a value. */
 export class Unquoted {
@@ -82,7 +87,7 @@ export class Reading {
     try {
       return { root: readRoot(), ignored: this.ignored };
     } catch (error) {
-      throw error instanceof RangeError ? new DocumentError('exceeded max depth') : error;
+      throw error instanceof RangeError ? new DocumentError(TOO_DEEP) : error;
     }
   }
 }

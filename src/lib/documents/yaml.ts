@@ -2,7 +2,15 @@ import type { Document as LibraryDocument, ParsedNode, Scalar, YAMLMap } from 'y
 import { defer } from '../defer.ts';
 import { loadPackage } from '../package.ts';
 import { byteText } from '../text/byte-text.ts';
-import { type Data, type Document, DocumentError, Reading, Unquoted } from './document.ts';
+import {
+  type Data,
+  type Document,
+  DocumentError,
+  MAX_TEXT_LENGTH,
+  Reading,
+  TOO_DEEP,
+  Unquoted,
+} from './document.ts';
 
 /**
  * The library needs about 350 bytes for each token, so the length of a text doesn't bound its memory: a megabyte has
@@ -55,6 +63,8 @@ function firstDocument(reading: Reading): ParsedNode | null {
   }
   const error = first?.errors[0];
   if (error === undefined) return first?.contents ?? null;
+  // The library has run out of stack.
+  if (error.code === 'RESOURCE_EXHAUSTION') throw reading.errorAt(error.pos[0], TOO_DEEP);
   // What follows a colon quotes the input, which may be a password such as `|abc`.
   throw reading.errorAt(error.pos[0], `not valid YAML or JSON: ${error.message.replace(/(?<=\S): .*/s, '')}`);
 }
@@ -68,17 +78,26 @@ class YamlReader {
   readonly #yaml = loadPackage('yaml');
   readonly #reading: Reading;
   /** An anchor is added at its end, so it can't contain itself. */
-  readonly #anchors = new Map<string, { readonly data: Data; readonly values: number }>();
+  readonly #anchors = new Map<
+    string,
+    { readonly data: Data; readonly values: number; readonly length: number }
+  >();
+  /** The length of all names and values so far, with what aliases repeat. */
+  #length = 0;
 
   constructor(reading: Reading) {
     this.#reading = reading;
   }
 
   value(node: ParsedNode | null): Data {
-    const before = this.#reading.values;
+    const [values, length] = [this.#reading.values, this.#length];
     const data = this.#resolve(node);
     if (node?.anchor !== undefined)
-      this.#anchors.set(node.anchor, { data, values: this.#reading.values - before });
+      this.#anchors.set(node.anchor, {
+        data,
+        values: this.#reading.values - values,
+        length: this.#length - length,
+      });
     return data;
   }
 
@@ -91,6 +110,12 @@ class YamlReader {
           'an alias without an earlier anchor: if the * is part of a value, put that in quotes',
         );
       this.#reading.count(anchor.values);
+      this.#length += anchor.length;
+      if (this.#length > MAX_TEXT_LENGTH)
+        this.#fail(
+          node,
+          `the aliases yield more than ${MAX_TEXT_LENGTH >> 20} MiB: store the repeated value once, in a key of its own`,
+        );
       return anchor.data;
     }
     this.#reading.count();
@@ -104,6 +129,7 @@ class YamlReader {
 
   #scalar(node: Scalar.Parsed, tag: string | undefined): Data {
     const text = node.source;
+    this.#length += text.length;
     if (tag === undefined ? node.type === 'PLAIN' : TAGS_OF_UNQUOTED.includes(tag)) return new Unquoted(text);
     if (tag !== 'binary') return text;
     // Node.js skips whatever isn't base64, so the result is encoded again and compared.

@@ -116,6 +116,17 @@ describe.each(Object.entries({ backend, mock, apply, template }))('one file, rea
 });
 
 test.each([backend, mock, apply])(
+  'aliases that yield too much, and deep nesting, are refused by %o',
+  async (read) => {
+    const repeated = `a: &a ${'x'.repeat(100_000)}\nb: [${'*a,'.repeat(700)}]`;
+    await expect(read(write([repeated], 'yaml').paths)).rejects.toThrow('yield more than 64 MiB');
+    const nested = `{"a": ${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
+    for (const extension of ['yaml', 'json'] as const)
+      await expect(read(write([nested], extension).paths)).rejects.toThrow('nested too deeply');
+  },
+);
+
+test.each([backend, mock, apply])(
   'a file over 16 MiB, and a quoted comment, are refused by %o',
   async (read) => {
     await expect(read(write([' '.repeat((16 << 20) + 1)], 'json').paths)).rejects.toThrow(
