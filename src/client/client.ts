@@ -91,6 +91,10 @@ export class Client {
     return client;
   }
 
+  get requestTimeoutMs(): number {
+    return this.#pool.options.requestTimeoutMs;
+  }
+
   range(request: Partial<RangeRequest>, options?: Partial<CallOptions>): Promise<RangeResponse> {
     return this.call(KVService.range, RangeRequest.fromPartial(request), 'read', options);
   }
@@ -198,11 +202,7 @@ export class Client {
 
   /** Downloads a snapshot of the member at this endpoint. The blobs form etcd's database file, followed by its SHA-256. */
   async *snapshot(endpoint: string, signal?: AbortSignal): AsyncGenerator<SnapshotResponse, void, undefined> {
-    const connection = await this.#pool.readyAt(
-      parseEndpoint(endpoint),
-      this.#pool.options.requestTimeoutMs,
-      signal,
-    );
+    const connection = await this.#pool.readyAt(parseEndpoint(endpoint), this.requestTimeoutMs, signal);
     yield* connection.stream(MaintenanceService.snapshot, {}, signal);
   }
 
@@ -245,9 +245,9 @@ export class Client {
     }: Partial<Omit<RenderWaitRequest, 'revision' | 'timeoutMs' | 'reveal'>> = {},
   ): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.ts');
-    const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
+    const connection = await this.#pool.readyAt(this.#pool.current, this.requestTimeoutMs);
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
-    const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
+    const options = { timeoutMs: timeoutMs + this.requestTimeoutMs };
     return await connection.unary(
       RenderService.wait,
       {
@@ -282,7 +282,7 @@ export class Client {
     reveal = false,
   ): Promise<RenderValidateResponse> {
     const { RenderService, RenderValidateRequest } = await import('../proto/generated/render.ts');
-    const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
+    const connection = await this.#pool.readyAt(this.#pool.current, this.requestTimeoutMs);
     const [only, ...others] = keys;
     const single = only?.value && others.length === 0 && { key: only.key, value: only.value };
     const request = RenderValidateRequest.fromPartial({ ...(single || { keys: [...keys] }), reveal });
@@ -292,7 +292,7 @@ export class Client {
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
   async renderCheck(keys: readonly ProposedKey[], reveal = false): Promise<RenderPreviewResponse> {
     const { RenderService } = await import('../proto/generated/render.ts');
-    const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
+    const connection = await this.#pool.readyAt(this.#pool.current, this.requestTimeoutMs);
     const options = { timeoutMs: CHECK_TIMEOUT_MS };
     return await connection.unary(RenderService.check, { keys: [...keys], revision: 0, reveal }, options);
   }
@@ -327,7 +327,7 @@ export class Client {
     method: Method<Request, Response>,
     request: Request,
   ): Promise<Response> {
-    const timeoutMs = this.#pool.options.requestTimeoutMs;
+    const timeoutMs = this.requestTimeoutMs;
     const connection = await this.#pool.readyAt(parseEndpoint(endpoint), timeoutMs);
     return connection.unary(method, request, { timeoutMs });
   }

@@ -71,7 +71,7 @@ export interface MemberDeps {
   readonly identity: MemberIdentity;
   readonly directoryIdentity: DirectoryIdentity;
   readonly options: Pick<MemberOptions, 'clientUrls'>;
-  readonly clock: Pick<Clock, 'yield'>;
+  readonly clock: Pick<Clock, 'yield' | 'wallMs'>;
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members'>;
   readonly transport: Pick<Transport, 'activeSince'>;
   readonly foreignClaims: Pick<ForeignClaims, 'claimedBy'>;
@@ -300,7 +300,8 @@ export class Member implements MemberService {
     if (!request.serializable) await this.linearizable();
     recheckPermission(this.authRules, principal, this.#accesses.range, request);
     this.#deps.alarms.rejectIfCorrupt();
-    return this.#deps.headers.complete(await readKeyHistory(this.#deps.store, request));
+    const { store, clock, headers } = this.#deps;
+    return headers.complete(await readKeyHistory(store, request, clock.wallMs()));
   }
 
   hasVersions(range: KeyRange): boolean {

@@ -26,12 +26,14 @@ export interface TimePosition {
 export function* searchTime(
   { rows, compacted }: ChangesSource,
   newest: number,
-  timeMs: number,
+  { timeMs, nowMs }: { readonly timeMs: number; readonly nowMs: number },
   budget: SliceBudget,
 ): Sliced<TimePosition> {
   const timeOf = (revision: number): number => {
     const row = rows.get('events', eventKey(revision, 0));
-    return row === undefined ? 0 : decodeEvent(row).timeMs;
+    const time = row === undefined ? 0 : decodeEvent(row).timeMs;
+    // A time that has yet to come is from a wrong clock, and says nothing, unless this member's clock may be the wrong one.
+    return time > nowMs && nowMs >= timeMs ? 0 : time;
   };
   const isLater = (time: number): boolean => time !== 0 && time > timeMs;
   // Revision 1 is the empty store, which has no time.

@@ -18,7 +18,11 @@ import {
 import { revisionHeader } from '../apply/convert.ts';
 
 /** Reads one page of the changes of a key or a range. Rejects like {@link Store.range}. */
-export async function readKeyHistory(store: Store, request: ChangesRequest): Promise<ChangesResponse> {
+export async function readKeyHistory(
+  store: Store,
+  request: ChangesRequest,
+  nowMs: number,
+): Promise<ChangesResponse> {
   const { key, rangeEnd, revision, next, limit, since, timeMs } = request;
   store.checkRevision(revision);
   const compacted = store.compactedRevision;
@@ -35,7 +39,7 @@ export async function readKeyHistory(store: Store, request: ChangesRequest): Pro
     const timePosition =
       timeMs === undefined
         ? undefined
-        : yield* searchTime({ rows: store.tables, compacted }, view.revision, timeMs, view.budget);
+        : yield* searchTime({ rows: store.tables, compacted }, view.revision, { timeMs, nowMs }, view.budget);
     const members = view.table('members');
     return {
       header: revisionHeader(view.revision),

@@ -1,18 +1,19 @@
 // Finds the revision for a rollback, so that the user needn't derive it from the history.
 
 import { ChangesRequest, type KeyChange } from '../../../../proto/generated/history.ts';
+import { EMPTY } from '../../../../proto/index.ts';
 import { failure } from '../../../exit-error.ts';
 import type { Invocation } from '../../invocation/command.ts';
 import { withReport } from '../../invocation/report.ts';
 import { storeConnection, suggest } from '../../invocation/suggestions.ts';
-import { rangesUnder } from '../../keys/bulk.ts';
+import { type RangeContents, rangesUnder, readRanges } from '../../keys/bulk.ts';
 import { masking } from '../../keys/masking.ts';
 import { readHistory } from '../../keys/read-history.ts';
 import { changeLines, changeObjects, findMasked, historyLimit } from './history.ts';
 import { planRollback, readPrefixes } from './rollback-plan.ts';
 
 const MAX_SHOWN_KEYS = 20;
-/** Each revision that is examined takes a read of all keys of the prefixes. */
+/** Each revision that is skipped takes a read of all keys of the prefixes. */
 const MAX_EXAMINED_REVISIONS = 100;
 const NO_EFFECT =
   'only wrote the same values again, created keys with a lease, or changed keys whose lease has ended';
@@ -70,13 +71,19 @@ async function findUndoable(
 ): Promise<RevisionChanges & { readonly hasSkipped: boolean }> {
   const client = await invocation.client();
   const latest = await readPrefixes(client, prefixes);
+  const canUndo = async (earlier: RangeContents, current: RangeContents): Promise<boolean> =>
+    (await planRollback(invocation, earlier.pairs, current.pairs)).changes.length > 0;
   let state = latest;
   for (let skipped = 0; skipped < MAX_EXAMINED_REVISIONS; skipped++) {
     const lastPut = state.pairs.reduce((newest, { modRevision }) => Math.max(newest, modRevision), 1);
     const found = await findNewest(invocation, prefixes, lastPut, state.revision);
+    const result = { ...found, hasSkipped: skipped > 0 };
+    // The few keys that are shown nearly always decide it, however many the revision has changed.
+    const ranges = found.changes.map(({ key }) => ({ key, rangeEnd: EMPTY }));
+    const read = (revision: number) => readRanges(client, ranges, revision);
+    if (await canUndo(await read(found.revision - 1), await read(latest.revision))) return result;
     state = await readPrefixes(client, prefixes, found.revision - 1);
-    if ((await planRollback(invocation, state.pairs, latest.pairs)).changes.length > 0)
-      return { ...found, hasSkipped: skipped > 0 };
+    if (await canUndo(state, latest)) return result;
   }
   throw failure(
     `the last ${MAX_EXAMINED_REVISIONS} changes ${NO_EFFECT}: name fewer keys, or see confetctl history`,

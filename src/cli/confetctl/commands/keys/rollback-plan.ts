@@ -6,6 +6,8 @@ import type { Invocation } from '../../invocation/command.ts';
 import { explainPrefixDenial, type RangeContents, rangesUnder, readRanges } from '../../keys/bulk.ts';
 
 const CONCURRENT_REQUESTS = 16;
+/** At an earlier revision, a store looks up each key of a range by itself, even if only to count it for the first page. */
+const EARLIER_TIMEOUT_MS = 60_000;
 
 /** Reads the keys of all prefixes at one revision, in order. A key that is under several of them is listed once. */
 export async function readPrefixes(
@@ -13,7 +15,9 @@ export async function readPrefixes(
   prefixes: readonly string[],
   atRevision = 0,
 ): Promise<RangeContents> {
-  const { pairs, revision } = await readRanges(client, prefixes.flatMap(rangesUnder), atRevision).catch(
+  const reader =
+    atRevision === 0 ? client : client.withTimeout(Math.max(client.requestTimeoutMs, EARLIER_TIMEOUT_MS));
+  const { pairs, revision } = await readRanges(reader, prefixes.flatMap(rangesUnder), atRevision).catch(
     (error: unknown) => {
       throw explainPrefixDenial(prefixes[0] ?? '', error);
     },
