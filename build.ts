@@ -14,16 +14,26 @@ import { bundledPackages, components, notices, sbom } from './packaging/third-pa
 function lazyBuiltins(): Plugin {
   const IMPORT =
     /^let (\w+) = (require\("node:(?:child_process|crypto|dgram|dns|dns\/promises|fs\/promises|net|os|timers\/promises|tls|tty|v8|vm|zlib)"\));$/gm;
+  const lazy = (name: string, load: string): string =>
+    `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${load})[key] });`;
   let hasMatched = false;
   return {
     name: 'lazy-builtins',
+    // grpc-js needs these two only for compression and for the names of hosts.
+    transform: {
+      filter: { id: /@grpc\/grpc-js/ },
+      handler: (code) => ({
+        code: code.replace(/^const (zlib|dns_1) = (require\("\w+"\));$/m, (_line, name, load) =>
+          lazy(name, load),
+        ),
+        map: null,
+      }),
+    },
     renderChunk(original) {
       const code = original.replace(IMPORT, (line, name: string, load: string) => {
         // The proxy can only stand in for reading a property, not for the module as a whole.
         const wholeUses = [...original.matchAll(new RegExp(`\\b${name}(?![.\\w$])`, 'g'))].length - 1;
-        return wholeUses > 0
-          ? line
-          : `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${load})[key] });`;
+        return wholeUses > 0 ? line : lazy(name, load);
       });
       hasMatched ||= code !== original;
       return { code, map: null };
