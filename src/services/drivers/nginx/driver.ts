@@ -15,7 +15,7 @@ import { findEmptyUpstreams } from './empty-upstreams.ts';
 import { FileCache, Snapshot } from './files.ts';
 import { Instance, type NginxInvocation, pidFileOf } from './instance.ts';
 import { findKeyPairs } from './key-pairs.ts';
-import { findListens, socketKey, socketsOf } from './listeners.ts';
+import { addsListener, findListens, socketKey, socketsOf } from './listeners.ts';
 import { findMismatchedPairs } from './mismatched-pairs.ts';
 import { findTransition, isRetiredTitle, isStopping } from './processes.ts';
 import { nginxStrategy } from './proof.ts';
@@ -146,7 +146,12 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
       startupSettings,
       workerCount: invocation.isCertain ? configuredWorkers(after) : undefined,
       workerSlots: (master) => countSlots(master, demand),
-      isReloadSafe: main !== undefined && files.every(isHarmless) && (await canReadLog(spec, main, os)),
+      // The check binds a new port for a moment, and a master that finds it taken tries again only after 500 ms.
+      isReloadSafe:
+        main !== undefined &&
+        files.every(isHarmless) &&
+        !addsListener(before, after) &&
+        (await canReadLog(spec, main, os)),
     };
   }
 

@@ -69,6 +69,23 @@ export function socketsOf(listens: readonly Listen[]): ReadonlyMap<string, Liste
   return sockets;
 }
 
+/** Whether nginx may have to open a socket, also a Unix socket. Another spelling of an address counts as a new one. */
+export function addsListener(before: NginxConfiguration, after: NginxConfiguration): boolean {
+  if (before === after) return false;
+  return !after.hasAllChanges || !writtenAddresses(after).isSubsetOf(writtenAddresses(before));
+}
+
+function writtenAddresses(configuration: NginxConfiguration): ReadonlySet<string> {
+  const listens = modulesOf(configuration).flatMap((module) =>
+    childrenOf(module, 'server').flatMap((server) => listensOf(server, HTTP_PORT)),
+  );
+  return new Set(listens.map(({ args }) => `${protocolOf(args)} ${args[0]}`));
+}
+
+function protocolOf(parameters: readonly string[]): Listen['protocol'] {
+  return parameters.includes('udp') || parameters.includes('quic') ? 'udp' : 'tcp';
+}
+
 export function socketKey({ protocol, host, port }: Pick<Listen, 'protocol' | 'host' | 'port'>): string {
   return `${protocol} ${host} ${port}`;
 }
@@ -98,6 +115,5 @@ export function parseListen([address = '', ...parameters]: readonly string[]) {
   const options = new Map<string, string>();
   for (const [option = '', value = ''] of parameters.map((parameter) => parameter.split('=')))
     if (SOCKET_OPTIONS.has(option)) options.set(option, value);
-  const protocol = parameters.includes('udp') || parameters.includes('quic') ? 'udp' : 'tcp';
-  return { host, first, last, protocol, options } as const;
+  return { host, first, last, protocol: protocolOf(parameters), options } as const;
 }

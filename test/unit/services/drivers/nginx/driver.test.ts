@@ -364,7 +364,13 @@ test("a file with nothing but comments may belong to a module, so it isn't unuse
 });
 
 test.each<[string, FileChange, boolean]>([
-  ['an included file', change(SITE, '', 'server { }'), true],
+  ['an included file', change(SITE, 'server { }', 'server { root /a; }'), true],
+  ['a new site on an open port', change(SITE, 'server { }', 'server { } server { listen 80; }'), true],
+  ['a port less', change(SITE, 'server { listen 1; listen 2; }', 'server { listen 1; }'), true],
+  ['a new port', change(SITE, 'server { listen 1; }', 'server { listen 1; listen 2; }'), false],
+  ['a new default port', change(SITE, '', 'server { }'), false],
+  ['a new protocol', change(SITE, 'server { listen 1; }', 'server { listen 1; listen 1 quic; }'), false],
+  ['a new Unix socket', change(SITE, 'server { }', 'server { } server { listen unix:/a; }'), false],
   ['a certificate', change('/etc/a.crt', '', '', 'certificate'), true],
   ['the main file', change(MAIN, '', '', 'main'), false],
   ['a file outside of all blocks', change('/etc/nginx/top/user', '', 'user a;'), false],
