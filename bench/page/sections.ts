@@ -34,6 +34,8 @@ If something is wrong, we wait for 70 s, which includes the scan that confetd ma
     title: 'From a put to the clients',
     about: `We measure from writing a key until a client of HAProxy or nginx sees the change. Both programs have the same templates. confetd [changes HAProxy without a reload](../docs/reference/services.md#haproxy-without-a-reload) where it can, whereas confd checks the file once and then reloads. The columns “reloads” and “failed requests” show the totals of all rounds, first for confetd and then for confd.
 
+After a reload of nginx, its old workers accept connections beside the new ones for a while. So the client goes on asking, and a row “last old answer” has the time from the put until it last got the previous configuration.
+
 The large HAProxy has 500 backends of ten servers with \`maxconn\`, 300 certificates and a map of 10,000 lines. The small one has 100 backends of two servers, and its changes arrive at a fixed rate. No server has a health check. The sites of nginx are in one file, and each has an upstream and a certificate. Where confetd renews ten certificates, confd renews only one, because it would reload for each.
 
 Finally, confetd gets a bad change. “Not affected” means that it logged the reason, no request failed, and the service could be restarted.`,

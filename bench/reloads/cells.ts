@@ -67,6 +67,15 @@ export function latencyCells(
   ];
 }
 
+/** Like {@link latencyCells}, for the last old answer. The sums are left to that row. */
+export function lastOldCells(
+  confetd: readonly RoundResult[],
+  confd: readonly RoundResult[],
+): readonly string[] {
+  const untilLastOld = (round: RoundResult) => ({ ...round, latenciesMs: [round.lastOldMs ?? Number.NaN] });
+  return [...latencyCells(confetd.map(untilLastOld), confd.map(untilLastOld)).slice(0, 3), '–', '–'];
+}
+
 /** A sum, because a median would hide the failures of a single round. */
 export function failuresCell(rounds: readonly LoadResult[]): string {
   const requests = rounds.reduce((sum, round) => sum + round.requests, 0);

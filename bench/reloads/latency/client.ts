@@ -9,6 +9,8 @@ import { upstreamNumber } from '../upstreams.ts';
 const TIMEOUT_MS = 120_000;
 /** The pause between two requests, as a part of the time waited so far. It limits both the error and the load. */
 const PAUSE_FRACTION = 0.02;
+/** After this long without an old answer, no more are expected. nginx's old workers listen for 100 ms. */
+const QUIET_MS = 300;
 /** Shared, because creating one costs more than a handshake. */
 const secureContext = createSecureContext();
 
@@ -17,11 +19,18 @@ export interface Ports {
   readonly tls: number;
 }
 
+interface Request {
+  readonly isServed: () => Promise<boolean>;
+  /** When it last got an old answer, or else when it was first sent. */
+  oldAtMs: number;
+}
+
 /** Asks a service, over a new connection each time, until it gives an answer. Times are those of `performance.now()`. */
 export class Client {
   /** One entry for each failed request. */
   readonly failures: string[] = [];
   readonly #ports: Ports;
+  #last: Request | undefined;
 
   constructor(ports: Ports) {
     this.#ports = ports;
@@ -46,11 +55,32 @@ export class Client {
     return this.#poll(`the new certificate of ${host}`, async () => (await this.#serial(host)) === serial);
   }
 
+  /** Repeats the request of the last wait until it gets only new answers. Resolves with the time of the last old one. */
+  async lastOldAnswer(): Promise<number> {
+    if (this.#last === undefined) throw new Error('no change was awaited');
+    const start = performance.now();
+    while (performance.now() - Math.max(start, this.#last.oldAtMs) < QUIET_MS) {
+      if (performance.now() - start > TIMEOUT_MS) throw new Error(`old answers for ${TIMEOUT_MS} ms`);
+      await this.#ask(this.#last);
+      await sleep(1);
+    }
+    return this.#last.oldAtMs;
+  }
+
+  /** Resolves with whether the answer is new. A failed request is neither new nor old. */
+  async #ask(request: Request): Promise<boolean> {
+    const isNew = await request.isServed().catch((error) => void this.failures.push(messageOf(error)));
+    if (isNew === false) request.oldAtMs = performance.now();
+    return isNew === true;
+  }
+
   async #poll(what: string, isServed: () => Promise<boolean>, inARow = 1): Promise<number> {
     const start = performance.now();
+    const request = { isServed, oldAtMs: start };
+    this.#last = request;
     const times: number[] = [];
     for (;;) {
-      if (await isServed().catch((error) => void this.failures.push(messageOf(error)))) {
+      if (await this.#ask(request)) {
         if (times.push(performance.now()) === inARow) return Math.min(...times);
         continue;
       }

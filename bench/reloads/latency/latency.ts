@@ -3,7 +3,7 @@ import { messageOf } from '../../../src/lib/errors.ts';
 import type { Confd } from '../../confd.ts';
 import { type Figure, median } from '../../report.ts';
 import type { Bench } from '../../runner.ts';
-import { latencyCells } from '../cells.ts';
+import { lastOldCells, latencyCells } from '../cells.ts';
 import { confetdAndConfd } from '../programs.ts';
 import { nameAndVersion, nginx } from '../services.ts';
 import { Upstreams } from '../upstreams.ts';
@@ -34,17 +34,23 @@ export function latencyAgainst(bench: Bench, confd: Confd, names: readonly strin
           withSubjects(scenario, confetdAndConfd(confd), async (ours, theirs) => {
             const result = await compare(bench, row, ours, theirs);
             const figure: Figure = { name: row.name, unit: 'ms', better: 'lower' };
+            const lastOld: Figure = { ...figure, name: lastOldName(row) };
             for (const [kind, rounds] of [
               ['confetd', result.confetd],
               [confd.name, result.confd],
             ] as const)
-              for (const [at, { latenciesMs }] of rounds.entries()) {
+              for (const [at, { latenciesMs, lastOldMs }] of rounds.entries()) {
                 bench.report.round = at + 1;
                 bench.report.add(figure, kind, median(latenciesMs));
+                if (lastOldMs !== undefined) bench.report.add(lastOld, kind, lastOldMs);
               }
           }),
         );
   });
+}
+
+function lastOldName({ name }: LatencyRow): string {
+  return `${name}, last old answer`;
 }
 
 function withServices(run: () => Promise<void>): Promise<void> {
@@ -69,6 +75,8 @@ async function measureScenarios(bench: Bench): Promise<void> {
         for (const result of results) {
           const { name, bad } = result.row;
           rows.push([name, ...latencyCells(result.confetd, result.confd), outcomes.get(bad) ?? '']);
+          if (result.row.showsOldAnswers === true)
+            rows.push([lastOldName(result.row), ...lastOldCells(result.confetd, result.confd), '']);
           rounds[`${name}, confetd`] = result.confetd;
           rounds[`${name}, ${confd}`] = result.confd;
         }

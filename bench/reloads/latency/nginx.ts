@@ -62,7 +62,8 @@ function withSites(sites: number, rows: readonly LatencyRow[]): Scenario {
   };
 }
 
-const ONE_UPSTREAM: Pick<LatencyRow, 'bad' | 'change'> = {
+const ONE_UPSTREAM: Pick<LatencyRow, 'showsOldAnswers' | 'bad' | 'change'> = {
+  showsOldAnswers: true,
   bad: {
     name: 'a server with an invalid weight',
     file: SITES_FILE.name,
@@ -83,6 +84,7 @@ export const NGINX_SCENARIOS: readonly Scenario[] = [
     { name: 'nginx, 300 sites: one upstream', ...ONE_UPSTREAM },
     {
       name: 'nginx, 300 sites: ten certificates, and one with confd',
+      showsOldAnswers: true,
       bad: wrongKey(299),
       change: (step, _, program) => renewal(program === 'confd' ? 1 : 10, step),
     },

@@ -41,6 +41,8 @@ export interface LatencyRow {
   readonly roundsFactor?: number;
   /** The changes of a round, which don't wait for each other; by default one. */
   readonly series?: { readonly changes: number; readonly everyMs: number };
+  /** Whether each answer is either old or new, so that the last old one is measured too. Not with a `series`. */
+  readonly showsOldAnswers?: boolean;
   readonly bad: BadChange;
   /** `step` counts the changes of this row and this program, from 0. */
   change(step: number, upstreams: Upstreams, program: 'confetd' | 'confd'): Promise<Change> | Change;

@@ -23,6 +23,8 @@ export interface Setting {
 export interface RoundResult {
   /** From the start of each put until a client got the change. */
   readonly latenciesMs: readonly number[];
+  /** From the start of the put until a client last got the old answer, if the row `showsOldAnswers`. */
+  readonly lastOldMs?: number | undefined;
   readonly reloads: number;
   readonly failures: readonly string[];
 }
@@ -88,6 +90,7 @@ export class Subject {
     try {
       // One client waits for the changes in their order. One for each would take the processor from a slow program.
       let previous = Promise.resolve(0);
+      const firstStart = performance.now();
       const latenciesMs = await Promise.all(
         changes.map(async (change, at) => {
           if (at > 0) await sleep(at * (row.series?.everyMs ?? 0));
@@ -98,8 +101,10 @@ export class Subject {
           return atMs - start;
         }),
       );
+      const lastOldMs =
+        row.showsOldAnswers === true ? (await client.lastOldAnswer()) - firstStart : undefined;
       await this.untilIdle();
-      return { latenciesMs, reloads: workers.size - workersBefore, failures: client.failures };
+      return { latenciesMs, lastOldMs, reloads: workers.size - workersBefore, failures: client.failures };
     } catch (error) {
       throw new Error(`${this.#program}: ${messageOf(error)}\n${this.#renderer.output.slice(-1_000)}`);
     } finally {

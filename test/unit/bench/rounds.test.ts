@@ -1,7 +1,13 @@
 import { expect, test } from 'vitest';
 import { Samples } from '../../../bench/footprint/samples.ts';
 import { footprintTable } from '../../../bench/footprint/table.ts';
-import { badChangeCell, latencyCells, reloadCells, reloadRatioCells } from '../../../bench/reloads/cells.ts';
+import {
+  badChangeCell,
+  lastOldCells,
+  latencyCells,
+  reloadCells,
+  reloadRatioCells,
+} from '../../../bench/reloads/cells.ts';
 import { formatRatio, Report } from '../../../bench/report.ts';
 
 const harmless = { failedSeconds: 0, restarts: true, reported: true, exited: false };
@@ -43,6 +49,11 @@ test('the time to the clients is compared with that of confd in the same round',
   const confetd = [round(10), round(60), { ...round(30), failures: ['HTTP/1.1 503'] }];
   const confd = [round(100, 1), round(300, 2), round(50, 3)];
   expect(latencyCells(confetd, confd).slice(2)).toEqual(['0.20', '0 and 6', '1 and 0']);
+});
+
+test('the last old answer has its own times and ratio', () => {
+  const round = (lastOldMs: number) => ({ latenciesMs: [10], lastOldMs, reloads: 1, failures: [] });
+  expect(lastOldCells([round(30)], [round(120)])).toEqual(['30 ms', '120 ms', '0.25', '–', '–']);
 });
 
 test.each([
