@@ -5,6 +5,9 @@ import { STOPPING } from '../proof/prove.ts';
 import { quoted } from '../report/quotes.ts';
 import { type Attempt, endsCrashLoop, type Outcome, proofTimeoutMs, resultOf } from './task.ts';
 
+/** Short, because a change that closely follows another finds nginx still in the pause of that reload. */
+const RELOAD_POLL_MS = 10;
+
 /**
  * Waits until a running service can be changed, and records how it is before the change. Returns an outcome only if the
  * attempt can't go on.
@@ -49,7 +52,7 @@ async function waitForOtherReload(task: Attempt, main: ProcessInfo): Promise<boo
       signal,
     );
   const isIdle = async (): Promise<boolean> => (await strategy.isReloading?.(main)) !== true;
-  return pollUntil(isIdle, spec.reloadTimeoutMs, os.clock, signal);
+  return pollUntil(isIdle, spec.reloadTimeoutMs, os.clock, signal, RELOAD_POLL_MS);
 }
 
 /**

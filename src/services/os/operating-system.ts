@@ -72,6 +72,9 @@ export interface OsAccounts {
   group(name: string): Promise<number | undefined>;
 }
 
+/** What a process sleeps in: sigsuspend(2), nanosleep(2) or epoll_wait(2). */
+export type Wait = 'signal' | 'timer' | 'events';
+
 /** Any call fails if confetd lacks descriptors or memory: see `isShortage`. */
 export interface Processes {
   /** Whether processes can be seen at all: false without /proc. */
@@ -127,6 +130,10 @@ export interface Processes {
   defers(pid: number, signal: NodeJS.Signals): Promise<boolean>;
   /** Whether a thread of a process is running, or waits for a processor or a disk. */
   isBusy(pid: number): Promise<boolean>;
+  /** Undefined if the main thread of a process is running, waits for something else, or confetd may not see that. */
+  waitsFor(pid: number): Promise<Wait | undefined>;
+  /** The file names of the shared libraries that a process has loaded. Undefined if confetd may not see them. */
+  libraries(pid: number): Promise<readonly string[] | undefined>;
   /** @throws a system error such as EPERM, or ESRCH if the process has exited, even if its PID has been reused. */
   signal(process: ProcessInfo, signal: NodeJS.Signals): void;
 }

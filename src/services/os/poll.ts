@@ -11,11 +11,12 @@ export function pollUntil(
   timeoutMs: number,
   clock: Clock,
   signal?: AbortSignal,
+  intervalMs = POLL_INTERVAL_MS,
 ): Promise<boolean> {
   return withDeadline(clock, timeoutMs, signal, async (deadline) => {
     while (!(await condition())) {
       if (deadline.aborted) return false;
-      await sleep(clock, POLL_INTERVAL_MS, deadline);
+      await sleep(clock, intervalMs, deadline);
     }
     return true;
   });

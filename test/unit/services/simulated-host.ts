@@ -11,6 +11,7 @@ import type {
   TcpConnection,
   Traffic,
   User,
+  Wait,
 } from '../../../src/services/os/operating-system.ts';
 import { VirtualClock } from '../../sim/clock.ts';
 
@@ -23,6 +24,8 @@ export interface SimulatedProcess extends ProcessInfo {
   handlesSignalsAtMs?: number;
   blocksSignalsUntilMs?: number;
   busyUntilMs?: number;
+  waitsFor?: Wait | undefined;
+  libraries?: readonly string[];
   /** Its PIDs from this namespace to its own. */
   readonly pids: readonly number[];
   readonly sockets: Set<number>;
@@ -197,6 +200,8 @@ export class SimulatedHost implements OperatingSystem {
     defers: (pid) =>
       Promise.resolve(this.clock.monotonicMs() < (this.running.get(pid)?.blocksSignalsUntilMs ?? 0)),
     isBusy: (pid) => Promise.resolve(this.clock.monotonicMs() < (this.running.get(pid)?.busyUntilMs ?? 0)),
+    waitsFor: (pid) => Promise.resolve(this.running.get(pid)?.waitsFor),
+    libraries: (pid) => Promise.resolve(this.running.get(pid)?.libraries),
     signal: ({ pid, started }, signal) => {
       const info = this.running.get(pid);
       if (info?.started !== started) throw systemError('ESRCH');

@@ -2,6 +2,7 @@ import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts'
 import { processKey } from '../../process/tree.ts';
 import type { ProofStrategy } from '../../proof/strategy.ts';
 import type { ServiceSpec } from '../../types.ts';
+import { prepareEarlyQuit } from './early-quit.ts';
 
 /** After the master has loaded the files, the old workers need a moment to stop listening. */
 const HANDOVER_MS = 1_000;
@@ -35,6 +36,7 @@ export function nginxStrategy(
       const poll = await workers.captureBaseline(before, signal, change);
       if (before === undefined) return poll;
       const old = new Set((await processes.children(before.pid)).map(processKey));
+      const quitOldWorkers = await prepareEarlyQuit(before, processes, change?.workerCount);
       const logEnd = await files.size(logFile);
       const limitMs = clock.monotonicMs() + spec.reloadTimeoutMs;
       let loadingUntilMs = Number.NEGATIVE_INFINITY;
@@ -55,6 +57,7 @@ export function nginxStrategy(
         );
       };
       return async (main, deadline) => {
+        await quitOldWorkers();
         let result = await poll(main, deadline);
         const hasAlert = await hasLogged(main, SPAWN_FAILURE);
         if (result.state !== 'pending' && !hasAlert) return result;

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { isTrusted } from '../../../lib/fs/index.ts';
 import { systemCode } from '../../../lib/index.ts';
 import { isShortage } from '../errors.ts';
-import type { Processes, ProcessInfo } from '../operating-system.ts';
+import type { Processes, ProcessInfo, Wait } from '../operating-system.ts';
 import { parseCommandLine, readProcessStart } from './process-start.ts';
 
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
@@ -19,6 +19,13 @@ const HOST_PID_NAMESPACE = 'pid:[4026531836]';
 
 /** A list with at least this many children is examined once in this time, unless it changes. */
 const LONG_LIST = { length: 16, reuseMs: 200 };
+
+/** Parts of the names of the kernel's functions, which differ with what its compiler has inlined. */
+const WAITS: readonly (readonly [Wait, RegExp])[] = [
+  ['signal', /sigsuspend/],
+  ['timer', /nanosleep/],
+  ['events', /ep_poll|epoll_p?wait/],
+];
 
 let lastLongList: { pids: string; atMs: number; found: readonly ProcessInfo[] } | undefined;
 
@@ -135,6 +142,17 @@ export const linuxProcesses: Processes = {
     const threads = orElse(() => readdirSync(`/proc/${pid}/task`), []);
     const stats = await mapInBatches(threads, (thread) => read(`/proc/${pid}/task/${thread}/stat`));
     return stats.some((stat) => /^[RD]/.test(stat.slice(stat.lastIndexOf(')') + 2)));
+  },
+
+  waitsFor(pid) {
+    const name = read(`/proc/${pid}/wchan`);
+    return Promise.resolve(WAITS.find(([, pattern]) => pattern.test(name))?.[0]);
+  },
+
+  libraries(pid) {
+    const maps = read(`/proc/${pid}/maps`);
+    const names = new Set(maps.match(/(?<=\/)[^/\n]+\.so[.\d]*(?=(?: \(deleted\))?$)/gm));
+    return Promise.resolve(maps === '' ? undefined : [...names]);
   },
 
   signal({ pid, started }, signal) {
