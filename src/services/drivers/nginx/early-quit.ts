@@ -7,7 +7,7 @@
  * anticipates the master, however late it arrives (nginx 1.22.1 and 1.31.1). In any doubt, the master is left to do it.
  */
 
-import type { Processes, ProcessInfo, Wait } from '../../os/operating-system.ts';
+import type { OperatingSystem, Processes, ProcessInfo, Sockets, Wait } from '../../os/operating-system.ts';
 import { processKey } from '../../process/tree.ts';
 
 /** A worker gets this title when it is ready to accept connections. Until then, it has the master's. */
@@ -30,40 +30,60 @@ interface Child extends ProcessInfo {
  */
 export async function prepareEarlyQuit(
   master: ProcessInfo,
-  processes: Processes,
+  { processes, sockets }: Pick<OperatingSystem, 'processes' | 'sockets'>,
   workerCount: number | undefined,
 ): Promise<() => Promise<void>> {
   // A master that waits for a signal is in no other reload, and has replaced every worker that has crashed.
   const before = (await childrenDuring('signal', master, processes).catch(() => undefined)) ?? [];
-  const old = new Set(before.filter(isReadyWorker));
-  const count = old.size;
-  let areReplaced = false;
+  const old = before.filter(isReadyWorker);
+  const libraries =
+    old.length === 0 ? undefined : await processes.libraries(master.pid).catch(() => undefined);
+  const hasNoScripts = libraries?.every((name) => !INTERPRETER.test(name)) === true;
+  let isDue = hasNoScripts && (workerCount ?? old.length) === old.length;
 
-  async function seesReplacements(): Promise<boolean> {
+  async function areReplaced(): Promise<boolean> {
     const children = await childrenDuring('timer', master, processes);
     if (children === undefined) return false;
     const added = new Map(children.map((child) => [processKey(child), child]));
     // If a child has exited, a new one may be its replacement, while the master sleeps in a reload that it will reject.
     if (!before.every((child) => added.delete(processKey(child)))) return false;
-    return [...added.values()].filter(isReadyWorker).length === count;
+    return [...added.values()].filter(isReadyWorker).length === old.length;
   }
 
   async function quit(): Promise<void> {
-    if (old.size === 0) return;
-    areReplaced ||= await seesReplacements();
-    if (!areReplaced) return;
-    for (const worker of old) {
-      // Other modules may make blocking calls too, so a worker gets the signal only between two events.
-      if ((await processes.waitsFor(worker.pid)) !== 'events') continue;
-      old.delete(worker);
-      processes.signal(worker, 'SIGQUIT');
+    if (!isDue || !(await areReplaced())) return;
+    const ordered = await withConnectionsLast(old, master, sockets);
+    if (ordered !== undefined) {
+      // Other modules may make blocking calls too, so each worker has to be between two events.
+      for (const { pid } of old) if ((await processes.waitsFor(pid)) !== 'events') return;
     }
+    isDue = false;
+    for (const worker of ordered ?? []) processes.signal(worker, 'SIGQUIT');
   }
 
-  const libraries = count === 0 ? undefined : await processes.libraries(master.pid).catch(() => undefined);
-  const hasNoScripts = libraries?.every((name) => !INTERPRETER.test(name)) === true;
-  if (!hasNoScripts || (workerCount ?? count) !== count) old.clear();
   return () => quit().catch(() => undefined);
+}
+
+/**
+ * The order in which workers can quit; undefined if more than one has connections. A worker that wakes can delay the next
+ * signal, unlike the master's next message. A client whose idle connection it has closed could then reconnect to another
+ * old worker, and lose that connection too.
+ */
+async function withConnectionsLast(
+  workers: readonly ProcessInfo[],
+  master: ProcessInfo,
+  sockets: Sockets,
+): Promise<readonly ProcessInfo[] | undefined> {
+  if (workers.length === 1) return workers;
+  // The master has the listeners, and the sockets through which nginx's processes talk to each other.
+  const shared = await sockets.openedBy(master.pid);
+  let last: ProcessInfo | undefined;
+  for (const worker of workers) {
+    if ((await sockets.openedBy(worker.pid)).isSubsetOf(shared)) continue;
+    if (last !== undefined) return undefined;
+    last = worker;
+  }
+  return workers.toSorted((a, b) => Number(a === last) - Number(b === last));
 }
 
 function isReadyWorker({ title }: Child): boolean {

@@ -36,7 +36,7 @@ export function nginxStrategy(
       const poll = await workers.captureBaseline(before, signal, change);
       if (before === undefined) return poll;
       const old = new Set((await processes.children(before.pid)).map(processKey));
-      const quitOldWorkers = await prepareEarlyQuit(before, processes, change?.workerCount);
+      const quitOldWorkers = await prepareEarlyQuit(before, os, change?.workerCount);
       const logEnd = await files.size(logFile);
       const limitMs = clock.monotonicMs() + spec.reloadTimeoutMs;
       let loadingUntilMs = Number.NEGATIVE_INFINITY;

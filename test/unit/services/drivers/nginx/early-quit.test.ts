@@ -30,7 +30,7 @@ function fork(title: string): SimulatedProcess {
 }
 
 const quitOf = (...workers: readonly SimulatedProcess[]) => workers.map(({ pid }) => `SIGQUIT ${pid}`);
-const prepare = (workerCount?: number) => prepareEarlyQuit(master, host.processes, workerCount);
+const prepare = (workerCount?: number) => prepareEarlyQuit(master, host, workerCount);
 
 /** The master starts children with these titles, and sleeps. */
 function pauseAfter(...titles: readonly string[]): readonly SimulatedProcess[] {
@@ -51,16 +51,28 @@ test('only the old workers get SIGQUIT, once, and only when all new ones are rea
   expect(signals).toEqual(quitOf(first, second));
 });
 
-test('a worker gets the signal only while it waits for events', async () => {
+test('the workers get the signal together, when all of them wait for events', async () => {
   const quit = await prepare();
   pauseAfter(WORKER, WORKER);
-  first.waitsFor = undefined;
+  second.waitsFor = undefined;
   await quit();
-  expect(signals).toEqual(quitOf(second));
-  host.kill(second.pid);
-  first.waitsFor = 'events';
+  expect(signals).toEqual([]);
+  second.waitsFor = 'events';
   await quit();
-  expect(signals).toEqual(quitOf(second, first));
+  expect(signals).toEqual(quitOf(first, second));
+});
+
+test.each([
+  ['the one worker with connections gets the signal last', false],
+  ['no worker gets a signal if several have connections', true],
+])('%s', async (_title, hasSecondOne) => {
+  for (const { sockets } of [master, first, second]) sockets.add(1);
+  const quit = await prepare();
+  pauseAfter(WORKER, WORKER);
+  first.sockets.add(2);
+  if (hasSecondOne) second.sockets.add(3);
+  await quit();
+  expect(signals).toEqual(hasSecondOne ? [] : quitOf(second, first));
 });
 
 test.each<[string, () => unknown]>([
@@ -113,7 +125,7 @@ test('the replacement of a worker that crashed just before the reload is no new 
   expect(signals).toEqual([]);
 });
 
-test('a worker that may not be signalled is left to the master', async () => {
+test('workers that may not be signalled are left to the master', async () => {
   first.onSignal = () => {
     throw Object.assign(new Error('not permitted'), { code: 'EPERM' });
   };
@@ -121,5 +133,5 @@ test('a worker that may not be signalled is left to the master', async () => {
   pauseAfter(WORKER, WORKER);
   await quit();
   await quit();
-  expect(signals).toEqual(quitOf(second));
+  expect(signals).toEqual([]);
 });
