@@ -127,6 +127,10 @@ export class SimBackend implements Backend {
     database.pending = [];
   }
 
+  regionOf(table: TableName, key: string): number {
+    return this.#database.memory.regionOf(table, key);
+  }
+
   size(): StateSize {
     return this.#database.memory.size();
   }

@@ -53,6 +53,11 @@ export class MemoryBackend implements Backend {
     for (const { table, key, value } of [...writes]) this.#set(table, key, value);
   }
 
+  /** Differs from the order of the keys, as on a disk. */
+  regionOf(_table: TableName, key: string): number {
+    return key.charCodeAt(key.length - 1) % 3;
+  }
+
   size(): StateSize {
     return { total: this.#bytes, inUse: this.#bytes, history: this.#historyBytes };
   }

@@ -6,7 +6,7 @@ import { isWriteLocked, openSourceFile, type SourceFile } from '../../lib/fs/ind
 import { ConfetdError, codeOf } from '../../lib/index.ts';
 import { type Disk, writeFile } from '../../lib/io/index.ts';
 import { CLUSTER_VERSION, checkFormat, readCurrent } from '../../store/index.ts';
-import { type Backend, DATABASE_FILE, readApplied } from '../../store/mvcc/index.ts';
+import { type Backend, DATABASE_FILE, readApplied, undoUnfinishedDeletion } from '../../store/mvcc/index.ts';
 import { exportState, fileError } from '../../store/snapshot/index.ts';
 import { sqliteStateDeps } from './sqlite-state.ts';
 
@@ -89,6 +89,7 @@ export async function convertDatabase(
     try {
       if (readApplied(state).index === 0)
         throw new ConfetdError('data_loss', 'nothing was ever saved in it: restore a snapshot instead');
+      await undoUnfinishedDeletion(state);
       const file = await disk.open(snapshot, 'create');
       await exportState({
         state,

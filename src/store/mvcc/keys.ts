@@ -117,6 +117,12 @@ export function leaseKeyKey(lease: bigint, key: ByteString): ByteString {
   return leaseBytes(lease) + key;
 }
 
+/**
+ * The value of every row of table `leaseKeys`. One byte, because an empty value is hard to distinguish from a missing
+ * one.
+ */
+export const LEASE_KEY_ROW = Buffer.from([1]);
+
 export function keyOfLeaseKey(composite: ByteString): ByteString {
   return composite.slice(REVISION_BYTES);
 }

@@ -67,15 +67,18 @@ export class Memtable {
   }
 
   /**
-   * All rows one at a time, for callers that can't afford to build the whole list. Nothing may be set meanwhile.
+   * The stored rows one at a time, for callers that can't afford to build the whole list. Nothing may be set meanwhile.
    */
   *iterateWrites(): Generator<Write, void, void> {
     for (const table of TABLES) {
-      const stored = this.#tables.get(table);
-      for (const [key, value] of stored?.entries() ?? []) yield { table, key, value: value ?? undefined };
-      for (const [key, value] of this.#derived?.get(table)?.entries() ?? [])
-        if (!stored?.has(key)) yield { table, key, value: value ?? undefined };
+      for (const [key, value] of this.#tables.get(table)?.entries() ?? [])
+        yield { table, key, value: value ?? undefined };
     }
+  }
+
+  /** A table's derived rows in order, including those that a stored row hides. */
+  derivedRows(table: TableName): IteratorObject<[ByteString, Buffer | null]> {
+    return Iterator.from(this.#derived?.get(table)?.entries() ?? []);
   }
 
   /** Adds to `cursors` those over a table's stored and derived rows, unless the range has none. */

@@ -1,8 +1,10 @@
 import { refuseNewerFormat } from '../../lib/index.ts';
-import type { Backend } from './backend/backend.ts';
+import type { Backend, Write } from './backend/backend.ts';
 
 /** Increased when older versions can no longer read the tables. */
 const FORMAT = 2;
+/** The format while the tables also have a part of the next revision, which older versions wouldn't undo. */
+const UNFINISHED_FORMAT = 3;
 
 /** Row of table `meta`: raft's configuration as of the applied entry. */
 export const CONF_STATE_ROW = 'confState';
@@ -22,17 +24,25 @@ const NOTHING_APPLIED: AppliedPosition = { index: 0, term: 0, revision: 1 };
  * @throws `data_dir` if the tables are in a newer format.
  */
 export function readApplied(state: Pick<Backend, 'get'>): AppliedPosition {
-  const row = state.get('meta', 'applied');
-  if (row === undefined) return NOTHING_APPLIED;
-  const { format, index, term, revision } = JSON.parse(row.toString()) as AppliedPosition & {
-    format: number;
-  };
-  refuseNewerFormat('the database', format, FORMAT);
+  const { index, term, revision } = parseApplied(state);
   return { index, term, revision };
 }
 
-export function encodeApplied(applied: AppliedPosition): Buffer {
-  return Buffer.from(JSON.stringify({ format: FORMAT, ...applied }));
+/** Whether the tables have some steps of a deletion after the applied position: see deletion-steps.ts. */
+export function hasUnfinishedDeletion(state: Pick<Backend, 'get'>): boolean {
+  return parseApplied(state).format === UNFINISHED_FORMAT;
+}
+
+function parseApplied(state: Pick<Backend, 'get'>): AppliedPosition & { readonly format: number } {
+  const row = state.get('meta', 'applied');
+  const stored = row === undefined ? { format: FORMAT, ...NOTHING_APPLIED } : JSON.parse(row.toString());
+  refuseNewerFormat('the database', stored.format, UNFINISHED_FORMAT);
+  return stored;
+}
+
+export function appliedRow(applied: AppliedPosition, { isUnfinished = false } = {}): Write {
+  const format = isUnfinished ? UNFINISHED_FORMAT : FORMAT;
+  return { table: 'meta', key: 'applied', value: Buffer.from(JSON.stringify({ format, ...applied })) };
 }
 
 /** Reads row `compacted` of table `meta`: the revision before which reads are rejected. 0 if nothing was compacted. */

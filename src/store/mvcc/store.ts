@@ -10,7 +10,6 @@ import {
 import { type Clock, sleep } from '../../lib/io/index.ts';
 import { Authors } from './authors.ts';
 import type { Backend, BackendCopy, StateSize } from './backend/backend.ts';
-import type { WriterOptions } from './batch-writer.ts';
 import { Compactor } from './compactor.ts';
 import { HASH_STEP_MS, type StoreHash, VersionHash } from './hash.ts';
 import { keyOfLeaseKey, leaseBounds, leaseKeyKey } from './keys.ts';
@@ -20,26 +19,17 @@ import { LongReads } from './read/long-reads.ts';
 import { RangeScan, SLICE_ROWS, singleKeyResult } from './read/range-scan.ts';
 import { type ReadView, RevisionView } from './read/read-view.ts';
 import { keyValueAt } from './read/single-key.ts';
-import { type RowReads, scanChunks, tableRows } from './table-access.ts';
-import { Tables } from './tables.ts';
+import { ENTRY_SLICE_ROWS, type RowReads, scanChunks, tableRows } from './table-access.ts';
+import { Tables, type TablesOptions } from './tables.ts';
 import { TxnBuffer } from './txn-buffer.ts';
 import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.ts';
 import { WatchHubs } from './watch/watch-hub.ts';
 import { type AuxiliaryTable, type CommittedEntry, type TxnStore, WriteTxn } from './write-txn.ts';
 
-/**
- * Rows of an entry, and of the events it creates, per time slice: about a millisecond of work before yielding to the
- * event loop.
- */
-const ENTRY_SLICE_ROWS = 200;
 const LEASE_KEY_ROWS = 1_000;
 
 /** `onFailure` is called once if the state can no longer be read or written; the member must then halt. */
-export interface StoreOptions extends WriterOptions {
-  readonly backend: Backend;
-  /** Rows of a large entry that are applied per time slice. The result doesn't depend on it. */
-  readonly sliceRows?: number;
-}
+export type StoreOptions = TablesOptions;
 
 /**
  * The keyspace with its history: every revision since the last compaction can be read and watched. It is changed by one
@@ -285,7 +275,7 @@ export class Store implements TxnStore {
   /** A copy of the state for another member; it contains its own applied index. */
   async copy(): Promise<BackendCopy> {
     await this.flush();
-    return this.#backend.copy();
+    return this.#tables.copy();
   }
 
   /**

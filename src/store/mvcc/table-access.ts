@@ -2,6 +2,12 @@ import type { ByteString } from '../../lib/index.ts';
 import type { Row, RowRange, TableName } from './backend/backend.ts';
 import type { Chunk } from './memtable.ts';
 
+/**
+ * Rows of an entry, and of the events it creates, per time slice: about a millisecond of work before yielding to the
+ * event loop.
+ */
+export const ENTRY_SLICE_ROWS = 200;
+
 /** Read access to the rows of all tables. */
 export interface TableReads {
   get(table: TableName, key: ByteString): Buffer | undefined;

@@ -1,7 +1,8 @@
-import { assert, type ByteString, ConfetdError } from '../../lib/index.ts';
+import { assert, type ByteString, ConfetdError, defer } from '../../lib/index.ts';
 import type { Clock, Timer } from '../../lib/io/index.ts';
 import {
   type Backend,
+  type BackendCopy,
   type Row,
   type RowRange,
   stateClosedError,
@@ -9,9 +10,10 @@ import {
   type Write,
 } from './backend/backend.ts';
 import { BatchWriter, type WriterOptions } from './batch-writer.ts';
+import { deletionSteps } from './deletion-steps.ts';
 import { type Chunk, Memtable, mergedChunk, mergedRange } from './memtable.ts';
-import { type AppliedPosition, encodeApplied, readApplied } from './meta.ts';
-import type { TableAccess } from './table-access.ts';
+import { type AppliedPosition, appliedRow, hasUnfinishedDeletion, readApplied } from './meta.ts';
+import { ENTRY_SLICE_ROWS, type TableAccess } from './table-access.ts';
 
 /** A memtable with this many rows or bytes is written immediately. */
 const FLUSH_ROWS = 1_000;
@@ -34,7 +36,10 @@ const MAX_PENDING_ROWS = 8_000;
 const MAX_PENDING_BYTES = 32 * 1024 * 1024;
 
 export interface TablesOptions extends WriterOptions {
+  /** After a crash, `undoUnfinishedDeletion` must have run on it. */
   readonly backend: Backend;
+  /** Rows of a large entry that are handled per time slice. The result doesn't depend on it. */
+  readonly sliceRows?: number;
 }
 
 /** A frozen memtable: complete entries that wait to be written to the backend. */
@@ -52,7 +57,7 @@ interface FrozenMemtable {
  * keeps what isn't there yet: after a crash the entries after {@link flushedIndex} are applied again.
  */
 export class Tables implements TableAccess {
-  readonly #options: WriterOptions;
+  readonly #options: Omit<TablesOptions, 'backend'>;
   readonly #clock: Clock;
   #backend: Backend;
   #writer: BatchWriter;
@@ -64,6 +69,9 @@ export class Tables implements TableAccess {
   /** {@link #active} followed by {@link #frozen}: the memtables that a read consults. */
   #memtables: readonly Memtable[] = [this.#active];
   #writing = false;
+  /** Whether the backend has, or is about to get, only some steps of a deletion. */
+  #isBetweenSteps = false;
+  #copiesInProgress = 0;
   #applied: AppliedPosition;
   #flushed: AppliedPosition;
   /** How the open entry writes: `direct` to the active memtable, or `buffered` in a `TxnBuffer` of its own. */
@@ -92,6 +100,7 @@ export class Tables implements TableAccess {
       },
     };
     this.#writer = new BatchWriter(backend, this.#options);
+    assert(!hasUnfinishedDeletion(backend), 'an unfinished deletion was not undone');
     this.#applied = readApplied(backend);
     this.#flushed = this.#applied;
   }
@@ -237,7 +246,7 @@ export class Tables implements TableAccess {
     ) {
       return undefined;
     }
-    return new Promise((resolve) => this.#waiters.push(resolve));
+    return this.#progress();
   }
 
   /**
@@ -248,12 +257,38 @@ export class Tables implements TableAccess {
     assert(this.#entry !== 'direct', 'flush inside an entry');
     const last = this.#frozenCount + (this.#isPending(this.#applied) ? 1 : 0);
     for (;;) {
-      if (this.#isStopped) throw new ConfetdError('disk', 'the state could not be written');
-      if (this.isDiskFull) throw new ConfetdError('disk', "the state can't be written: its disk is full");
+      this.#assertWritable();
       if (this.#writtenCount >= last) return;
       if (!this.#writing) this.#startFlush();
-      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+      await this.#progress();
     }
+  }
+
+  /**
+   * A copy of the backend, with whole entries. It never overlaps with the steps of a deletion, also because SQLite can't
+   * reuse any space while it copies. Rejects like {@link flush}.
+   */
+  async copy(): Promise<BackendCopy> {
+    while (this.#isBetweenSteps) {
+      this.#assertWritable();
+      await this.#progress();
+    }
+    this.#copiesInProgress++;
+    using _ = defer(() => {
+      this.#copiesInProgress--;
+      this.#wakeWaiters();
+    });
+    return await this.#backend.copy();
+  }
+
+  #assertWritable(): void {
+    if (this.#isStopped) throw new ConfetdError('disk', 'the state could not be written');
+    if (this.isDiskFull) throw new ConfetdError('disk', "the state can't be written: its disk is full");
+  }
+
+  /** Resolves when a batch or a copy has ended, or when no batch can be written. */
+  #progress(): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
   /**
@@ -268,8 +303,7 @@ export class Tables implements TableAccess {
   }
 
   async #replace(create: () => Promise<Backend>): Promise<void> {
-    while (this.#writing && !this.#isStopped)
-      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    while (this.#writing && !this.#isStopped) await this.#progress();
     if (this.#isStopped) throw stateClosedError();
     // Prevents other writes, as an active batch does.
     this.#timer?.cancel();
@@ -336,12 +370,37 @@ export class Tables implements TableAccess {
     const oldest = this.#frozen.at(-1);
     assert(oldest !== undefined, 'there is nothing to write');
     this.#writing = true;
-    this.#writer.write(toBatch(oldest), () => this.#onWritten(oldest));
+    if (!oldest.memtable.hasDerivedRows) this.#writer.write(toBatch(oldest), () => this.#onWritten(oldest));
+    else this.#writeDeletion(oldest).catch(this.#options.onFailure);
+  }
+
+  /** Writes the derived rows of a buffer in steps, and then its other rows. */
+  async #writeDeletion(frozen: FrozenMemtable): Promise<void> {
+    const { sliceRows = ENTRY_SLICE_ROWS } = this.#options;
+    const steps = deletionSteps(this.#backend, frozen.memtable, frozen.applied.revision, sliceRows);
+    for (;;) {
+      await this.#clock.yield();
+      if (this.#isStopped) return;
+      const { done, value } = steps.next();
+      if (done) return this.#writer.write(toBatch(frozen, value), () => this.#onWritten(frozen));
+      if (value !== undefined) await this.#writeStep(value);
+    }
+  }
+
+  async #writeStep(step: readonly Write[]): Promise<void> {
+    this.#isBetweenSteps = true;
+    while (this.#copiesInProgress > 0) await this.#progress();
+    if (this.#isStopped) return;
+    const batch = [...step, appliedRow(this.#flushed, { isUnfinished: true })];
+    await new Promise<void>((resolve) => this.#writer.write(batch, resolve));
+    // Whoever waits for the deletion learns that the disk doesn't hang.
+    this.#wakeWaiters();
   }
 
   #onWritten({ applied }: FrozenMemtable): void {
     if (this.#isStopped) return;
     this.#writing = false;
+    this.#isBetweenSteps = false;
     this.#writtenCount++;
     this.#flushed = applied;
     this.#setFrozen(this.#frozen.slice(0, -1));
@@ -363,17 +422,22 @@ export class Tables implements TableAccess {
   }
 }
 
-/** A frozen memtable as one batch, which can be iterated again for a retry. */
-function toBatch({ memtable, applied }: FrozenMemtable): Iterable<Write> {
-  const last: Write = { table: 'meta', key: 'applied', value: encodeApplied(applied) };
-  if (memtable.rows > LARGE_BATCH_ROWS || memtable.hasDerivedRows)
-    return { [Symbol.iterator]: () => iterateWrites(memtable, last) };
+/** The stored rows of a frozen memtable as one batch, after `first`. It can be iterated again for a retry. */
+function toBatch({ memtable, applied }: FrozenMemtable, first: readonly Write[] = []): Iterable<Write> {
+  const last = appliedRow(applied);
+  if (memtable.rows > LARGE_BATCH_ROWS || first.length > 0)
+    return { [Symbol.iterator]: () => iterateWrites(first, memtable, last) };
   const writes = memtable.writes();
   writes.push(last);
   return writes;
 }
 
-function* iterateWrites(memtable: Memtable, last: Write): Generator<Write, void, void> {
+function* iterateWrites(
+  first: readonly Write[],
+  memtable: Memtable,
+  last: Write,
+): Generator<Write, void, void> {
+  yield* first;
   yield* memtable.iterateWrites();
   yield last;
 }

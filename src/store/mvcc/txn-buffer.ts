@@ -14,7 +14,7 @@ import { finalRunRow, pastRow, recordEndedAt } from './versions.ts';
  * reader sees part of them, and an abandoned entry leaves no trace.
  *
  * A deletion adds three rows to the history, one of them with the value. The buffer can derive them from the key instead,
- * because the value stays in the tables below until the backend has committed the buffer.
+ * because the value stays in the tables below: in `latest` until deletion-steps.ts has moved it, and then in `past`.
  */
 export class TxnBuffer implements TableAccess {
   readonly memtable = new Memtable();
@@ -115,7 +115,6 @@ export class TxnBuffer implements TableAccess {
     const get: TableAccess['get'] = (table, row) => this.#tables.getBelow(this.memtable, table, row);
     const record = get('latest', key);
     if (record !== undefined && modRevisionOf(record) < revision) return pastRow(record);
-    // Reads can see the backend's commit before the tables learn of it, and drop this buffer.
     return recordEndedAt({ get }, key, revision);
   }
 }

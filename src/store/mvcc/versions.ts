@@ -71,6 +71,11 @@ export function finalRunRow(record: Buffer): Buffer {
   return row;
 }
 
+/** The row of `latest` that had this {@link pastRow} and this {@link finalRunRow}. */
+export function recordBeforeDeletion(past: Buffer, run: Buffer): Buffer {
+  return Buffer.concat([past, run.subarray(0, -NUMBER_BYTES)]);
+}
+
 /** Removes the rows that a revision has added to a key's history. */
 export function removeHistory(
   rows: TableAccess,

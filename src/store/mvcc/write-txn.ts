@@ -3,7 +3,15 @@ import { StoredEvent_Previous, type V2Record } from '../../proto/generated/store
 import type { Authors } from './authors.ts';
 import type { TableName } from './backend/backend.ts';
 import { deletedKeyValue, encodeEvent, NO_STAMP, type Stamp } from './events.ts';
-import { checkKey, eventKey, keyOfLeaseKey, latestBounds, leaseBounds, leaseKeyKey } from './keys.ts';
+import {
+  checkKey,
+  eventKey,
+  keyOfLeaseKey,
+  LEASE_KEY_ROW,
+  latestBounds,
+  leaseBounds,
+  leaseKeyKey,
+} from './keys.ts';
 import { type Deletion, DeletionEvent, type LiveEvent, LoadedEvent } from './live-event.ts';
 import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.ts';
 import { keyValueAt } from './read/single-key.ts';
@@ -17,9 +25,9 @@ import { deleteVersion, pairEndedAt, putVersion, recordEndedAt } from './version
 const CHUNK_ROWS = 250;
 /**
  * The memory that a buffered transaction spends on the keys that it deletes first, which saves most entries from reading
- * their values twice. It deletes further keys by reference. The resulting rows are the same.
+ * their values twice: 1 MB by default. It deletes further keys by reference. The resulting rows are the same.
  */
-const MAX_KEPT_BYTES = 1024 * 1024;
+const KEPT_BYTES_PER_SLICE_ROW = 5_000;
 /** The approximate memory of a deleted key's rows and event, without its value. */
 const KEPT_OVERHEAD_BYTES = 1024;
 
@@ -296,7 +304,8 @@ export class WriteTxn {
   #delete(key: ByteString, record: Buffer, expired: boolean): KeyValue {
     const previous = decodeRecord(key, record);
     const revision = this.#newRevision;
-    if (this.#buffer !== undefined && this.#keptBytes >= MAX_KEPT_BYTES && previous.modRevision < revision) {
+    const hasKeptEnough = this.#keptBytes >= KEPT_BYTES_PER_SLICE_ROW * this.budget.rows;
+    if (this.#buffer !== undefined && hasKeptEnough && previous.modRevision < revision) {
       this.#buffer.deleteByReference(key, revision, record);
       if (previous.lease !== 0n) this.#buffer.detachByReference(key, previous.lease);
       if (this.#deletion?.expired !== expired) this.#deletion = liveDeletion(this.#store, revision, expired);
@@ -366,9 +375,3 @@ export class WriteTxn {
 function liveDeletion(store: TxnStore, revision: number, expired: boolean): Deletion {
   return { revision, expired, previous: (key) => pairEndedAt(store.tables, key, revision) };
 }
-
-/**
- * The value of every row of table `leaseKeys`. One byte, because an empty value is hard to distinguish from a missing
- * one.
- */
-export const LEASE_KEY_ROW = Buffer.from([1]);

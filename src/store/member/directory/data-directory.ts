@@ -3,7 +3,7 @@ import { ConfetdError, systemCode } from '../../../lib/index.ts';
 import type { Disk, Random } from '../../../lib/io/index.ts';
 import type { Entry } from '../../../proto/generated/raft.ts';
 import { formatId } from '../../cluster/index.ts';
-import { type Backend, readApplied, type Write } from '../../mvcc/index.ts';
+import { type Backend, readApplied, undoUnfinishedDeletion, type Write } from '../../mvcc/index.ts';
 import type { Peer } from '../../transport/index.ts';
 import { LOST_LOG_ADVICE, Wal, type WalContents, type WalOptions } from '../../wal/index.ts';
 import { checkFormat, writeFormat } from './format.ts';
@@ -135,6 +135,7 @@ export async function openLog(
         `${walDirectory} ends at entry ${wal.lastIndex}, but the state holds ${index}: part of the log is missing. ${LOST_LOG_ADVICE}`,
       );
     }
+    await undoUnfinishedDeletion(backend);
     const entries = contents.entries.filter((entry) => entry.index > index);
     return { wal, contents: { ...contents, entries }, backend };
   } catch (error) {

@@ -111,6 +111,8 @@ export interface Backend {
   /** Keys and bounds of reads may have any length. */
   get(table: TableName, key: ByteString): Buffer | undefined;
   range(table: TableName, range: RowRange): Row[];
+  /** Rows with the same number are stored near each other, so removing them together frees whole pages. Only a hint. */
+  regionOf(table: TableName, key: ByteString): number;
   /**
    * Writes one batch atomically; resolves when it is durable and visible to reads. Only one write at a time. A long
    * batch is consumed over several event loop iterations, so its contents must not change until then. Reads see none

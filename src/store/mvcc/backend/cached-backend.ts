@@ -125,6 +125,10 @@ export class CachedBackend implements Backend {
     await this.#backend.write({ [Symbol.iterator]: () => this.#invalidating(writes) });
   }
 
+  regionOf(table: TableName, key: ByteString): number {
+    return this.#backend.regionOf(table, key);
+  }
+
   size(): StateSize {
     return this.#backend.size();
   }

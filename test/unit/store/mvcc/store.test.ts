@@ -187,6 +187,7 @@ describe('store', () => {
         return backend.range(table, range);
       },
       write: (writes) => backend.write(writes),
+      regionOf: (table, key) => backend.regionOf(table, key),
       size: () => backend.size(),
       copy: () => backend.copy(),
       close: () => backend.close(),

@@ -28,6 +28,10 @@ export class SqliteReader {
     return this.#table(table).range(range);
   }
 
+  regionOf(table: TableName, key: ByteString): number {
+    return this.#table(table).regionOf(key);
+  }
+
   size(): StateSize {
     const number = (sql: string) => Object.values(this.#connection.prepare<object>(sql).get() ?? {})[0] ?? 0;
     this.#beginTransaction();

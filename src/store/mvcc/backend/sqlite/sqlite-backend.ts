@@ -154,6 +154,10 @@ export class SqliteBackend implements Backend {
     return this.#read((reader) => reader.range(table, range));
   }
 
+  regionOf(table: TableName, key: ByteString): number {
+    return this.#read((reader) => reader.regionOf(table, key));
+  }
+
   size(): StateSize {
     return this.#read((reader) => reader.size());
   }

@@ -13,6 +13,11 @@ const QUERY_ROWS = 512;
 /** The most bytes of values that a query returns. It leaves out each value that is longer than its row's share of them. */
 const QUERY_VALUE_BYTES = 2 * 1024 * 1024;
 
+/** Rows are stored in the order of their numbers. This many of them have at most a megabyte in shared pages. */
+const REGION_ROWS = 256;
+/** All smaller values count as one region. Visiting the indexes out of order would cost more than their pages are worth. */
+const REGION_MIN_VALUE_BYTES = 256;
+
 /** A query whose result is the header, key and perhaps value of its rows, joined into one blob; null without rows. */
 type RowQuery = Statement<{ readonly joined: Uint8Array | null }>;
 
@@ -39,6 +44,7 @@ export class TableReader {
   /** Parameters: the start and end of a range, the length of the longest value to include, and the limit. */
   readonly #ascending: RowQuery;
   readonly #descending: RowQuery;
+  readonly #region: Statement<{ readonly region: number }>;
 
   constructor(connection: Connection, table: TableName) {
     this.#table = table;
@@ -56,6 +62,13 @@ export class TableReader {
         FROM ${table} WHERE key >= ?1 AND key < ?2 ORDER BY key ${order} LIMIT +?4)`;
     this.#ascending = connection.prepare(range('ASC'));
     this.#descending = connection.prepare(range('DESC'));
+    this.#region = connection.prepare(`
+      SELECT CAST(rowid / ${REGION_ROWS} AS REAL) AS region
+      FROM ${table} WHERE key = ? AND length(value) >= ${REGION_MIN_VALUE_BYTES}`);
+  }
+
+  regionOf(key: ByteString): number {
+    return this.#region.get(toBytes(key))?.region ?? -1;
   }
 
   get(key: ByteString): Buffer | undefined {

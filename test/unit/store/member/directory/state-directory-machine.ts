@@ -8,7 +8,7 @@ import {
   type StateDirectoryDeps,
 } from '../../../../../src/store/member/directory/state-directory.ts';
 import type { Backend } from '../../../../../src/store/mvcc/backend/backend.ts';
-import { encodeApplied } from '../../../../../src/store/mvcc/meta.ts';
+import { appliedRow } from '../../../../../src/store/mvcc/meta.ts';
 import { Prng } from '../../../../../src/store/raft/prng.ts';
 import { SimBackends } from '../../../../sim/backend.ts';
 import { SimDisk } from '../../../../sim/disk.ts';
@@ -26,7 +26,7 @@ function rowsAt(index: number, owner: string) {
     value: Buffer.from(value),
   });
   return [
-    meta('applied', encodeApplied({ index, term: 2, revision: index + 100 })),
+    appliedRow({ index, term: 2, revision: index + 100 }),
     meta('confState', confState),
     { table: 'latest' as const, key: 'k', value: Buffer.from(`value at ${index}`) },
     meta('boot', `boot of ${owner}`),
