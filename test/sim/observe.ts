@@ -1,7 +1,8 @@
 import type { ConfState, Entry, SnapshotMetadata } from '../../src/proto/generated/raft.ts';
+import { TABLES } from '../../src/store/mvcc/backend/backend.ts';
+import type { Memtable } from '../../src/store/mvcc/memtable.ts';
 import { Store } from '../../src/store/mvcc/store.ts';
 import { Tables } from '../../src/store/mvcc/tables.ts';
-import { TxnBuffer } from '../../src/store/mvcc/txn-buffer.ts';
 import type { StoreEvent } from '../../src/store/mvcc/types.ts';
 import { RawNode } from '../../src/store/raft/rawnode.ts';
 import { ProcessClock } from './process-clock.ts';
@@ -70,8 +71,20 @@ function end(rows: object, applied: { index: number; term: number; revision: num
   conf = undefined;
 }
 
-function describePut(table: string, key: string, value: Buffer): string {
-  return `+${table}\0${key}\0${value.toString('latin1')}`;
+function describeWrite(table: string, key: string, value: Buffer | null): string {
+  return value === null ? `-${table}\0${key}` : `+${table}\0${key}\0${value.toString('latin1')}`;
+}
+
+/** Which rows of a buffer are stored, and which derived, differs between members. */
+function digestBuffer(layer: Memtable): void {
+  begin(layer);
+  for (const table of TABLES) {
+    const rows = new Map(layer.derivedRows(table));
+    for (const write of layer.iterateWrites())
+      if (write.table === table) rows.set(write.key, write.value ?? null);
+    for (const key of [...rows.keys()].sort())
+      updateDigest(layer, describeWrite(table, key, rows.get(key) ?? null));
+  }
 }
 
 /** Observes members by wrapping their methods, so that nothing in src/ depends on the simulator. */
@@ -85,29 +98,24 @@ function install(): void {
         begin(this);
       },
   );
-  for (const type of [Tables, TxnBuffer]) {
-    wrap(
-      type.prototype,
-      'put',
-      (put) =>
-        function (this: Tables | TxnBuffer, table, key, value) {
-          put.call(this, table, key, value);
-          // A layer belongs to a single entry.
-          if (this instanceof TxnBuffer && !digests.has(this)) begin(this);
-          updateDigest(this, describePut(table, key, value));
-        },
-    );
-    wrap(
-      type.prototype,
-      'remove',
-      (remove) =>
-        function (this: Tables | TxnBuffer, table, key) {
-          remove.call(this, table, key);
-          if (this instanceof TxnBuffer && !digests.has(this)) begin(this);
-          updateDigest(this, `-${table}\0${key}`);
-        },
-    );
-  }
+  wrap(
+    Tables.prototype,
+    'put',
+    (put) =>
+      function (this: Tables, table, key, value) {
+        put.call(this, table, key, value);
+        updateDigest(this, describeWrite(table, key, value));
+      },
+  );
+  wrap(
+    Tables.prototype,
+    'remove',
+    (remove) =>
+      function (this: Tables, table, key) {
+        remove.call(this, table, key);
+        updateDigest(this, describeWrite(table, key, null));
+      },
+  );
   wrap(
     Tables.prototype,
     'endEntry',
@@ -122,6 +130,7 @@ function install(): void {
     'endBufferedEntry',
     (original) =>
       function (this: Tables, layer, applied) {
+        digestBuffer(layer);
         original.call(this, layer, applied);
         end(layer, applied);
       },

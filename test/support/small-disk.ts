@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { scratch } from './daemon.ts';
 
@@ -13,5 +13,15 @@ export function smallDisk(megabytes: number): string | undefined {
   } catch {
     process.stderr.write('skipped: a full disk needs root and the right to mount a tmpfs\n');
     return undefined;
+  }
+}
+
+/** Takes all free space of a disk, with the file `filler`. */
+export function fillDisk(directory: string): void {
+  const megabyte = Buffer.alloc(2 ** 20);
+  try {
+    for (;;) appendFileSync(join(directory, 'filler'), megabyte);
+  } catch {
+    // The disk is full, as intended.
   }
 }

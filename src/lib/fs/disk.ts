@@ -1,9 +1,12 @@
 import { constants, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, unlink } from 'node:fs/promises';
+import { constants as system } from 'node:os';
 import { dirname } from 'node:path';
+import { getSystemErrorName } from 'node:util';
 import { assert } from '../assert.ts';
-import { systemCode } from '../errors.ts';
+import { systemCode, systemError } from '../errors.ts';
 import type { Disk, DiskFile, OpenMode } from '../io/disk.ts';
+import { libc } from '../linux/libc.ts';
 
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
@@ -48,6 +51,12 @@ class NodeFile implements DiskFile {
     for (let written = 0; written < data.length;) {
       written += writeSync(this.#handle.fd, data, written, data.length - written, position + written);
     }
+  }
+
+  async allocate(position: number, length: number): Promise<boolean> {
+    const failure = await libc.posix_fallocate.async(this.#handle.fd, position, length);
+    if (failure !== system.errno.ENOSPC && failure !== system.errno.EDQUOT) return failure === 0;
+    throw Object.assign(systemError(getSystemErrorName(-failure), 'posix_fallocate'), { errno: -failure });
   }
 
   truncate(length: number): Promise<void> {

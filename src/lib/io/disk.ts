@@ -43,6 +43,8 @@ export interface DiskFile {
   write(position: number, data: Buffer): Promise<void>;
   /** Like `write`, but on this thread: it blocks the event loop until the data is written. Only for `durable` files. */
   writeBlocking?(position: number, data: Buffer): void;
+  /** Takes disk space for a part of the file without writing it. Returns false if the file system can't do that. */
+  allocate?(position: number, length: number): Promise<boolean>;
   /** Truncates the file, or extends it with zeros. */
   truncate(length: number): Promise<void>;
   /** fdatasync: syncs the data, and the file's size if it changed. */

@@ -34,6 +34,8 @@ export const libc = {
   memfd_create: declare<[string, number]>('int memfd_create(const char *name, unsigned int flags)'),
   pipe: declare<[Int32Array]>('int pipe(int *ends)'),
   pipe2: declare<[Int32Array, number]>('int pipe2(int *ends, int flags)'),
+  /** Returns the number of the error. */
+  posix_fallocate: declare<[number, number, number]>('int posix_fallocate(int fd, long offset, long bytes)'),
 
   // Extended attributes
   fgetxattr: declare<[number, Memory, Memory, number]>(

@@ -1,7 +1,7 @@
 import type { Log } from '../../lib/io/index.ts';
 import { isRemoved } from '../cluster/index.ts';
 import { Store } from '../mvcc/index.ts';
-import type { Wal, WalContents, WalOptions } from '../wal/index.ts';
+import { SEGMENT_BYTES, type Wal, type WalContents, type WalOptions } from '../wal/index.ts';
 import {
   type DataDirectory,
   type OpenedLog,
@@ -9,6 +9,7 @@ import {
   openLog,
 } from './directory/data-directory.ts';
 import { DiskMonitor } from './directory/disk-monitor.ts';
+import { DiskReserve } from './directory/disk-reserve.ts';
 import { removedError } from './directory/errors.ts';
 import { forceNewCluster } from './directory/force-new-cluster.ts';
 import { Halt } from './halt.ts';
@@ -23,6 +24,7 @@ export interface MemberStorage {
   readonly contents: WalContents;
   readonly store: Store;
   readonly diskMonitor: DiskMonitor;
+  readonly reserve: DiskReserve;
   readonly halt: Halt;
 }
 
@@ -32,21 +34,46 @@ export interface MemberStorage {
 export async function openStorage(options: MemberOptions, deps: StartMemberDeps): Promise<MemberStorage> {
   const { clock, log, disk } = deps;
   const diskMonitor = new DiskMonitor(options.directory, log, options.walDirectory);
+  const halt = new Halt();
+  const reserve = new DiskReserve({
+    disk,
+    clock,
+    path: `${options.directory}/member/reserve`,
+    // By default that is twice as much as the changes that may wait in memory for the database.
+    bytes: options.walSegmentBytes ?? SEGMENT_BYTES,
+    onShort: (isShort) => diskMonitor.onReserveShort(isShort),
+    onFailure: (error) => halt.trigger(error),
+  });
+  try {
+    return await openFiles(options, deps, { diskMonitor, reserve, halt });
+  } catch (error) {
+    reserve.close();
+    throw error;
+  }
+}
+
+async function openFiles(
+  options: MemberOptions,
+  deps: StartMemberDeps,
+  { diskMonitor, reserve, halt }: Pick<MemberStorage, 'diskMonitor' | 'reserve' | 'halt'>,
+): Promise<MemberStorage> {
+  const { clock, log, disk } = deps;
   const walOptions: WalOptions = {
     clock,
     ...(options.walSegmentBytes === undefined ? {} : { segmentBytes: options.walSegmentBytes }),
     ...(deps.walSynced === undefined ? {} : { onSync: deps.walSynced }),
     onDiskFull: (full, walDirectory) => diskMonitor.onWalFull(full, walDirectory),
+    runPreallocation: (attempt) => reserve.withhold(attempt),
   };
-  const halt = new Halt();
   const directory = await openDataDirectory(options, {
     ...deps,
     openBackend: (path, given) =>
       deps.openBackend(path, { ...given, onFailure: (error) => halt.trigger(error) }),
+    reserve,
     walOptions,
     bootstrap: (directoryId) => bootstrap(options, deps, directoryId),
   });
-  const opened = await openLog(directory, disk, walOptions);
+  const opened = await openLog(directory, { disk, reserve, walOptions });
   if (opened.contents.tornBytes > 0) {
     log.warn(
       { bytes: opened.contents.tornBytes },
@@ -59,6 +86,7 @@ export async function openStorage(options: MemberOptions, deps: StartMemberDeps)
     ...(options.applySliceRows === undefined ? {} : { sliceRows: options.applySliceRows }),
     onFailure: (error) => halt.trigger(error),
     onDiskFull: (full) => diskMonitor.onStateFull(full),
+    runWrite: (write) => reserve.useForBatch(write),
     onStalled: (seconds) => diskMonitor.onStalled(seconds),
     ...(deps.stateWritten === undefined ? {} : { onWritten: deps.stateWritten }),
   });
@@ -67,7 +95,7 @@ export async function openStorage(options: MemberOptions, deps: StartMemberDeps)
     await store.close();
     throw error;
   });
-  return { directory, wal: opened.wal, contents, store, diskMonitor, halt };
+  return { directory, wal: opened.wal, contents, store, diskMonitor, reserve, halt };
 }
 
 /**

@@ -42,7 +42,7 @@ export interface MemberOptions {
   readonly catchUpEntries: number;
   /** Interval between two comparisons of the members' states, in milliseconds; 0 turns them off. */
   readonly hashCheckMs: number;
-  /** Size of a WAL segment, in bytes; etcd's 64,000,000 by default. */
+  /** Size of a WAL segment, and of the reserve of disk space, in bytes; etcd's 64,000,000 by default. */
   readonly walSegmentBytes?: number;
   /**
    * Rows of a large entry, such as the deletion of a range, that are applied in one iteration of the event loop; by

@@ -152,7 +152,7 @@ type Components = ReturnType<typeof createConsensus>;
 /** Loads the member's identity, its raft node and its state machine from the storage. */
 function createBase(options: MemberOptions, deps: StartMemberDeps, storage: MemberStorage) {
   const { clock, log, authProviders, network, random } = deps;
-  const { directory, wal, contents, store, diskMonitor } = storage;
+  const { directory, wal, contents, store, diskMonitor, reserve } = storage;
   const { identity: directoryIdentity, localState, stateDirectory, boot } = directory;
   const { memberId: self, clusterId, directoryId } = directoryIdentity;
   const identity: MemberIdentity = {
@@ -205,6 +205,7 @@ function createBase(options: MemberOptions, deps: StartMemberDeps, storage: Memb
     transport: network.transport,
     onFatalError,
     diskMonitor,
+    reserve,
     stateDirectory,
     localState,
     wal,
@@ -330,11 +331,12 @@ async function close(
   corruptionChecker: CorruptionChecker,
   cleanly: boolean,
 ): Promise<void> {
-  const { loop, proposals, transport, store, stateDirectory, wal } = components;
+  const { loop, proposals, transport, store, stateDirectory, wal, reserve } = components;
   const reason = etcdError('stopped');
   await loop.stop(reason);
   proposals.failAll(reason);
   corruptionChecker.stop();
+  reserve.close();
   await transport.close();
   if (cleanly) {
     await store.close();

@@ -18,6 +18,8 @@ export interface WriterOptions {
    * there is space again.
    */
   readonly onDiskFull?: (full: boolean, reason: string) => void;
+  /** Runs each write of a batch, and may repeat it if the disk is full. */
+  readonly runWrite?: (write: () => Promise<void>) => Promise<void>;
   /** A batch has been in progress for this many seconds and hasn't finished. */
   readonly onStalled?: (seconds: number) => void;
   /** A batch has become durable, after this time. */
@@ -49,10 +51,10 @@ export class BatchWriter {
 
   /** Must not be called again until `onDurable` has been called for the previous batch. */
   write(batch: Iterable<Write>, onDurable: () => void): void {
-    const { clock, onWritten } = this.#options;
+    const { clock, onWritten, runWrite = (write) => write() } = this.#options;
     const startMs = clock.monotonicMs();
     this.#watchForStall(STALL_MS);
-    this.#attempt = this.#backend.write(batch).then(
+    this.#attempt = runWrite(() => this.#backend.write(batch)).then(
       () => {
         this.#cancelTimer();
         if (this.#stopped) return;

@@ -328,8 +328,13 @@ export class Tables implements TableAccess {
   }
 
   #flushSoon(): void {
-    if (this.#isStopped || this.#entry === 'direct' || this.#writing) return;
+    if (this.#isStopped || this.#entry === 'direct') return;
     const { rows, bytes } = this.#active;
+    if (this.#writing) {
+      // A batch needs free disk for twice its size, and a member's reserve must have that.
+      if (bytes >= FLUSH_BYTES) this.#freeze(this.#applied);
+      return;
+    }
     if (this.#frozen.length > 0 || rows >= FLUSH_ROWS || bytes >= FLUSH_BYTES) {
       this.#startFlush();
       return;

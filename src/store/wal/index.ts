@@ -11,5 +11,6 @@
 
 export { LOST_LOG_ADVICE } from './errors.ts';
 export { SEGMENT_BYTES } from './segment.ts';
+export { fillZeros } from './segment-file.ts';
 export type { WalContents, WalOptions } from './types.ts';
 export { Wal } from './wal.ts';

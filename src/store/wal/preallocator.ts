@@ -1,5 +1,5 @@
 import { type Backoff, backoffMs, isOutOfSpace } from '../../lib/index.ts';
-import { type Clock, type Disk, sleep } from '../../lib/io/index.ts';
+import { type Disk, sleep } from '../../lib/io/index.ts';
 import { closedError } from './errors.ts';
 import { type PreallocatedFile, preallocateFile } from './segment-file.ts';
 import type { WalOptions } from './types.ts';
@@ -16,17 +16,19 @@ const DISK_FULL_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 export class Preallocator {
   readonly #disk: Disk;
   readonly #directory: string;
-  readonly #clock: Clock;
-  readonly #onDiskFull: WalOptions['onDiskFull'];
+  readonly #options: WalOptions;
   #next: Promise<PreallocatedFile> | undefined;
   #isDiskFull = false;
   readonly #closing = new AbortController();
 
-  constructor(disk: Disk, directory: string, clock: Clock, onDiskFull: WalOptions['onDiskFull']) {
+  constructor(disk: Disk, directory: string, options: WalOptions) {
     this.#disk = disk;
     this.#directory = directory;
-    this.#clock = clock;
-    this.#onDiskFull = onDiskFull;
+    this.#options = options;
+  }
+
+  get isDiskFull(): boolean {
+    return this.#isDiskFull;
   }
 
   get started(): boolean {
@@ -71,16 +73,19 @@ export class Preallocator {
   }
 
   async #prepare(sequence: number, bytes: number): Promise<PreallocatedFile> {
+    const { clock, runPreallocation = (attempt) => attempt() } = this.#options;
     for (let retries = 0; ; retries++) {
       if (this.#closing.signal.aborted) throw closedError(this.#directory);
       try {
-        const prepared = await preallocateFile(this.#disk, this.#directory, sequence, bytes);
+        const prepared = await runPreallocation(() =>
+          preallocateFile(this.#disk, this.#directory, sequence, bytes),
+        );
         this.#setDiskFull(false);
         return prepared;
       } catch (error) {
         if (!isOutOfSpace(error)) throw error;
         this.#setDiskFull(true);
-        await sleep(this.#clock, backoffMs(retries, DISK_FULL_BACKOFF), this.#closing.signal);
+        await sleep(clock, backoffMs(retries, DISK_FULL_BACKOFF), this.#closing.signal);
       }
     }
   }
@@ -88,6 +93,6 @@ export class Preallocator {
   #setDiskFull(full: boolean): void {
     if (this.#isDiskFull === full) return;
     this.#isDiskFull = full;
-    this.#onDiskFull?.(full, this.#directory);
+    this.#options.onDiskFull?.(full, this.#directory);
   }
 }

@@ -16,6 +16,8 @@ export interface WalOptions {
    * then the log continues in the current segment, and a batch that doesn't fit waits. `directory` is the log's.
    */
   readonly onDiskFull?: (full: boolean, directory: string) => void;
+  /** Runs each attempt to prepare the next segment, and may delay it. */
+  readonly runPreallocation?: <Result>(attempt: () => Promise<Result>) => Promise<Result>;
 }
 
 /** The contents of a log after an index, as found by {@link Wal.open}. */

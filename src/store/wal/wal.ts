@@ -59,7 +59,7 @@ export class Wal {
     this.#clock = options.clock;
     this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.#onSync = options.onSync;
-    this.#preallocator = new Preallocator(disk, directory, options.clock, options.onDiskFull);
+    this.#preallocator = new Preallocator(disk, directory, options);
     this.#metadata = initial.metadata;
     this.#encoder = initial.encoder;
     this.#segments = new RetainedSegments(disk, directory, initial.segments, initial.index);
@@ -147,6 +147,11 @@ export class Wal {
   /** The term of a retained entry, or of the one before the first if it is known; undefined for any other. */
   term(index: number): number | undefined {
     return this.#index.term(index);
+  }
+
+  /** Whether the last quarter of the segment has begun, and the disk has no space for the next one. */
+  get isAlmostFull(): boolean {
+    return this.#preallocator.isDiskFull && !this.#hasSpace(this.#segmentBytes / 4);
   }
 
   /** Names of the retained segments, oldest first. */

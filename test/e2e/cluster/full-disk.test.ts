@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { KVService, MaintenanceService, StatusRequest } from '../../../src/proto/generated/etcd_rpc.ts';
 import { put } from '../../compat/etcd/rpc.ts';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
 import type { ClusterMember } from '../../support/cluster-member.ts';
-import { smallDisk } from '../../support/small-disk.ts';
+import { fillDisk, smallDisk } from '../../support/small-disk.ts';
 import { channelTo, unary } from '../../support/unary.ts';
 import { verify } from './verify.ts';
 import { Workload } from './workload.ts';
@@ -32,7 +32,7 @@ describe.skipIf(disk === undefined)('a full disk on the leader', { timeout: CLUS
     }
     expect(await cluster.waitForStableLeader()).toBe(full);
     const workload = await new Workload(cluster).start();
-    fillUp(mounted);
+    fillDisk(mounted);
     // Large values make it run out of space quickly.
     const channel = channelTo(full.endpoint);
     for (let number = 0; number < 1_000 && (await isLeader(full)); number++) {
@@ -59,13 +59,4 @@ describe.skipIf(disk === undefined)('a full disk on the leader', { timeout: CLUS
 async function isLeader(member: ClusterMember): Promise<boolean> {
   const result = await member.tryCall(MaintenanceService.status, StatusRequest.create(), 2_000);
   return 'response' in result && result.response.leader === result.response.header?.memberId;
-}
-
-function fillUp(directory: string): void {
-  const megabyte = Buffer.alloc(2 ** 20);
-  try {
-    for (;;) appendFileSync(join(directory, 'filler'), megabyte);
-  } catch {
-    // The disk is full, as intended.
-  }
 }

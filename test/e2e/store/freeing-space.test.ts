@@ -1,6 +1,6 @@
-// The steps that free space in docs/how-to/recover.md, on a disk with as little room as that guide asks for.
+// The steps that free space in docs/how-to/recover.md, on a disk that is full too.
 import { execFileSync } from 'node:child_process';
-import { rmSync, statfsSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
@@ -8,7 +8,7 @@ import { putOp } from '../../../src/proto/index.ts';
 import { put, Rpc } from '../../compat/etcd/rpc.ts';
 import { Daemon } from '../../support/daemon.ts';
 import { DISK_FULL } from '../../support/messages.ts';
-import { smallDisk } from '../../support/small-disk.ts';
+import { fillDisk, smallDisk } from '../../support/small-disk.ts';
 
 const QUOTA_BYTES = 16 * 2 ** 20;
 const disk = smallDisk(300);
@@ -43,8 +43,7 @@ describe.skipIf(disk === undefined)('a full store', () => {
     };
     const [, id = ''] = (await confetctl('lease', 'grant', '3600')).split(' ');
     const lease = how === 'revocation' ? BigInt(`0x${id}`) : 0n;
-    let keys = 0;
-    for (let isFull = false; !isFull; keys += 100) {
+    for (let keys = 0, isFull = false; !isFull; keys += 100) {
       const success = Array.from({ length: 100 }, (_, index) =>
         putOp({
           ...put(`/old/services/production/web/instances/${index}/${keys}`, 'x'.repeat(valueBytes)),
@@ -54,18 +53,14 @@ describe.skipIf(disk === undefined)('a full store', () => {
       isFull = !('response' in (await rpc.outcome(KVService.txn, { compare: [], success, failure: [] })));
     }
     expect(await confetctl('alarm', 'list')).toContain('NOSPACE');
-    const size: number = JSON.parse(await confetctl('endpoint', 'status', '-w', 'json'))[0].Status.dbSize;
-    // The 5 MB are for the pages that are still in SQLite's write-ahead log: the size counts them, but the file lacks them.
-    const room = 1.5 * size + 5e6 + (valueBytes < 1_000 ? keys * 1_000 : 0);
-    const { bavail, bsize } = statfsSync(mounted);
-    execFileSync('fallocate', ['--length', `${bavail * bsize - room}`, filler]);
+    fillDisk(mounted);
 
     await (how === 'revocation' ? confetctl('lease', 'revoke', id) : confetctl('del', '--prefix', '/old/'));
     await confetctl('compaction', '--latest', '--physical');
     await confetctl('alarm', 'disarm');
     await confetctl('put', '/new', 'value');
     await daemon.stop();
-    expect(daemon.process.output).not.toContain(DISK_FULL);
+    expect(daemon.process.output).not.toContain(`${DISK_FULL} for the state`);
     await daemon.restart();
     expect(await confetctl('get', '--prefix', '/')).toBe('/new\nvalue\n');
   });

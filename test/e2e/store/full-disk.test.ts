@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
 import { put, Rpc } from '../../compat/etcd/rpc.ts';
 import { Daemon, eventually } from '../../support/daemon.ts';
 import { DISK_FULL } from '../../support/messages.ts';
-import { smallDisk } from '../../support/small-disk.ts';
+import { fillDisk, smallDisk } from '../../support/small-disk.ts';
 
 const disk = smallDisk(300);
 
@@ -16,16 +16,7 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     execFileSync('umount', ['-l', mounted]);
   });
 
-  const fill = (): void => {
-    const megabyte = Buffer.alloc(2 ** 20);
-    try {
-      for (;;) appendFileSync(join(mounted, 'filler'), megabyte);
-    } catch {
-      // The disk is full, as intended.
-    }
-  };
-
-  test('blocks writes, serves reads, is logged, and the member recovers by itself', {
+  test('refuses puts, serves reads, is logged, and the member recovers by itself', {
     timeout: 90_000,
   }, async () => {
     const daemon = await Daemon.start({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
@@ -44,11 +35,11 @@ describe.skipIf(disk === undefined)('a full disk', () => {
       }
     };
     expect(await write(0)).toBe(true);
-    fill();
+    fillDisk(mounted);
     let number = 1;
     while (number < 600 && (await write(number))) number++;
     expect(number, 'the disk was never full').toBeLessThan(600);
-    expect(daemon.process.output).toMatch(new RegExp(`${DISK_FULL} for the state`));
+    expect(daemon.process.output).toMatch(new RegExp(`${DISK_FULL} for the reserve`));
     // The log has only complete lines, and no stack traces.
     expect(daemon.process.output).toMatch(/^(?:(?:\{.*\})?\n)+$/);
     const [kv] = (await rpc.range('k0', { serializable: true })).kvs;
@@ -61,8 +52,7 @@ describe.skipIf(disk === undefined)('a full disk', () => {
       },
       { timeoutMs: 30_000, what: () => `no write was taken:\n${daemon.process.output}` },
     );
-    // The WAL may get space first; the backend retries within five seconds.
-    await daemon.process.printed(/there is space for the state again/);
+    await daemon.process.printed(/there is space for the reserve again/);
     await expectAllWrites(rpc);
     rpc.close();
 
@@ -75,7 +65,9 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     again.close();
     await daemon.stop();
 
-    fill();
+    // Only without its reserve can't the member start.
+    rmSync(join(mounted, 'data/member/reserve'));
+    fillDisk(mounted);
     const failing = await Daemon.spawn({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
     await failing.process.exited;
     expect(failing.process.output).toContain(

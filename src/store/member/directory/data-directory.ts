@@ -6,6 +6,7 @@ import { formatId } from '../../cluster/index.ts';
 import { type Backend, readApplied, undoUnfinishedDeletion, type Write } from '../../mvcc/index.ts';
 import type { Peer } from '../../transport/index.ts';
 import { LOST_LOG_ADVICE, Wal, type WalContents, type WalOptions } from '../../wal/index.ts';
+import type { DiskReserve } from './disk-reserve.ts';
 import { checkFormat, writeFormat } from './format.ts';
 import { type DirectoryIdentity, identityRow, readIdentity } from './identity.ts';
 import { LocalState } from './local-state.ts';
@@ -31,6 +32,8 @@ export interface DataDirectoryDeps extends StateDirectoryDeps {
    */
   bootstrap(directoryId: bigint): Promise<BootstrapResult>;
   readonly random: Random;
+  /** Is opened with the directory. The caller closes it, also after a failure. */
+  readonly reserve: DiskReserve;
   readonly walOptions: WalOptions;
 }
 
@@ -60,7 +63,7 @@ export async function openDataDirectory(
   deps: DataDirectoryDeps,
 ): Promise<DataDirectory> {
   const { directory } = options;
-  const { disk } = deps;
+  const { disk, reserve } = deps;
   await checkFormat(disk, `${directory}/member/snap`);
   await prepareDirectory(disk, directory);
   // An interrupted first start may have left this behind. Nothing in it was ever acknowledged.
@@ -75,11 +78,12 @@ export async function openDataDirectory(
   try {
     // `readApplied` and `LocalState.open` refuse a newer format, so they must precede the first write.
     readApplied(backend);
-    const localState = await LocalState.open(disk, `${directory}/member`);
+    const localState = await LocalState.open(disk, `${directory}/member`, reserve);
     const identity = readIdentity(directory, backend);
+    await reserve.open(() => stateDirectory.backend.size());
     const boot = Number(backend.get('meta', BOOT_ROW)?.toString() ?? 0) + 1;
     const bootRow: Write = { table: 'meta', key: BOOT_ROW, value: Buffer.from(String(boot)) };
-    await backend.write([bootRow]);
+    await reserve.use(() => backend.write([bootRow]));
     const walDirectory = await resolveWalDirectory(directory, options.walDirectory, deps);
     return { walDirectory, stateDirectory, identity, localState, boot, peers };
   } catch (error) {
@@ -108,15 +112,14 @@ export interface OpenedLog {
 }
 
 /**
- * Opens the WAL, and completes the installation of a snapshot that a crash interrupted. On failure it closes both the
- * WAL and the state.
+ * Opens the WAL, completes the installation of a snapshot that a crash interrupted, and undoes such a deletion. On
+ * failure it closes both the WAL and the state.
  *
  * @throws `data_dir` if the WAL can't belong to the state, and `wal_corrupt` if it is damaged.
  */
 export async function openLog(
   directory: DataDirectory,
-  disk: Disk,
-  walOptions: WalOptions,
+  { disk, reserve, walOptions }: Pick<DataDirectoryDeps, 'disk' | 'reserve' | 'walOptions'>,
 ): Promise<OpenedLog> {
   const { stateDirectory, walDirectory } = directory;
   const applied = readApplied(stateDirectory.backend);
@@ -135,7 +138,7 @@ export async function openLog(
         `${walDirectory} ends at entry ${wal.lastIndex}, but the state holds ${index}: part of the log is missing. ${LOST_LOG_ADVICE}`,
       );
     }
-    await undoUnfinishedDeletion(backend);
+    await reserve.use(() => undoUnfinishedDeletion(backend));
     const entries = contents.entries.filter((entry) => entry.index > index);
     return { wal, contents: { ...contents, entries }, backend };
   } catch (error) {

@@ -1,11 +1,13 @@
 import type { Log } from '../../../lib/io/index.ts';
 import type { Store } from '../../mvcc/index.ts';
+import type { DiskReserve } from './disk-reserve.ts';
 import type { StateDirectory } from './state-directory.ts';
 
 export interface DefragmenterDeps {
   readonly log: Log;
   readonly store: Pick<Store, 'replaceBackend' | 'size'>;
   readonly stateDirectory: Pick<StateDirectory, 'defragment' | 'isUncertain' | 'removePrevious'>;
+  readonly reserve: Pick<DiskReserve, 'refill' | 'use'>;
   /** Halts the member. */
   readonly onFatalError: (error: unknown) => void;
 }
@@ -31,17 +33,18 @@ export class Defragmenter {
   }
 
   async #run(): Promise<void> {
-    const { store, stateDirectory, log } = this.#deps;
+    const { store, stateDirectory, reserve, log } = this.#deps;
     const before = store.size().total;
     await store.replaceBackend(() => this.#copy());
     await stateDirectory.removePrevious();
+    await reserve.refill();
     log.info({ before, after: store.size().total }, 'defragmented the state');
   }
 
   async #copy() {
-    const { stateDirectory, onFatalError } = this.#deps;
+    const { stateDirectory, reserve, onFatalError } = this.#deps;
     try {
-      return await stateDirectory.defragment();
+      return await reserve.use(() => stateDirectory.defragment());
     } catch (error) {
       // It is unknown whether the old database or its copy will be opened after a restart.
       if (stateDirectory.isUncertain) onFatalError(error);

@@ -1,12 +1,13 @@
 import type { Log } from '../../../lib/io/index.ts';
 
-/** What a member writes: its log, its state, and a snapshot that the leader sends. */
-type Part = 'wal' | 'state' | 'snapshot';
+/** What a member writes: its log, its state, a snapshot that the leader sends, and its reserve. */
+type Part = 'wal' | 'state' | 'snapshot' | 'reserve';
 
 const SUBJECTS: Readonly<Record<Part, string>> = {
   wal: 'the next WAL segment',
   state: 'the state',
   snapshot: "the leader's snapshot",
+  reserve: 'the reserve',
 };
 
 /** Tracks what is waiting for disk space, and logs it. */
@@ -52,6 +53,11 @@ export class DiskMonitor {
     this.#set('snapshot', full);
   }
 
+  /** Called when a part of the member's reserve is missing, and when it no longer is. */
+  onReserveShort(isShort: boolean): void {
+    this.#set('reserve', isShort);
+  }
+
   /** Called when a write of the state has been in progress for `seconds`. */
   onStalled(seconds: number): void {
     this.#log.warn(
@@ -66,9 +72,10 @@ export class DiskMonitor {
     const subject = SUBJECTS[part];
     if (full) {
       this.#full.add(part);
+      const effect = part === 'reserve' ? 'puts are refused' : 'writes wait';
       this.#log.error(
         fields,
-        `the disk is too full for ${subject}: writes wait until there is space (nothing acknowledged is lost)`,
+        `the disk is too full for ${subject}: ${effect} until there is space (nothing acknowledged is lost)`,
       );
     } else {
       this.#full.delete(part);

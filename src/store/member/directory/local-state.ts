@@ -2,6 +2,7 @@ import { ConfetdError, Mutex, messageOf, refuseNewerFormat, versionOf } from '..
 import { type Disk, readFile, writeFile } from '../../../lib/io/index.ts';
 import { parseJson } from '../../../lib/text/index.ts';
 import { formatId } from '../../cluster/index.ts';
+import type { DiskReserve } from './disk-reserve.ts';
 
 const FORMAT = 1;
 /** Far more than a cluster ever has members. Beyond this limit, peers that aren't members are evicted. */
@@ -38,6 +39,8 @@ interface StoredLocalState {
   readonly revisionMarks: readonly RevisionMark[];
 }
 
+type Reserve = Pick<DiskReserve, 'use'>;
+
 /** Decides which known peers may be evicted. */
 export interface MembershipLookup {
   isRemoved(id: bigint): boolean;
@@ -51,6 +54,7 @@ export interface MembershipLookup {
 export class LocalState {
   readonly #disk: Disk;
   readonly #directory: string;
+  readonly #reserve: Reserve;
   readonly #peers: Map<bigint, Incarnation>;
   /** Member ID → the write, still in progress, that records its newest incarnation. */
   readonly #pending = new Map<bigint, Promise<void>>();
@@ -58,7 +62,13 @@ export class LocalState {
   #revisionMarks: readonly RevisionMark[];
   readonly #saveMutex = new Mutex();
 
-  private constructor(disk: Disk, directory: string, { caughtUp, peers, revisionMarks }: StoredLocalState) {
+  private constructor(
+    disk: Disk,
+    directory: string,
+    reserve: Reserve,
+    { caughtUp, peers, revisionMarks }: StoredLocalState,
+  ) {
+    this.#reserve = reserve;
     this.#disk = disk;
     this.#directory = directory;
     this.#caughtUp = caughtUp;
@@ -76,17 +86,17 @@ export class LocalState {
    *
    * @throws `data_dir` if the file is corrupt, or of a newer release.
    */
-  static async open(disk: Disk, directory: string): Promise<LocalState> {
+  static async open(disk: Disk, directory: string, reserve: Reserve): Promise<LocalState> {
     const path = `${directory}/local.json`;
     // A crash may have come between the rename of the file and the fsync of its directory. Make the rename durable
     // before relying on the contents.
     await disk.syncDirectory(directory);
     if (!(await disk.exists(path)))
-      return new LocalState(disk, directory, { caughtUp: false, peers: {}, revisionMarks: [] });
+      return new LocalState(disk, directory, reserve, { caughtUp: false, peers: {}, revisionMarks: [] });
     const text = (await readFile(disk, path)).toString();
     refuseNewerFormat(path, versionOf(parseJson(text)), FORMAT);
     try {
-      return new LocalState(disk, directory, JSON.parse(text) as StoredLocalState);
+      return new LocalState(disk, directory, reserve, JSON.parse(text) as StoredLocalState);
     } catch (error) {
       throw new ConfetdError(
         'data_dir',
@@ -176,9 +186,11 @@ export class LocalState {
         revisionMarks: this.#revisionMarks,
       };
       const temporary = `${this.#directory}/local.json.tmp`;
-      await this.#disk.remove(temporary);
-      await writeFile(this.#disk, temporary, [Buffer.from(`${JSON.stringify(stored)}\n`)]);
-      await this.#disk.rename(temporary, `${this.#directory}/local.json`);
+      await this.#reserve.use(async () => {
+        await this.#disk.remove(temporary);
+        await writeFile(this.#disk, temporary, [Buffer.from(`${JSON.stringify(stored)}\n`)]);
+        await this.#disk.rename(temporary, `${this.#directory}/local.json`);
+      });
       await this.#disk.syncDirectory(this.#directory);
     });
   }

@@ -172,6 +172,9 @@ export class StateDirectory {
    * @throws `unavailable` while a snapshot is being received or installed.
    */
   async defragment(): Promise<Backend> {
+    // Another attempt would remove the copy that `CURRENT` may name.
+    if (this.#isUncertain)
+      throw new ConfetdError('disk', `can't write ${this.#path(CURRENT)}: check the disk`);
     if (this.#staging || this.#accepted || (this.#staged ?? this.#previous) !== undefined) {
       throw new ConfetdError(
         'unavailable',

@@ -10,6 +10,7 @@ export interface LogRetentionDeps {
   readonly options: { readonly catchUpEntries: number; readonly walSegmentBytes?: number };
   readonly raft: Pick<RawNode, 'status'>;
   readonly wal: Pick<Wal, 'release' | 'segments'>;
+  readonly diskMonitor: { readonly isFull: boolean };
   readonly logStorage: Pick<RaftLogStorage, 'trim'>;
   readonly store: Pick<Store, 'applied' | 'flushedIndex'>;
 }
@@ -41,10 +42,11 @@ export class LogRetention {
   }
 
   release(): void {
-    const { wal, logStorage, store, options } = this.#deps;
+    const { wal, logStorage, store, options, diskMonitor } = this.#deps;
     const applied = store.applied.index;
     this.#pruneTransfers();
-    let index = Math.min(store.flushedIndex, applied) - options.catchUpEntries;
+    // On a full disk, the next segment needs the space more than a follower that lags needs old entries.
+    let index = Math.min(store.flushedIndex, applied) - (diskMonitor.isFull ? 0 : options.catchUpEntries);
     for (const snapshotIndex of this.#transfers.values()) index = Math.min(index, snapshotIndex);
     // If the log has failed, its next write fails too and halts the member.
     void wal.release(index).catch(() => undefined);

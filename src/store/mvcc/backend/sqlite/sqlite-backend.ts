@@ -323,6 +323,6 @@ function copyError(target: string, cause: unknown): ConfetdError {
   return new ConfetdError(
     'disk',
     `can't copy the state to ${target}: ${messageOf(cause)}; a copy needs about as much disk space as the state`,
-    { cause },
+    { cause: resultCode(cause) === ResultCode.FULL ? new BackendFullError(OUT_OF_SPACE, { cause }) : cause },
   );
 }

@@ -22,7 +22,7 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
     used
       .makeDirectory('/m')
       .then(() => used.syncDirectory('/'))
-      .then(() => LocalState.open(used, '/m')),
+      .then(() => LocalState.open(used, '/m', { use: (write) => write() })),
   );
   const removed = new Set<bigint>();
   const members = new Set([2n, 3n]);

@@ -121,13 +121,15 @@ describe('defragmentation', () => {
     for (let at = 0; at < 400; at++) expect(await textAt(clock, again, `/k/${at}`)).toBe(`${at}`);
   });
 
-  test('a full disk leaves everything as it was', async () => {
+  test('a disk without space for it, even with the reserve, leaves everything as it was', async () => {
     const { clock, host, member } = await started(4);
     await clock.until(member.put(put('/a', 'x'.repeat(1_000))));
     await clock.advance(1_000);
-    host.disk.setCapacity(host.disk.used + 500);
+    host.disk.failWhen(({ operation, path }) =>
+      operation === 'write' && path.includes('/db.tmp/') ? 'ENOSPC' : undefined,
+    );
     await expect(clock.until(member.defragment())).rejects.toThrow();
-    host.disk.setCapacity(1e9);
+    host.disk.failWhen(undefined);
     await clock.until(member.put(put('/b', '1')));
     expect(host.halted).toBeUndefined();
     await clock.until(member.defragment());
