@@ -96,7 +96,7 @@ async function spaceAndAlarms(member: MemberService): Promise<Problem[]> {
   return problems;
 }
 
-/** A member with a full disk applies changes in memory for a while, before it stalls. */
+/** A member with a full disk uses its reserve, and then applies changes in memory for a while, before it stalls. */
 function diskProblems({ stallCause, fullDisk }: MemberService): Problem[] {
   if (stallCause !== undefined) return [problemOf('MemberStalled', { detail: stallCause })];
   return fullDisk === undefined ? [] : [problemOf('MemberDiskFull', { detail: fullDisk })];

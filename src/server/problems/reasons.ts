@@ -102,7 +102,7 @@ export const DAEMON_REASONS = {
   }),
   MemberDiskFull: row<Detail>({
     summary: "the member's disk is full",
-    message: ({ detail }) => `${detail}, so this member will soon stop applying changes`,
+    message: ({ detail }) => `${detail}, so this member may refuse puts, or stop applying changes`,
     steps: () => [FREE_DISK],
   }),
   MemberStalled: row<Detail>({
