@@ -63,7 +63,7 @@ async function openFiles(
     ...(options.walSegmentBytes === undefined ? {} : { segmentBytes: options.walSegmentBytes }),
     ...(deps.walSynced === undefined ? {} : { onSync: deps.walSynced }),
     onDiskFull: (full, walDirectory) => diskMonitor.onWalFull(full, walDirectory),
-    runPreallocation: (attempt) => reserve.withhold(attempt),
+    reserve,
   };
   const directory = await openDataDirectory(options, {
     ...deps,

@@ -5,6 +5,14 @@ import type { Metadata } from '../../proto/generated/wal.ts';
 /** Stored in every log's metadata (etcd stores none, which reads as 0); a log with a higher format is rejected. */
 export const WAL_FORMAT = 1;
 
+/** Disk space that is kept for a full disk. */
+export interface WalReserve {
+  /** Runs a write, and repeats it with that space if the disk is full. */
+  useForBatch<Result>(write: () => Promise<Result>): Promise<Result>;
+  /** Runs a write that must not get that space. */
+  withhold<Result>(write: () => Promise<Result>): Promise<Result>;
+}
+
 export interface WalOptions {
   readonly clock: Clock;
   /** Size of a segment in bytes; default {@link SEGMENT_BYTES}. A larger batch gets a larger segment. */
@@ -16,8 +24,8 @@ export interface WalOptions {
    * then the log continues in the current segment, and a batch that doesn't fit waits. `directory` is the log's.
    */
   readonly onDiskFull?: (full: boolean, directory: string) => void;
-  /** Runs each attempt to prepare the next segment, and may delay it. */
-  readonly runPreallocation?: <Result>(attempt: () => Promise<Result>) => Promise<Result>;
+  /** With a reserve, a batch for which the disk has no whole segment gets a small one instead of waiting. */
+  readonly reserve?: WalReserve;
 }
 
 /** The contents of a log after an index, as found by {@link Wal.open}. */

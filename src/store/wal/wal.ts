@@ -37,7 +37,6 @@ export class Wal {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #clock: Clock;
-  readonly #segmentBytes: number;
   readonly #onSync: ((durationMs: number) => void) | undefined;
   readonly #metadata: Uint8Array;
   readonly #encoder: Encoder;
@@ -57,7 +56,6 @@ export class Wal {
     this.#disk = disk;
     this.#directory = directory;
     this.#clock = options.clock;
-    this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.#onSync = options.onSync;
     this.#preallocator = new Preallocator(disk, directory, options);
     this.#metadata = initial.metadata;
@@ -147,11 +145,6 @@ export class Wal {
   /** The term of a retained entry, or of the one before the first if it is known; undefined for any other. */
   term(index: number): number | undefined {
     return this.#index.term(index);
-  }
-
-  /** Whether the last quarter of the segment has begun, and the disk has no space for the next one. */
-  get isAlmostFull(): boolean {
-    return this.#preallocator.isDiskFull && !this.#hasSpace(this.#segmentBytes / 4);
   }
 
   /** Names of the retained segments, oldest first. */
@@ -356,9 +349,8 @@ export class Wal {
     if (this.#hasSpace(bytes)) return;
     const head = this.#metadata.length + 3 * FRAME_OVERHEAD;
     const segment = newSegment(this.#segments.last.sequence + 1, this.lastIndex + 1);
-    const size = Math.max(this.#segmentBytes, head + bytes);
     try {
-      const prepared = await this.#preallocator.take(segment.sequence, size);
+      const prepared = await this.#preallocator.take(segment.sequence, head + bytes);
       this.#encoder.addCrc();
       this.#encoder.addMetadata(this.#metadata);
       if (this.#hardState !== undefined) this.#encoder.addHardState(this.#hardState);
@@ -372,11 +364,12 @@ export class Wal {
     }
   }
 
-  /** Starts preparing the next segment when the tail is half full. */
+  /** Starts preparing the next segment when the tail is half full, or at once if the disk had no space for the last. */
   #prepareNext(): void {
-    if (this.#closed || this.#preallocator.started || this.#tail.used * 2 < this.#tail.bytes) return;
+    if (this.#closed || this.#preallocator.started) return;
+    if (this.#tail.used * 2 < this.#tail.bytes && !this.#preallocator.isDiskFull) return;
     const sequence = this.#segments.last.sequence + 1;
-    this.#preallocator.start(sequence, this.#segmentBytes).catch((error: unknown) => {
+    this.#preallocator.start(sequence).catch((error: unknown) => {
       if (!this.#closed) this.#fail(writeError(`${this.#directory}/${newSegment(sequence, 0).name}`, error));
     });
   }

@@ -5,7 +5,6 @@ import type { MemberChange } from '../../../proto/generated/member.ts';
 import type { MembersChanged } from '../../../proto/generated/peer.ts';
 import { INTERNAL_PRINCIPAL, type Principal } from '../../auth/index.ts';
 import type { ConfChangeRejection, RawNode } from '../../raft/index.ts';
-import type { Wal } from '../../wal/index.ts';
 import type { Alarms } from '../apply/alarms.ts';
 import { mayGrow } from '../apply/apply.ts';
 import type { DiskMonitor } from '../directory/disk-monitor.ts';
@@ -42,7 +41,6 @@ export interface ProposerDeps {
   readonly proposals: PendingProposals;
   readonly quota: Pick<Quota, 'admits'>;
   readonly alarms: Pick<Alarms, 'raised'>;
-  readonly wal: Pick<Wal, 'isAlmostFull'>;
   readonly reserve: Pick<DiskReserve, 'isShort'>;
   readonly diskMonitor: Pick<DiskMonitor, 'describeFull'>;
   /** Why the member can't apply entries; undefined if it can. */
@@ -96,14 +94,14 @@ export class Proposer {
   }
 
   #submit<T>(kind: RequestKind, principal: Principal, requiredTerm: number): Thenable<T> {
-    const { proposals, loop, quota, clock, options, stall, wal, reserve, diskMonitor } = this.#deps;
+    const { proposals, loop, quota, clock, options, stall, reserve, diskMonitor } = this.#deps;
     if (this.#stopped) return Promise.reject(etcdError('stopped'));
     // The member's own tasks may wait: they would repeat a rejected request at once.
     if (stall.cause !== undefined && principal !== INTERNAL_PRINCIPAL)
       return Promise.reject(new ConfetdError('unavailable', stall.cause));
     // What is left of the disk is for the requests that free space.
-    if (principal !== INTERNAL_PRINCIPAL && (wal.isAlmostFull || reserve.isShort()) && mayGrow(kind)) {
-      const message = `${diskMonitor.describeFull()}, so this member refuses puts: free space there, or delete keys and run \`confetctl compaction --latest --physical\` and \`confetctl defrag\``;
+    if (principal !== INTERNAL_PRINCIPAL && reserve.isShort() && mayGrow(kind)) {
+      const message = `${diskMonitor.describeFull('reserve')}, so this member refuses puts: free space there, or delete keys and run \`confetctl compaction --latest --physical\` and \`confetctl defrag\``;
       return Promise.reject(new ConfetdError('unavailable', message));
     }
     if (

@@ -7,7 +7,7 @@ const REFILL_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 5_000 };
 /** After a write, what is left of the reserve is taken back in parts of this fraction. */
 const PART = 1 / 64;
 /**
- * With less than this fraction left, the state's batches get nothing more. That is more than one batch needs, so some
+ * With less than this fraction left, the log and the state get nothing more. That is more than one batch needs, so some
  * always remains for the next start.
  */
 const MIN_SHARE = 1 / 4;
@@ -77,8 +77,8 @@ export class DiskReserve {
     return this.#use(write, 0);
   }
 
-  /** Like {@link use}, for the state's batches. Other members may go on accepting puts, which would use up all of it. */
-  useForBatch(write: () => Promise<void>): Promise<void> {
+  /** Like {@link use}, for the log and the state. Other members may go on accepting puts, which must not use up all of it. */
+  useForBatch<Result>(write: () => Promise<Result>): Promise<Result> {
     return this.#use(write, MIN_SHARE * this.#deps.bytes);
   }
 

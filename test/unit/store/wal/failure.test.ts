@@ -89,6 +89,28 @@ describe('a Wal on a full disk', () => {
     expect(contents.entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
+  test('with a reserve, gives such a batch a small segment at once, and goes on trying for a whole one', async () => {
+    const disk = await machine();
+    const clock = new VirtualClock();
+    const reports: boolean[] = [];
+    const wal = await Wal.create(disk, DIRECTORY, METADATA, {
+      clock,
+      segmentBytes: SEGMENT,
+      onDiskFull: (full) => reports.push(full),
+      reserve: { useForBatch: (write) => write(), withhold: (write) => write() },
+    });
+    disk.setCapacity(SEGMENT + 2000);
+    await wal.append(entries(1, 1, 1, 3500), undefined);
+    await clock.advance(60_000);
+    await wal.append(entries(2, 2, 1, 1000), undefined);
+    expect([wal.segments.length, reports]).toEqual([2, [true]]);
+    disk.setCapacity(3 * SEGMENT);
+    await clock.advance(5_000);
+    expect(reports).toEqual([true, false]);
+    await wal.close();
+    expect((await openLog(disk)).contents.entries.map(({ index }) => index)).toEqual([1, 2]);
+  });
+
   test('retries with exponential backoff, up to five seconds', async () => {
     const disk = await machine();
     const clock = new VirtualClock();
