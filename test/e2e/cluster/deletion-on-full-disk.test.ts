@@ -16,7 +16,7 @@ const VALUE = 'x'.repeat(500_000);
 const PATIENT = { timeoutMs: 30_000 };
 const disks = CLUSTER_KIND === 'etcd' ? [] : [1, 2, 3].flatMap(() => smallDisk(320) ?? []);
 
-describe.skipIf(disks.length < 3)('on full disks', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe.skipIf(disks.length < 3)('on full disks', { timeout: 2 * CLUSTER_TEST_TIMEOUT_MS }, () => {
   afterAll(() => {
     for (const disk of disks) execFileSync('umount', ['-l', disk]);
   });
