@@ -224,7 +224,7 @@ describe.skipIf(disk === undefined)('an alert fires and ends', { timeout: 3 * TI
     const writeUntil = (reason: string) =>
       eventually(
         async () => {
-          await cluster.member('m1').call(KVService.put, put(`/large/${count++}`, 'x'.repeat(500_000)));
+          await cluster.member('m1').call(KVService.put, put(`/large/${count++}`, 'x'.repeat(1_400_000)));
           expect(await exportedProblems(cluster.member('m3').endpoint)).toContain(`critical ${reason}`);
         },
         { timeoutMs: TIMEOUT_MS },
