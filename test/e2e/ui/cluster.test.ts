@@ -28,7 +28,8 @@ check_cmd = "${check}"
 describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
   let cluster: Cluster;
   beforeAll(async () => {
-    const args = (name: string) => ['--confdir', createConfdir(name)];
+    const confdirs = new Map<string, string>();
+    const args = (name: string) => ['--confdir', confdirs.getOrInsertComputed(name, createConfdir)];
     cluster = await Cluster.start({ kind: 'confetd', renders: true, args });
   }, CLUSTER_TEST_TIMEOUT_MS);
   afterAll(() => cluster.close());
