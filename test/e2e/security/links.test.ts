@@ -236,9 +236,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(text('app/sites/app.conf')).toBe(SECRET);
       rmSync(at('app/sites'), { recursive: true });
       link('app/sites', '../private');
-      expect((await run({ other: 1 })).stderr).toMatch(
-        /app\.conf: the symbolic link \S+ isn't followed/,
-      );
+      expect((await run({ other: 1 })).stderr).toMatch(/app\.conf: the symbolic link \S+ isn't followed/);
       expectPrivateUntouched();
     });
 
