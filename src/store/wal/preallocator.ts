@@ -97,7 +97,7 @@ export class Preallocator {
     const { reserve, segmentBytes = SEGMENT_BYTES } = this.#options;
     const bytes = Math.max(segmentBytes, this.#neededBytes);
     const attempt = () => preallocateFile(this.#disk, this.#directory, sequence, bytes);
-    const prepared = await unlessFull(reserve?.withhold(attempt) ?? attempt());
+    const prepared = await unlessFull(reserve?.runWithout(attempt) ?? attempt());
     this.#setDiskFull(prepared === undefined);
     return prepared;
   }

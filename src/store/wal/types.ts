@@ -10,7 +10,7 @@ export interface WalReserve {
   /** Runs a write, and repeats it with that space if the disk is full. */
   useForBatch<Result>(write: () => Promise<Result>): Promise<Result>;
   /** Runs a write that must not get that space. */
-  withhold<Result>(write: () => Promise<Result>): Promise<Result>;
+  runWithout<Result>(write: () => Promise<Result>): Promise<Result>;
 }
 
 export interface WalOptions {

@@ -83,7 +83,7 @@ export class DiskReserve {
   }
 
   /** Runs a large write that must never get the space of the reserve. */
-  withhold<Result>(write: () => Promise<Result>): Promise<Result> {
+  runWithout<Result>(write: () => Promise<Result>): Promise<Result> {
     return this.#mutex.run(write);
   }
 

@@ -97,7 +97,7 @@ describe('a Wal on a full disk', () => {
       clock,
       segmentBytes: SEGMENT,
       onDiskFull: (full) => reports.push(full),
-      reserve: { useForBatch: (write) => write(), withhold: (write) => write() },
+      reserve: { useForBatch: (write) => write(), runWithout: (write) => write() },
     });
     disk.setCapacity(SEGMENT + 2000);
     await wal.append(entries(1, 1, 1, 3500), undefined);

@@ -53,7 +53,7 @@ test('a withheld write waits until the reserve is back', async () => {
   let withheld: Promise<unknown> | undefined;
   await reserve.use(async () => {
     await write('/a', 100)();
-    withheld = reserve.withhold(write('/b', 1_000)).catch((error) => error);
+    withheld = reserve.runWithout(write('/b', 1_000)).catch((error) => error);
   });
   expect(await withheld).toMatchObject({ code: 'ENOSPC' });
 });
