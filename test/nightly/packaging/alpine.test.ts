@@ -42,8 +42,9 @@ describe('the portable executable on musl, with BusyBox', { timeout: BUILD_TIMEO
 
   test('a member checks as the user of HAProxy, and verifies its reload', async () => {
     const root = await alpine();
-    // Debian's HAProxy, with its libraries.
-    const copy = 'cp "$1" "$0/bin"; cp -L --parents $(ldd "$1" | grep -o "/[^ ]*") "$0"';
+    // Debian's HAProxy, with its libraries. Without ld.so.cache, its loader finds them only in the default directories.
+    const copy = `cp "$1" "$0/bin"; set -- $(ldd "$1" | grep -o "/[^ ]*")
+      cp -L --parents "$@" "$0"; cp -L "$@" "$0/lib"`;
     await succeed('sh', ['-ec', copy, root, peer('haproxy') ?? '']);
     writeFiles(root, {
       'app/conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "/app/haproxy.cfg"\nmode = "0644"\nkeys = ["/a"]
