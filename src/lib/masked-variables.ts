@@ -28,7 +28,7 @@ const VARIABLES: Readonly<Record<string, 'at startup' | 'at startup of the npm p
   OPENSSL_CONF: 'at startup',
   NODE_COMPILE_CACHE: 'at startup of the npm package',
   NODE_USE_SYSTEM_CA: 'at startup of the npm package',
-  // It changes only Node's global agents, which confetd doesn't use, so it isn't worth a restart.
+  // This variable changes only Node's global agents, which confetd doesn't use, so it isn't worth a restart.
   NODE_USE_ENV_PROXY: 'on use',
   NODE_TLS_REJECT_UNAUTHORIZED: 'on use',
   SSLKEYLOGFILE: 'on use',

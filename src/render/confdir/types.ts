@@ -119,7 +119,7 @@ export interface Resource extends Values<typeof PLAIN_FILE>, ReloadSettings {
 /** Why a file stays that no resource or item claims. */
 export interface Staying {
   readonly detail: string;
-  /** Its item may only be missing from the keys of this one-shot run. */
+  /** The file's item may only be missing from the keys of this one-shot run. */
   readonly mayBeWanted?: boolean;
 }
 

@@ -112,7 +112,7 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   // A render that has failed may have stopped before it got to a key, so don't claim that no file reads the key.
   const unreadKeys = problems.length > 0 ? [] : report.unreadKeys;
   const notesOf = (file: ManagedFile): Selection['notices'] => {
-    // It can't hide a change from a service that doesn't include it.
+    // A file that was left behind can't hide a change from a service that doesn't include it.
     if (isLeftover(file.reason) && file.isExcluded) return [];
     const isAffected = affected.has(file);
     const concern = { isRead: mayRead(file.resource), isAffected, names: change.names };
