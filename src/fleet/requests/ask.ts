@@ -65,7 +65,7 @@ export interface Replies<Kind extends RequestKind> {
 /** How long a host is waited for that may be starting or restarting, or has just lost its lease. */
 export const GRACE_MS = 5_000;
 /** The shortest pause between two evaluations of the records. */
-const COALESCE_MS = 20;
+const COALESCE_MS = 5;
 /** An evaluation visits every host, so the pause grows with the fleet, and the work per second stays the same. */
 const COALESCE_MS_PER_HOST = 0.2;
 /** The lease of a request outlasts its timeout by this much, for the requests that set it up. */

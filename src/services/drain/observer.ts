@@ -161,11 +161,16 @@ export class DrainObserver {
     const children = all.filter(({ parent }) => parent === main?.pid);
     // A main process without children is its own worker.
     const isAlone = main !== undefined && children.length === 0;
+    const processes = all.filter(({ pid }) => isAlone || pid !== main?.pid);
+    const current = isAlone ? [main] : await workers.current(children);
+    // Only old workers and those that report their requests are examined, so without them the count is final.
+    const hasOld = processes.some((info) => current.every(({ pid }) => pid !== info.pid));
+    if (!hasOld && reports === undefined) return { state: 'drained' };
     const accepted = await this.accepted.observe({
       name: spec.name,
       targets,
-      processes: all.filter(({ pid }) => isAlone || pid !== main?.pid),
-      current: isAlone ? [main] : await workers.current(children),
+      processes,
+      current,
       reports,
       routesWith: async (files) => query === undefined || workers.routesWith(files, query, signal),
     });

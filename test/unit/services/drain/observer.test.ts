@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { DrainObserver } from '../../../../src/services/drain/observer.ts';
-import type { Routing, WorkerReports } from '../../../../src/services/drain/types.ts';
+import type { Routing, WorkerReports, Workers } from '../../../../src/services/drain/types.ts';
 import type { ProcessLookup } from '../../../../src/services/process/find.ts';
 import { SocketHolders } from '../../../../src/services/process/holders.ts';
 import type { ServiceSpec } from '../../../../src/services/types.ts';
@@ -15,7 +15,7 @@ const SPEC = {
   proof: { type: 'exit' },
 } as unknown as ServiceSpec;
 
-function balancer() {
+function balancer(withoutReports?: Workers) {
   const host = new SimulatedHost();
   const main = host.start('web', { title: 'web -f /a.cfg' });
   const observer = new DrainObserver(host, new SocketHolders(host));
@@ -28,11 +28,12 @@ function balancer() {
     const lookup: ProcessLookup = host.running.has(main.pid)
       ? { state: 'running', main, hasPidFile: true }
       : { state: 'crashed', reason: '', unit: undefined, exitedPid: main.pid };
-    const workers = reports && {
+    const reporting = reports && {
       current: async <T>(children: T) => children,
       routesWith: async () => true,
       reports: () => reports,
     };
+    const workers = reporting ?? withoutReports;
     const driver = { routing: async () => routing, ...(workers && { workers }) };
     const lookups = await observer.resolver.lookUp([address.host]);
     const request = { addresses: [address], since: undefined, dests: [], identification: undefined, lookups };
@@ -125,6 +126,23 @@ test("a request that is passed on during an observation isn't missed", async () 
     },
   });
   expect(state).toMatchObject({ state: 'pending', connections: 1 });
+});
+
+test('connections are counted again only if an old worker may have passed a request on', async () => {
+  const { host, main, connect, observe } = balancer({
+    current: async (children) => children.slice(0, 1),
+    routesWith: async () => true,
+  });
+  host.start('web', { parent: main.pid });
+  const read = vi.spyOn(host.sockets, 'connections');
+  expect(await observe()).toEqual({ state: 'drained' });
+  expect(read).toHaveBeenCalledTimes(2);
+  const old = host.start('web', { parent: main.pid });
+  vi.spyOn(host.sockets, 'heldBy').mockImplementationOnce(async () => {
+    connect(old);
+    throw systemError('EACCES');
+  });
+  expect(await observe()).toMatchObject({ reason: 'web has 1 connection' });
 });
 
 test('neither a lack of permission, nor a failed read, nor a torn one passes for zero', async () => {
