@@ -66,6 +66,7 @@ const treeshake = { moduleSideEffects: [{ test: /^(?!.*\/node_modules\/).*\.ts$/
 
 /** The packages that `loadPackage` in src/lib/package.ts finds by their file names. */
 const LAZY_PACKAGES = [
+  'crc-32/crc32c.js',
   'diff',
   'handlebars/dist/handlebars.js',
   're2js',

@@ -46,6 +46,8 @@ export function helperCommand(
 
 /** The packages that synchronous code loads on first use. build.ts makes a file of each. */
 interface LazyPackages {
+  /** The package has types only for its main module, which has the same functions. */
+  'crc-32/crc32c.js': typeof import('crc-32');
   diff: typeof import('diff');
   'handlebars/dist/handlebars.js': typeof import('handlebars');
   re2js: typeof import('re2js');
