@@ -99,7 +99,6 @@ const programs = await build({
     confetctl: 'src/main/confetctl.ts',
     library: 'src/main/library/library.ts',
     // Worker threads: src/ starts them by these names.
-    'preview-thread': 'src/main/threads/preview/thread.ts',
     'renderer-thread': 'src/main/threads/renderer/thread.ts',
     'snapshot-thread': 'src/main/threads/snapshot/thread.ts',
     'state-thread': 'src/main/threads/state/thread.ts',

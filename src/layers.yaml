@@ -84,8 +84,9 @@ layers:
   render/:
     - index.ts
     - session.ts
-    - daemon.ts once.ts preview/ config-reloader.ts
-    - daemon/
+    - daemon.ts once.ts config-reloader.ts
+    - prediction/
+    - daemon/ preview/
     - wiring.ts
     - status/
     - reconcile/ hooks/ releases/
@@ -152,8 +153,10 @@ only:
   store/transport/: store/cluster/ proto/
   store/v2/: store/auth/ store/lease/ store/mvcc/ proto/
 
-  render/: render/daemon/ render/status/ render/reconcile/ render/hooks/ render/desired/ render/disk/ render/model/
+  render/: render/prediction/ render/daemon/ render/status/ render/reconcile/ render/hooks/ render/desired/ render/disk/ render/model/
     render/releases/ render/confdir/ templates/ render/key-loss/ services/ backends/ grading/ proto/
+  render/prediction/: render/daemon/ render/preview/ render/status/ render/reconcile/ render/desired/ render/disk/
+    render/model/ render/confdir/ services/ backends/ grading/ proto/
   render/preview/: render/status/ render/reconcile/ render/desired/ render/disk/ render/model/ render/confdir/
     templates/ services/ backends/ grading/ proto/
   render/daemon/: render/status/ render/reconcile/ render/desired/ render/model/ render/confdir/ render/key-loss/

@@ -6,10 +6,10 @@ export interface ProposedKey {
   readonly value: string | undefined;
 }
 
-export function updatesOf(keys: readonly ProposedKey[]): readonly KeyUpdate[] {
+export function updatesOf(keys: readonly ProposedKey[], modRevision: number): readonly KeyUpdate[] {
   return keys.map(({ key, value }) =>
     value === undefined
-      ? { type: 'delete', key, modRevision: 0 }
-      : { type: 'put', pair: { key, value, modRevision: 0 } },
+      ? { type: 'delete', key, modRevision }
+      : { type: 'put', pair: { key, value, modRevision } },
   );
 }

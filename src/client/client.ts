@@ -290,11 +290,19 @@ export class Client {
   }
 
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
-  async renderCheck(keys: readonly ProposedKey[], reveal = false): Promise<RenderPreviewResponse> {
+  async renderCheck(
+    keys: readonly ProposedKey[],
+    reveal = false,
+    isForWrite = false,
+  ): Promise<RenderPreviewResponse> {
     const { RenderService } = await import('../proto/generated/render.ts');
     const connection = await this.#pool.readyAt(this.#pool.current, this.requestTimeoutMs);
     const options = { timeoutMs: CHECK_TIMEOUT_MS };
-    return await connection.unary(RenderService.check, { keys: [...keys], revision: 0, reveal }, options);
+    return await connection.unary(
+      RenderService.check,
+      { keys: [...keys], revision: 0, reveal, isForWrite },
+      options,
+    );
   }
 
   /** Calls any method, optionally with the caller's own codec. `kind` decides whether the call may be retried. */

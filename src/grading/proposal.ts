@@ -1,47 +1,37 @@
 // Apart from `findings.ts`, because a one-shot run doesn't load the generated code.
 
-import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from '../proto/generated/render.ts';
-import type { Finding } from './findings.ts';
-
-/** The fields of a `PreviewedFile` that decide its findings. */
-export interface ProposedFileResult {
-  readonly effect: PreviewedFile_Effect;
-  readonly skipped: object | undefined;
-  readonly overwritesEdit?: boolean;
-  readonly warnings?: readonly string[];
-  readonly check: Pick<FileCheck, 'result' | 'detail' | 'unavailable'> | undefined;
-}
+import { FileCheck_Result, PreviewedFile_Effect } from '../proto/generated/render.ts';
+import { FINDINGS, type Finding } from './findings.ts';
 
 /** The fields of a `RenderPreviewResponse` that decide its findings. */
 interface CheckResult {
-  readonly files: readonly ProposedFileResult[];
+  readonly findings: readonly string[];
+  readonly isGraded: boolean;
   readonly errors: readonly string[];
   readonly hidden: number;
+  readonly files: readonly {
+    readonly effect: PreviewedFile_Effect;
+    readonly skipped?: object | undefined;
+    readonly check: { readonly result: FileCheck_Result; readonly unavailable: boolean } | undefined;
+  }[];
 }
 
-/** The findings of a check. A file that the user may not see is unchecked. */
-export function findingsOfCheck({ files, errors, hidden }: CheckResult): Finding[] {
-  const findings: (Finding | undefined)[] = [
-    ...files.map(findingOfProposal),
-    errors.length > 0 ? 'failed' : undefined,
-    hidden > 0 ? 'unchecked' : undefined,
-  ];
-  return findings.filter((finding) => finding !== undefined);
-}
-
-/** The most severe finding about a file with proposed values; undefined if there is none. */
-export function findingOfProposal({
-  effect,
-  skipped,
-  overwritesEdit,
-  warnings = [],
-  check,
-}: ProposedFileResult): Finding | undefined {
+/** The findings of a check, which its host has graded. One that this release doesn't know is a failure. */
+export function findingsOfCheck({
+  findings,
+  isGraded,
+  files,
+  errors,
+  hidden,
+}: CheckResult): readonly Finding[] {
+  if (isGraded) return findings.map((name) => FINDINGS.find((finding) => finding === name) ?? 'failed');
+  // A host of the previous release only lists the files.
   const { FAILED, BLOCKED } = PreviewedFile_Effect;
-  if (effect === FAILED || effect === BLOCKED || check?.result === FileCheck_Result.FAILED) return 'failed';
-  if (skipped !== undefined) return 'skipped';
-  if (check?.unavailable === true) return 'unchecked';
-  if (overwritesEdit === true) return 'edited';
-  if (warnings.length > 0) return 'warned';
-  return check?.result === FileCheck_Result.PASSED && check.detail !== '' ? 'warned' : undefined;
+  const hasFailed = ({ effect, skipped, check }: CheckResult['files'][number]): boolean =>
+    effect === FAILED ||
+    effect === BLOCKED ||
+    skipped !== undefined ||
+    check?.result === FileCheck_Result.FAILED;
+  if (errors.length > 0 || files.some(hasFailed)) return ['failed'];
+  return hidden > 0 || files.some(({ check }) => check?.unavailable) ? ['unchecked'] : [];
 }

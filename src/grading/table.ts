@@ -73,7 +73,7 @@ export const TABLE = {
   NotPruned:             [warning,  FAILS, no,    FAILS,  FAILS,  FAILS,  FAILS,  strict, 'warning'],
   GroupBlocked:          [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
   RolloutHalted:         [warning,  FAILS, FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS,  'halted'],
-  Paused:                [warning,  no,    FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
+  Paused:                [warning,  no,    FAILS, FAILS,  FAILS,  no,     FAILS,  FAILS],
   RolloutPaused:         [warning,  no,    FAILS, FAILS,  FAILS,  FAILS,  FAILS,  FAILS],
 
   // A file is pending. A wait goes on meanwhile, and fails at its timeout.
@@ -167,6 +167,12 @@ export interface Graded {
   /** See `Status` in render.proto. */
   readonly isPauseIdle?: boolean | undefined;
   readonly isOfHook?: boolean;
+  /** The problem would follow from a change that isn't stored yet. */
+  readonly isPredicted?: boolean;
+  /** Of a predicted problem: the file has it, or another failure, without the change too. */
+  readonly isOld?: boolean | undefined;
+  /** Of a predicted problem: the check or the service has found it in a certificate or a key. */
+  readonly isOfCertificate?: boolean;
   /** Of a member's problem: `status --local` asks. */
   readonly isLocal?: boolean;
   /** Of a one-shot run: a command follows it, which may start the service. */
@@ -277,6 +283,29 @@ export const EXCEPTIONS: readonly Exception[] = [
   { when: (_, { startsCommand, awaitsStart }) => startsCommand && awaitsStart, cells: { once: strict } },
   // A host may start with what the other hosts serve.
   { when: (_, { hasGoodRevision }) => hasGoodRevision, cells: { once: strict } },
+  // A repair may take several changes. Only a check insists that the file works afterwards.
+  { when: (_, { isOld }) => isOld, cells: { change: no } },
+  // These blocks end with an operator's command, and the keys have to be right by then.
+  {
+    codes: ['Modified', 'SourceBehind', 'SourceChanged', 'SourceCorrupt', 'KeysMissing'],
+    when: (_, { isOld }) => isOld,
+    cells: { check: no },
+  },
+  // A renewal must not be held, and a key and its certificate may arrive one after the other.
+  { when: (_, { isOfCertificate }) => isOfCertificate, cells: { change: no } },
+  // The same goes for what confetd itself finds in them. A check that can't run now is run for the wait that follows.
+  {
+    codes: [
+      'KeyUnusable',
+      'CertificateInvalid',
+      'CertificateProblem',
+      'ServedNameLost',
+      'ServedNameUncovered',
+      'CheckSkipped',
+    ],
+    when: (_, { isPredicted }) => isPredicted,
+    cells: { change: no },
+  },
   // Nothing depends on a hook with `optional = true`.
   {
     when: ({ isOptional }) => isOptional,

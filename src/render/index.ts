@@ -15,6 +15,7 @@
  *
  * - `session.ts` is the top of a daemon: its files and its hooks. `config-reloader.ts` tells it when to load conf.d.
  * - `daemon.ts`, `once.ts` and `preview/` are the entry points for files: a daemon, a one-shot run, and a dry run.
+ * - `prediction/` says what a change would do to a daemon's files, before it is stored.
  * - `daemon/` has a daemon's periodic work, the operator's commands, and the steps of a wait for files.
  * - `wiring.ts` creates the parts that the entry points have in common.
  * - `status/` listens, and answers those who ask: the status, waits, the log and metrics.
@@ -60,6 +61,7 @@ export type {
 } from './model/index.ts';
 export { describeReason, nextSteps } from './model/index.ts';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.ts';
+export type { PredictionRequest } from './prediction/index.ts';
 export type {
   RolloutMember,
   RolloutReport,

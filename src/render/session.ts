@@ -1,8 +1,9 @@
-import type { ProposedKey, Source, SourcePosition } from '../backends/index.ts';
+import { cleanKey, type Source, type SourcePosition } from '../backends/index.ts';
 import { ConfetdError, messageOf } from '../lib/index.ts';
 import { unlessAborted, withDeadline } from '../lib/io/index.ts';
 import {
   type RenderAcceptResponse,
+  type RenderPreviewResponse,
   type RenderRefreshResponse,
   type RenderStatusResponse,
   RenderWaitResponse,
@@ -21,8 +22,16 @@ import { ConfigReloader, type ConfigReloaderDeps } from './config-reloader.ts';
 import { Renderer, type RendererSettings } from './daemon.ts';
 import { nearMisses } from './desired/index.ts';
 import { StateDirectory } from './disk/index.ts';
-import { type HookOutcome, type HookReport, HookSet, type HookSetDeps, situationOf } from './hooks/index.ts';
+import {
+  type HookOutcome,
+  type HookReport,
+  HookSet,
+  type HookSetDeps,
+  isHookKey,
+  situationOf,
+} from './hooks/index.ts';
 import { changesText, explain } from './model/index.ts';
+import type { PredictionRequest, Refusal } from './prediction/index.ts';
 import {
   hookEvent,
   type RenderSummary,
@@ -37,8 +46,8 @@ import type { RenderDeps } from './wiring.ts';
 export const HOOK_GRACE_MS = 200;
 /** How long a retry waits for polled inputs. It has to answer within a client's timeout for requests. */
 const REREAD_WAIT_MS = 2_000;
-/** How long the rejection of a value waits for an edited configuration. */
-const LOAD_WAIT_MS = 10_000;
+/** How long a prediction waits for an edited configuration. */
+const LOAD_WAIT_MS = 5_000;
 
 export interface SessionDeps
   extends RenderDeps,
@@ -199,19 +208,39 @@ export class RendererSession {
     );
   }
 
-  /**
-   * Says which templates would reject a change of the store's keys. A change that seems valid waits for nothing. Any other
-   * is judged again with the configuration on disk and the present keys, and passes if those aren't known.
-   */
-  async validate(change: readonly ProposedKey[], reveal = false): ReturnType<Renderer['rejections']> {
-    if ((await this.renderer.rejections(change)).length === 0) return [];
-    const position = await this.#deps.storePosition();
-    if (position === undefined) return [];
-    const loadedAt = await withDeadline(this.#deps.clock, LOAD_WAIT_MS, this.#closing.signal, (signal) =>
-      this.#reloader.catchUpWithDisk(signal),
-    );
-    if (loadedAt === undefined) return [];
-    return await this.renderer.rejections(change, Math.max(position.revision, loadedAt), reveal);
+  /** Why a change that waits must not be stored. The keys of a backend without a history aren't those of the store. */
+  async validate(request: PredictionRequest, signal: AbortSignal): Promise<readonly Refusal[]> {
+    if (this.#source.history === undefined) return [];
+    return await this.renderer.refusals(request, await this.#catchUp(signal), signal);
+  }
+
+  /** What a change would do to the files and hooks or, with a `revision`, what that has done to the files. */
+  async describeChange(
+    request: PredictionRequest,
+    revision: number,
+    signal: AbortSignal,
+  ): Promise<RenderPreviewResponse> {
+    if (revision > 0) return await this.renderer.describeRevision(request, revision, signal);
+    const response = await this.renderer.describeChange(request, await this.#catchUp(signal), signal);
+    const names = request.keys.map(({ key }) => cleanKey(key));
+    const hooks = this.#configuration.hooks.filter((hook) => names.some((name) => isHookKey(hook, name)));
+    const isShown = await request.mayRead?.(hooks.map(({ subtrees }) => subtrees));
+    return {
+      ...response,
+      hooks: hooks.filter((_hook, index) => isShown?.[index] ?? true).map(({ name }) => name),
+      unreadKeys: response.unreadKeys.filter((name) => !hooks.some((hook) => isHookKey(hook, name))),
+    };
+  }
+
+  /** Loads a configuration that has just been deployed, and returns the store's present revision; 0 if that isn't known. */
+  async #catchUp(signal: AbortSignal): Promise<number> {
+    const [position] = await Promise.all([
+      this.#deps.storePosition(),
+      withDeadline(this.#deps.clock, LOAD_WAIT_MS, signal, (deadline) =>
+        this.#reloader.catchUpWithDisk(deadline).catch(() => undefined),
+      ),
+    ]);
+    return position?.revision ?? 0;
   }
 
   /** A poll leaves failed checks and probes to their backoff. */

@@ -116,6 +116,8 @@ export interface Prediction {
   readonly rejections: ReadonlyMap<string, string>;
   /** See `Analysis.warnings`. */
   readonly warnings?: Analysis['warnings'];
+  /** The running process would be updated, and the recipe's check run only if that failed. */
+  readonly needsNoCheck?: boolean;
 }
 
 /** Observes the servers to which a service passes requests. */

@@ -350,7 +350,8 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       if (service.lookup.state !== 'running') return { rejections: new Map(own), warnings };
       const conflicts = await findConflicts(service.spec, service.lookup, plan.analysis, deps);
       const incompatible = findIncompatibleSettings(service.spec, plan);
-      return { rejections: new Map([...own, ...incompatible, ...conflicts]), warnings };
+      const needsNoCheck = timeOfCheck(plan.action) === 'fallback';
+      return { rejections: new Map([...own, ...incompatible, ...conflicts]), warnings, needsNoCheck };
     };
     return (await this.#locks.of(this.#spec).run(() => this.#inspect(predict))) ?? { rejections: new Map() };
   }

@@ -1,7 +1,6 @@
-import { assert } from '../../lib/index.ts';
 import { Mirror } from '../mirror.ts';
+import { type ProposedKey, updatesOf } from '../proposed-keys.ts';
 import type { ChangeBatch, KeyUpdate, Snapshot, SourcePosition, Subtree } from '../source.ts';
-import { keyOfChange } from '../subtree.ts';
 import { mergeChanges, mergeLayers } from './merge.ts';
 
 /**
@@ -70,23 +69,24 @@ export class LayerStack {
   }
 }
 
-/** Returns the snapshot that would follow if the store had these changes. */
-export function withStoreChanges(snapshot: Snapshot, changes: readonly KeyUpdate[]): Snapshot {
-  const { origin, revision } = snapshot;
-  if (snapshot.layers === undefined) {
-    const changed = new Set(changes.map(keyOfChange));
-    const put = changes.flatMap((change) => (change.type === 'put' ? change.pair : []));
-    return { ...snapshot, pairs: [...snapshot.pairs.filter(({ key }) => !changed.has(key)), ...put] };
-  }
-  const layers = snapshot.layers.map((layer) => {
-    if (layer.origin !== origin) return layer;
-    // Only the mirror knows which stored key, such as `web/a`, is behind the name `/web/a`.
-    assert(layer instanceof Mirror, 'the layers of a snapshot are those of a LayerStack');
-    const changed = layer.clone();
-    changed.apply({ revision, changes, committedAtMs: 0 });
-    return changed;
-  });
-  return { ...snapshot, layers, pairs: mergeLayers(layers, ['']) };
+/** Returns the keys that would follow if the store had these changes in its next revision, and the names that would change. */
+export function withStoreChanges(
+  mirror: Mirror,
+  proposed: readonly ProposedKey[],
+): { readonly keys: Mirror; readonly names: ReadonlySet<string> } {
+  const keys = mirror.clone();
+  const revision = mirror.revision + 1;
+  const batch = { revision, changes: updatesOf(proposed, revision), committedAtMs: 0 };
+  const index = mirror.layers.findIndex(({ origin }) => origin === mirror.origin);
+  const store = mirror.layers[index];
+  if (store === mirror) return { keys, names: keys.apply(batch) };
+  // Only the store's mirror knows which stored key, such as `web/a`, is behind the name `/web/a`.
+  if (!(store instanceof Mirror)) return { keys, names: new Set() };
+  const changed = store.clone();
+  changed.apply(batch);
+  const layers = mirror.layers.with(index, changed);
+  const changes = mergeChanges(layers, index, store, batch.changes, ['']);
+  return { keys, names: keys.apply({ ...batch, changes, layers }) };
 }
 
 /** Marks a change as one of a layer beside the store. */

@@ -6,7 +6,7 @@ import { heapLimit } from './thread-limits.ts';
 
 /** Starts a worker thread. The names are entries in build.ts. */
 export function startThread(
-  name: 'bcrypt-thread' | 'preview-thread' | 'renderer-thread' | 'snapshot-thread' | 'state-thread',
+  name: 'bcrypt-thread' | 'renderer-thread' | 'snapshot-thread' | 'state-thread',
   given: WorkerOptions = {},
 ): Worker {
   const options = { ...given, resourceLimits: { ...heapLimit(), ...given.resourceLimits } };

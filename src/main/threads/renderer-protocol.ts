@@ -12,6 +12,7 @@ import type { HookCoordinator, HookFiles } from '../../render/hooks/index.ts';
 import type {
   DrainQuery,
   HostDrainState,
+  PredictionRequest,
   RenderEvent,
   RendererSession,
   RenderOptions,
@@ -41,14 +42,23 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
   readonly startPosition?: SourcePosition | undefined;
 }
 
+/** Unless the caller `readsAll` keys, the thread asks the main thread's `mayRead`, with the `id`. */
+export type RemotePrediction = Omit<PredictionRequest, 'mayRead'> & {
+  readonly id: number;
+  readonly readsAll: boolean;
+};
+
 /** The methods of the renderer's thread, which the main thread calls. */
 export interface RendererMethods
-  extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh' | 'wait' | 'unlessBlocked'> {
+  extends Omit<RenderControl, 'host' | 'validate' | 'describeChange' | 'refresh' | 'wait' | 'unlessBlocked'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly ConfigProblem[]>;
   wait: RendererSession['wait'];
   refresh: RendererSession['refresh'];
-  provenance: RendererSession['renderer']['provenance'];
+  validate(request: RemotePrediction): ReturnType<RendererSession['validate']>;
+  describeChange(request: RemotePrediction, revision: number): ReturnType<RendererSession['describeChange']>;
+  /** Ends the prediction with this ID. */
+  cancelPrediction(id: number): void;
   /** Unlike `status`, it examines no file and no service. */
   summary(): Promise<RenderSummary>;
   /** Resolves once the reloads that are under way have ended, with their rollbacks. */
@@ -78,6 +88,7 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   readonly reportToRollout: RolloutSlots['report'];
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
+  mayRead(predictionId: number, files: readonly (readonly string[])[]): readonly boolean[];
   storePosition: SessionDeps['storePosition'];
   staleLists: NonNullable<SessionDeps['staleLists']>;
   halts: NonNullable<SessionDeps['halts']>;

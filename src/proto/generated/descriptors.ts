@@ -87,6 +87,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"value","number":2,"type":"bytes"},
     {"name":"keys","number":3,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},
     {"name":"reveal","number":4,"type":"bool"},
+    {"name":"strict","number":5,"type":"bool","oneof":"_strict"},
+    {"name":"allows_invalid","jsonName":"allowsInvalid","number":6,"type":"bool","oneof":"_allows_invalid"},
   ],
   "confetdpb.RenderValidateResponse": [
     {"name":"rejections","number":1,"type":"message","typeName":"confetdpb.RejectedValue","repeated":true},
@@ -97,12 +99,14 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"template","number":2,"type":"string"},
     {"name":"problem","number":3,"type":"string"},
     {"name":"key","number":4,"type":"string"},
+    {"name":"code","number":5,"type":"string"},
     {"name":"is_last_server","jsonName":"isLastServer","number":110,"type":"bool","oneof":"_is_last_server"},
   ],
   "confetdpb.RenderPreviewRequest": [
     {"name":"keys","number":1,"type":"message","typeName":"confetdpb.ProposedKey","repeated":true},
     {"name":"revision","number":2,"type":"int64"},
     {"name":"reveal","number":3,"type":"bool"},
+    {"name":"is_for_write","jsonName":"isForWrite","number":4,"type":"bool","oneof":"_is_for_write"},
   ],
   "confetdpb.ProposedKey": [
     {"name":"key","number":1,"type":"bytes"},
@@ -119,6 +123,10 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"unread_keys","jsonName":"unreadKeys","number":8,"type":"string","repeated":true},
     {"name":"near_misses","jsonName":"nearMisses","number":9,"type":"string","repeated":true},
     {"name":"may_reveal","jsonName":"mayReveal","number":10,"type":"bool"},
+    {"name":"findings","number":11,"type":"string","repeated":true},
+    {"name":"is_graded","jsonName":"isGraded","number":12,"type":"bool"},
+    {"name":"hidden_failures","jsonName":"hiddenFailures","number":13,"type":"int64"},
+    {"name":"hooks","number":14,"type":"string","repeated":true},
   ],
   "confetdpb.PreviewedFile": [
     {"name":"dest","number":1,"type":"string"},

@@ -238,10 +238,17 @@ export interface RenderValidateRequest {
   keys: ProposedKey[];
   /** Asks for the whole error of a sensitive file. Refused like `reveal` in a RenderWhyRequest. */
   reveal: boolean;
+  /** The wait will be strict, so new warnings count too. */
+  strict?:
+    | boolean
+    | undefined;
+  /** Only the removal of a last server counts, as for a rollback. */
+  allowsInvalid?: boolean | undefined;
 }
 
+/** A daemon that can't tell, here and for a check, fails with FAILED_PRECONDITION or UNIMPLEMENTED. */
 export interface RenderValidateResponse {
-  /** The first few that the caller may see. Empty if the daemon can't tell. A value needs only one of its key's types. */
+  /** The first few reasons not to store the change. */
   rejections: RejectedValue[];
   /** As in RenderPreviewResponse. */
   mayReveal: boolean;
@@ -251,10 +258,12 @@ export interface RejectedValue {
   dest: string;
   /** The resource's `src`. */
   template: string;
-  /** What was expected, or which character would be read as syntax. It never quotes the value. */
+  /** What would be wrong. If the caller may not see that, a sentence without the details, and `template` is empty. */
   problem: string;
-  /** The key whose value lacks its type; empty for a value that would be read as syntax. */
+  /** The key whose value lacks its type; empty for any other problem. */
   key: string;
+  /** As in `Reason`. */
+  code: string;
   /** No value is invalid, but the change would remove the last server of the upstream or backend that `problem` names. */
   isLastServer?: boolean | undefined;
 }
@@ -268,6 +277,8 @@ export interface RenderPreviewRequest {
   revision: number;
   /** Check only: treats no file as sensitive. Refused like `reveal` in a RenderWhyRequest. */
   reveal: boolean;
+  /** Check only: the caller stores the keys if they pass, so the files that it may not see are checked too. */
+  isForWrite?: boolean | undefined;
 }
 
 export interface ProposedKey {
@@ -297,6 +308,14 @@ export interface RenderPreviewResponse {
   nearMisses: string[];
   /** Check only: the caller may set `reveal`. Never set by a daemon that doesn't know that field, and so ignores it. */
   mayReveal: boolean;
+  /** What the host's table makes of all files, also of those that aren't listed. As in `RenderWaitResponse`. */
+  findings: string[];
+  /** Never set by a daemon that doesn't know `findings`. */
+  isGraded: boolean;
+  /** With `is_for_write`: the files that would fail, but aren't listed, because the user may not read all their keys. */
+  hiddenFailures: number;
+  /** The names of the hooks that would run, as far as the user may see them. */
+  hooks: string[];
 }
 
 export interface PreviewedFile {
@@ -1962,7 +1981,14 @@ export const Exit: MessageFns<Exit> = {
 };
 
 function createBaseRenderValidateRequest(): RenderValidateRequest {
-  return { key: EMPTY, value: EMPTY, keys: [], reveal: false };
+  return {
+    key: EMPTY,
+    value: EMPTY,
+    keys: [],
+    reveal: false,
+    strict: undefined,
+    allowsInvalid: undefined,
+  };
 }
 
 export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
@@ -1978,6 +2004,12 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
     }
     if (message.reveal !== false) {
       writer.uint32(32).bool(message.reveal);
+    }
+    if (message.strict !== undefined) {
+      writer.uint32(40).bool(message.strict);
+    }
+    if (message.allowsInvalid !== undefined) {
+      writer.uint32(48).bool(message.allowsInvalid);
     }
     return writer;
   },
@@ -2019,6 +2051,18 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
             message.reveal = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.strict = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.allowsInvalid = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -2038,6 +2082,8 @@ export const RenderValidateRequest: MessageFns<RenderValidateRequest> = {
     message.value = object.value ?? EMPTY;
     message.keys = object.keys?.map((e) => ProposedKey.fromPartial(e)) || [];
     message.reveal = object.reveal ?? false;
+    message.strict = object.strict ?? undefined;
+    message.allowsInvalid = object.allowsInvalid ?? undefined;
     return message;
   },
 };
@@ -2104,7 +2150,7 @@ export const RenderValidateResponse: MessageFns<RenderValidateResponse> = {
 };
 
 function createBaseRejectedValue(): RejectedValue {
-  return { dest: "", template: "", problem: "", key: "", isLastServer: undefined };
+  return { dest: "", template: "", problem: "", key: "", code: "", isLastServer: undefined };
 }
 
 export const RejectedValue: MessageFns<RejectedValue> = {
@@ -2120,6 +2166,9 @@ export const RejectedValue: MessageFns<RejectedValue> = {
     }
     if (message.key !== "") {
       writer.uint32(34).string(message.key);
+    }
+    if (message.code !== "") {
+      writer.uint32(42).string(message.code);
     }
     if (message.isLastServer !== undefined) {
       writer.uint32(880).bool(message.isLastServer);
@@ -2164,6 +2213,12 @@ export const RejectedValue: MessageFns<RejectedValue> = {
             message.key = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.code = reader.string();
+            continue;
+          }
           case 110: {
             if (tag !== 880) throw wrongWireType(tag);
 
@@ -2189,13 +2244,14 @@ export const RejectedValue: MessageFns<RejectedValue> = {
     message.template = object.template ?? "";
     message.problem = object.problem ?? "";
     message.key = object.key ?? "";
+    message.code = object.code ?? "";
     message.isLastServer = object.isLastServer ?? undefined;
     return message;
   },
 };
 
 function createBaseRenderPreviewRequest(): RenderPreviewRequest {
-  return { keys: [], revision: 0, reveal: false };
+  return { keys: [], revision: 0, reveal: false, isForWrite: undefined };
 }
 
 export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
@@ -2208,6 +2264,9 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
     }
     if (message.reveal !== false) {
       writer.uint32(24).bool(message.reveal);
+    }
+    if (message.isForWrite !== undefined) {
+      writer.uint32(32).bool(message.isForWrite);
     }
     return writer;
   },
@@ -2243,6 +2302,12 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
             message.reveal = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.isForWrite = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -2261,6 +2326,7 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
     message.keys = object.keys?.map((e) => ProposedKey.fromPartial(e)) || [];
     message.revision = object.revision ?? 0;
     message.reveal = object.reveal ?? false;
+    message.isForWrite = object.isForWrite ?? undefined;
     return message;
   },
 };
@@ -2338,6 +2404,10 @@ function createBaseRenderPreviewResponse(): RenderPreviewResponse {
     unreadKeys: [],
     nearMisses: [],
     mayReveal: false,
+    findings: [],
+    isGraded: false,
+    hiddenFailures: 0,
+    hooks: [],
   };
 }
 
@@ -2372,6 +2442,18 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     }
     if (message.mayReveal !== false) {
       writer.uint32(80).bool(message.mayReveal);
+    }
+    for (const v of message.findings) {
+      writer.uint32(90).string(v!);
+    }
+    if (message.isGraded !== false) {
+      writer.uint32(96).bool(message.isGraded);
+    }
+    if (message.hiddenFailures !== 0) {
+      writer.uint32(104).int64(message.hiddenFailures);
+    }
+    for (const v of message.hooks) {
+      writer.uint32(114).string(v!);
     }
     return writer;
   },
@@ -2449,6 +2531,30 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
             message.mayReveal = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 90) throw wrongWireType(tag);
+
+            message.findings.push(reader.string());
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) throw wrongWireType(tag);
+
+            message.isGraded = reader.bool();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) throw wrongWireType(tag);
+
+            message.hiddenFailures = reader.int64Number();
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) throw wrongWireType(tag);
+
+            message.hooks.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -2474,6 +2580,10 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
     message.nearMisses = object.nearMisses?.map((e) => e) || [];
     message.mayReveal = object.mayReveal ?? false;
+    message.findings = object.findings?.map((e) => e) || [];
+    message.isGraded = object.isGraded ?? false;
+    message.hiddenFailures = object.hiddenFailures ?? 0;
+    message.hooks = object.hooks?.map((e) => e) || [];
     return message;
   },
 };
@@ -7502,7 +7612,7 @@ export const RenderService = {
     responseSerialize: (value: RenderWhyResponse): Buffer => RenderWhyResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderWhyResponse => RenderWhyResponse.decode(value),
   },
-  /** Whether the templates would reject a value, for its type or because it would be read as syntax. Stores nothing. */
+  /** Whether a change would newly give a file a reason that fails its wait. Stores nothing. */
   validate: {
     path: "/confetdpb.Render/Validate" as const,
     requestStream: false as const,
@@ -7562,7 +7672,7 @@ export interface RenderServer extends UntypedServiceImplementation {
   retry: handleUnaryCall<RenderRetryRequest, RenderRetryResponse>;
   /** What a file is made from, and which change caused its last render. */
   why: handleUnaryCall<RenderWhyRequest, RenderWhyResponse>;
-  /** Whether the templates would reject a value, for its type or because it would be read as syntax. Stores nothing. */
+  /** Whether a change would newly give a file a reason that fails its wait. Stores nothing. */
   validate: handleUnaryCall<RenderValidateRequest, RenderValidateResponse>;
   /**
    * How the files would change if keys had other values, or how an earlier change has changed them. Writes nothing, and

@@ -3,8 +3,6 @@
  *
  * - `periodic-work.ts` looks for the changes that nothing reports.
  * - `controls.ts` has the operator's commands, and `wait.ts` the steps of a wait for files.
- * - `rejections.ts` says whether the templates would reject a value.
- * - `last-servers.ts` says whether a change would remove the last server of a backend.
  * - `keys-timeout.ts` lets a supervised command start although no keys have arrived.
  */
 
@@ -12,6 +10,5 @@ export { FileControls } from './controls.ts';
 export { scheduleKeysTimeout } from './keys-timeout.ts';
 export { currentRange, type DaemonParts } from './parts.ts';
 export { PeriodicWork } from './periodic-work.ts';
-export { findRejections, type Rejection } from './rejections.ts';
 export { Timers } from './timers.ts';
 export { waitForFiles } from './wait.ts';

@@ -1,5 +1,5 @@
 import type { Mirror } from '../../backends/index.ts';
-import type { KeyFeed, KeyRetention, Loader, Range } from '../desired/index.ts';
+import type { KeyFeed, KeyRetention, Loader, Range, Templates } from '../desired/index.ts';
 import type { Policy } from '../model/index.ts';
 import type { Controller } from '../reconcile/index.ts';
 import type { RenderProgress } from '../status/index.ts';
@@ -12,6 +12,7 @@ export interface DaemonParts extends RenderDeps, Assembly {
   readonly mirror: Mirror;
   readonly retention: KeyRetention;
   readonly feed: KeyFeed;
+  readonly templates: Templates;
   readonly loader: Loader;
   readonly controller: Controller;
   readonly progress: RenderProgress;

@@ -1,23 +1,13 @@
-import { fails } from '../../grading/index.ts';
 import { messageOf } from '../../lib/index.ts';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.ts';
 import { hasPrivateKey, withoutVolatile } from '../../lib/text/index.ts';
-import { type FileChange, redactQuotes } from '../../services/index.ts';
 import { inRole, type Resource, withUsedRole } from '../confdir/index.ts';
 import { type Redact, sharingGroups, unredacted } from '../desired/index.ts';
 import { tryReadDestination } from '../disk/index.ts';
-import {
-  causesOf,
-  describeReason,
-  isEmptyBackend,
-  newWarnings,
-  type Reason,
-  reasonOfWarning,
-} from '../model/index.ts';
+import { describeReason, type Reason } from '../model/index.ts';
 import {
   type CheckResult,
   checkFailure,
-  distinctWarnings,
   firstPosition,
   isParse,
   lastLines,
@@ -44,6 +34,8 @@ export interface CheckRequest {
   readonly files: readonly ProposedFile[];
   /** The same before the change. A warning that the service has with these isn't new. */
   readonly previous: readonly ProposedFile[];
+  /** Saves the search for new warnings. */
+  readonly ignoresWarnings?: boolean;
   /** The other files of the same services. */
   readonly untouched?: readonly UntouchedFile[];
   /** Selects the files whose commands are run. */
@@ -59,7 +51,7 @@ export interface CheckRequest {
 type FileContent = Pick<ProposedFile, 'resource' | 'content'>;
 
 /** The destinations of the files whose lines and settings may be shown. */
-function publicDests({
+export function publicDests({
   files,
   untouched = [],
   secret,
@@ -174,6 +166,7 @@ async function runChecks(
       checks.set(dest, unread.has(dest) || rank(earlier) > rank(check) ? earlier : check);
     }
   }
+  if (request.ignoresWarnings) return checks;
   const runBefore = (again: readonly SandboxCommand[]) => run(request.previous, again);
   for (const { resource, text } of await findNewWarnings(passed, services, runBefore)) {
     const check = checks.get(resource.dest);
@@ -198,7 +191,7 @@ function secretsOf({ files, secret }: CheckRequest): readonly Resource[] {
 }
 
 /** Returns a function that chooses the redaction for a text about some files, which may quote any file of their service. */
-function redactors(request: CheckRequest): (examined: readonly FileContent[]) => Redact {
+export function redactors(request: CheckRequest): (examined: readonly FileContent[]) => Redact {
   const secretGroups = new Set(secretsOf(request).flatMap(sharingGroups));
   return (examined) =>
     examined.some(({ resource }) => sharingGroups(resource).some((group) => secretGroups.has(group)))
@@ -374,63 +367,4 @@ export function describeCheck(check: Exclude<CheckResult, { result: 'passed' }>)
   const { reason, dest } = check;
   if (reason.code !== 'VerifyFailed') return describeReason(reason, dest);
   return `verify failed: ${describeExit(reason.exit)}${reason.output && `: ${reason.output}`}`;
-}
-
-/**
- * Adds to the results of the checks what confetd itself knows about the services of this host: a failure for each file
- * that a running service would reject or that loses the last server of a backend, and the new warnings of its driver.
- */
-export async function withPredictions(
-  services: RenderDeps['services'],
-  request: CheckRequest,
-  ofChecks: ReadonlyMap<string, CheckResult>,
-): Promise<ReadonlyMap<string, CheckResult>> {
-  const { files, previous, untouched = [], isChecked, secret, redact } = request;
-  const checked = files.filter(isChecked);
-  const contents = new Map(previous.map(({ resource, content }) => [resource.dest, content]));
-  const specs = new Map(checked.map(({ resource: { service } }) => [service?.id, service]));
-  const shown = publicDests({ files, untouched, secret });
-  const redactorOf = redactors(request);
-  const checks = new Map(ofChecks);
-  for (const spec of specs.values()) {
-    if (spec === undefined) continue;
-    const own = checked.filter(({ resource }) => resource.service?.id === spec.id);
-    const changes = own.map(({ resource, content: after }): FileChange => {
-      const before = contents.get(resource.dest);
-      const { dest, role, allowsRestart } = inRole(resource, [after, before]);
-      return { dest, role, allowsRestart, before, after, isNew: before === undefined };
-    });
-    const hasSecrets = secret.some(({ service }) => service?.id === spec.id);
-    const { configuration } = services(spec);
-    const { rejections = [], warnings = [] } = spec.isSupervised
-      ? { warnings: await configuration?.findEmptyBackends?.(changes) }
-      : ((await configuration?.predict(changes)) ?? {});
-    const changed = own.map(({ resource, content }) => ({ resource, content, dest: resource.dest }));
-    const brought = distinctWarnings(warnings.filter(({ isOwn }) => isOwn));
-    for (const warning of newWarnings(brought, undefined, changed))
-      for (const file of causesOf(warning, changed)) {
-        const check = checks.get(file.dest);
-        const text = redactorOf([file])(warning.text);
-        const found = reasonOfWarning({ id: warning.id, text, revision: 0 }, spec.name);
-        const detail = isEmptyBackend(warning) ? text : describeReason(found, file.dest);
-        if (!isEmptyBackend(warning) && !fails({ reason: found }, 'check')) {
-          if (check?.result === 'passed') checks.set(file.dest, withWarning(check, detail));
-        } else if (check?.result !== 'failed' && !(isEmptyBackend(warning) && file.resource.mayBeEmpty)) {
-          const reason = { code: 'ServiceConflict', service: spec.name, detail } as const;
-          checks.set(file.dest, { result: 'failed', dest: file.dest, reason });
-        }
-      }
-    for (const [dest, conflict] of rejections) {
-      if (checks.get(dest)?.result === 'failed') continue;
-      const detail = redactQuotes(conflict, (quote, source = '') =>
-        hasSecrets && !shown.has(source) ? redact(quote) : quote,
-      );
-      checks.set(dest, {
-        result: 'failed',
-        dest,
-        reason: { code: 'ServiceConflict', service: spec.name, detail },
-      });
-    }
-  }
-  return checks;
 }

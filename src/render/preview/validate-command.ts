@@ -2,7 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { cleanKey, combinedSubtrees, denialOf, type Snapshot, type Source } from '../../backends/index.ts';
+import {
+  cleanKey,
+  combinedSubtrees,
+  denialOf,
+  inSubtrees,
+  type Snapshot,
+  type Source,
+} from '../../backends/index.ts';
 import { type Finding, fails } from '../../grading/index.ts';
 import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.ts';
 import { writeStdout } from '../../lib/log/index.ts';
@@ -30,7 +37,6 @@ import { type UnrenderedFile, withoutFollowUpErrors } from './follow-up-errors.t
 import { locateReason } from './locate-error.ts';
 import { printDocument } from './output.ts';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.ts';
-import { namesOutside, unreadNames } from './proposal.ts';
 import { validateTemplates } from './validation.ts';
 
 /** Maximum number of keys that the warning about unread ones names. */
@@ -305,7 +311,8 @@ export async function checkOutput(
     problems.push({ severity: 'warning', ...position, message });
   }
   const names = keys.pairs.map(({ key }) => cleanKey(key));
-  const unread = namesOutside(input.otherReaders ?? [], unreadNames(names, rendered));
+  const ofOthers = combinedSubtrees(input.otherReaders ?? []);
+  const unread = unreadNames(names, rendered).filter((name) => !inSubtrees(ofOthers, name));
   if (path !== undefined && unread.length > 0 && problems.every(({ severity }) => severity !== 'error')) {
     const named = truncatedList(
       unread.map((name) => goQuote(name)),
@@ -483,4 +490,16 @@ export function abridgeItems(problems: readonly ItemProblem[]): readonly ConfigP
     const message = `the same for ${plural(keys.length, 'more item')}: ${truncatedList(keys, MAX_NAMED_ITEMS)} (--output json lists all)`;
     return [...group.slice(0, lines), { ...next, message }];
   });
+}
+
+/** Those of the names that no file reads. A file that can't be rendered may read all of its `keys`. */
+function unreadNames(names: readonly string[], files: readonly PreviewFile[]): string[] {
+  const unread = new Set(names);
+  for (const { resource, uses, failure } of files) {
+    const lookups = failure === undefined ? uses : undefined;
+    if (resource.item !== undefined) unread.delete(resource.prefix + resource.item.key);
+    for (const name of unread)
+      if (lookups?.reads(name) ?? inSubtrees(resource.subtrees, name)) unread.delete(name);
+  }
+  return [...unread];
 }

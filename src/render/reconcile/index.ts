@@ -19,7 +19,7 @@
 export { type Awaited, awaitBackends } from './await-backends.ts';
 export type { Change } from './change.ts';
 export { Activator } from './commands/activator.ts';
-export { type PlannedCheck, planProposal } from './commands/check-plan.ts';
+export { isDeferrable, type PlannedCheck, planProposal } from './commands/check-plan.ts';
 export { type CheckResult, notInstalled } from './commands/check-result.ts';
 export { Checker, checkFailure } from './commands/checker.ts';
 export { firstPosition, MAX_CHECK_LINES } from './commands/diagnostics.ts';

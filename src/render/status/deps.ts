@@ -20,6 +20,7 @@ export interface StatusDeps {
     | 'parents'
     | 'pendingRevision'
     | 'isEmpty'
+    | 'isIdle'
     | 'isCurrent'
   >;
   readonly controller: WaitedFiles & {

@@ -1,4 +1,5 @@
 import { keysMeantForUnloadable } from '../../grading/index.ts';
+import { unlessAborted } from '../../lib/io/index.ts';
 import type { RenderWaitResponse } from '../../proto/generated/render.ts';
 import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.ts';
 import type { FilesVerdict, VerdictOptions } from '../hooks/index.ts';
@@ -67,6 +68,8 @@ export class RenderProgress {
    * mirror's, which also moves with keys that no template reads.
    */
   #changedRevision = 0;
+  /** Resolved by the next {@link update}. */
+  #updated: PromiseWithResolvers<void> | undefined;
 
   constructor(deps: StatusDeps) {
     this.#deps = deps;
@@ -107,6 +110,8 @@ export class RenderProgress {
   update(): void {
     const { controller, feed, loader, reporter, mirror } = this.#deps;
     this.#waits.update();
+    this.#updated?.resolve();
+    this.#updated = undefined;
     const revision = Math.min(this.#expandedRevision(), controller.files.oldestPendingRevision - 1);
     if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
       this.#pendingRevision = undefined;
@@ -115,6 +120,19 @@ export class RenderProgress {
     // A `for_each` that has just been added or corrected has no items until its keys have arrived.
     if (this.areFilesKnown && loader.parents.every(({ subtrees }) => feed.covers(subtrees)))
       this.#milestones.update(controller.files, mirror.revision, loader.errorDelayingStart);
+  }
+
+  /** Resolves with true once the keys and items of all resources are known for a revision, or with false on an abort. */
+  async untilExpanded(revision: number, signal: AbortSignal): Promise<boolean> {
+    const { loader, feed } = this.#deps;
+    while (!signal.aborted) {
+      const isLoaded = this.areFilesKnown && loader.isIdle && this.#expandedRevision() >= revision;
+      if (isLoaded && loader.configuration?.resources.every(({ subtrees }) => feed.covers(subtrees)))
+        return true;
+      this.#updated ??= Promise.withResolvers();
+      await unlessAborted(this.#updated.promise, signal);
+    }
+    return false;
   }
 
   /** See `Renderer.wait`. */

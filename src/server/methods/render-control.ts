@@ -1,10 +1,8 @@
 import type {
-  ProposedKey,
   RejectedValue,
   RenderAcceptResponse,
   RenderHostResponse,
   RenderPauseResponse,
-  RenderPreviewRequest,
   RenderPreviewResponse,
   RenderRefreshResponse,
   RenderStatusResponse,
@@ -66,18 +64,14 @@ export interface RenderControl {
   ): Promise<RenderWaitResponse>;
   /** Returns a revision that includes every change of the source before this call. Rejects if it can't be read in time. */
   refresh(timeoutMs: number): Promise<RenderRefreshResponse>;
-  /**
-   * Why templates would reject a change, whose keys and values are byte strings. A key without a value is deleted.
-   * `newFile` is set for a file that the change would create. With `reveal`, the errors aren't redacted.
-   */
+  /** Why a change that waits must not be stored. */
   validate(
-    change: readonly { readonly key: string; readonly value: string | undefined }[],
-    reveal?: boolean,
-  ): Promise<readonly (RejectedValue & { readonly newFile?: ContentOrigin })[]>;
-  /** Shows how files would change if keys had other values. */
-  preview(request: RenderPreviewRequest, mayRead: CheckRequest['mayRead']): Promise<RenderPreviewResponse>;
-  /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */
-  check(request: CheckRequest): Promise<RenderPreviewResponse>;
+    change: ProposedChange,
+  ): Promise<
+    readonly (RejectedValue & { readonly origin: ContentOrigin; readonly quotesNothing: boolean })[]
+  >;
+  /** What a change would do to the files and hooks or, with a `revision`, what that has done to the files. */
+  describeChange(change: ProposedChange, revision?: number): Promise<RenderPreviewResponse>;
 }
 
 /** What the daemon's files are made from, which decides who may see them and the output of their commands. */
@@ -91,16 +85,23 @@ export interface FileOrigins {
   readonly groups: ReadonlyMap<string, readonly (readonly string[])[]>;
 }
 
-export interface CheckRequest {
-  readonly keys: readonly ProposedKey[];
+/** See `PredictionRequest` in render/prediction/. */
+export interface ProposedChange {
+  /** Byte strings. A key without a value is deleted. */
+  readonly keys: readonly { readonly key: string; readonly value: string | undefined }[];
+  readonly purpose: 'preview' | 'check' | 'wait';
+  readonly isForWrite?: boolean | undefined;
+  readonly strict?: boolean | undefined;
+  readonly allowsInvalid?: boolean | undefined;
+  readonly runsNoCommands?: boolean;
+  readonly reveal?: boolean;
   /** For the log. `account` is the Unix user ID of a caller on this host. */
-  readonly requester: {
+  readonly requester?: {
     readonly user: string;
     readonly address: string;
     readonly account: number | undefined;
   };
-  /** For the subtrees of each file, whether the caller may read them. Other files are neither rendered nor checked. */
-  readonly mayRead: (files: readonly (readonly string[])[]) => readonly boolean[];
-  /** Whether the diffs and errors of sensitive files are shown too. */
-  readonly reveal: boolean;
+  readonly mayRead: ((files: readonly (readonly string[])[]) => readonly boolean[]) | undefined;
+  /** Aborted when the caller is gone. */
+  readonly signal: AbortSignal;
 }

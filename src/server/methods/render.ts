@@ -10,6 +10,7 @@ import { accountName } from '../../lib/linux/index.ts';
 import { byteText } from '../../lib/text/index.ts';
 import {
   type Controllable,
+  type ProposedKey,
   type RenderPreviewRequest,
   type RenderService,
   RenderStatusResponse,
@@ -29,18 +30,20 @@ import { joinProblems, type OwnProblems } from '../problems/list.ts';
 import { publicProblems } from '../problems/reasons.ts';
 import type { ServiceMethods } from './method.ts';
 import type { RenderAuthorizer } from './render-authorizer.ts';
-import type { CheckRequest, RenderControl } from './render-control.ts';
+import type { ProposedChange, RenderControl } from './render-control.ts';
 import { Redactor, redactPreview } from './render-redaction.ts';
 
 /** As many keys as etcd allows in a transaction by default. */
 const MAX_PREVIEW_KEYS = 128;
-const MAX_REJECTIONS = 20;
 /** The maximum and default duration of one call of `wait`. */
 const MAX_WAIT_MS = 10 * 60 * 1000;
 const DEFAULT_WAIT_MS = 60 * 1000;
 
 const REVEAL_DENIED =
   "confetd: --reveal is for root and the daemon's own account, with a user who may read all keys: run the command on the host of the file, without a proxy";
+
+const HIDDEN_REFUSAL =
+  'a file would fail whose errors this user may not see: its resource needs `keys` that the user may read';
 
 const CONTROL_DENIED = `confetd: permission denied: pause, resume, retry and accept are only for ${REPORTS_PERMISSION}`;
 
@@ -233,29 +236,30 @@ export function renderMethods(
       permission: 'user',
       run: async (request, principal, caller) => {
         const keys = request.keys.length > 0 ? request.keys : [request];
-        if (
-          !authorizer.mayWrite(
-            principal,
-            keys.map(({ key }) => key),
-          )
-        )
-          throw etcdError('permissionDenied');
+        const names = keys.map(({ key }) => key);
+        if (!authorizer.mayWrite(principal, names)) throw etcdError('permissionDenied');
         const viewer = await identify(principal, caller);
         const mayReveal = viewer.isOperator;
         if (request.reveal && !mayReveal) throw new ConfetdError('permission_denied', REVEAL_DENIED);
-        const change = keys
-          .map(({ key, value }) => ({ key: byteText(key), value: value && byteText(value) }))
-          // No template sees a longer key, so none rejects its value.
-          .filter(({ key }) => key.length <= MAX_NAME_LENGTH);
-        const rejections = change.length === 0 ? [] : await render.validate(change, request.reveal);
-        if (rejections.length === 0) return { rejections: [], mayReveal };
-        const { files } = await render.origins();
-        // A type is a part of its template, and may be computed from whatever that reads.
-        const shown = rejections.filter(({ dest, newFile }) => {
-          const origin = newFile ?? files.get(dest);
-          return origin !== undefined && maySee(viewer, 'message', origin);
+        const refusals = await render.validate({
+          ...(await proposedChange(keys, viewer, principal, caller)),
+          purpose: 'wait',
+          isForWrite: true,
+          strict: request.strict,
+          allowsInvalid: request.allowsInvalid,
+          reveal: request.reveal,
+          runsNoCommands: await authorizer.authorizeCheck(principal, names, caller).then(
+            () => false,
+            () => true,
+          ),
         });
-        return { rejections: shown.slice(0, MAX_REJECTIONS), mayReveal };
+        // A type is a part of its template, and may be computed from whatever that reads.
+        const rejections = refusals.map(({ origin, quotesNothing, ...refusal }) =>
+          maySee(viewer, quotesNothing ? 'message' : 'quote', origin)
+            ? refusal
+            : { ...refusal, template: '', key: '', problem: HIDDEN_REFUSAL },
+        );
+        return { rejections, mayReveal };
       },
     }),
     preview: authorizer.method({
@@ -275,7 +279,9 @@ export function renderMethods(
           );
         // With the token, a preview shows what a check would show to the same caller.
         const asking = { ...viewer, asksForSecrets: viewer.hasPageToken };
-        const preview = redactPreview(asking, await render.preview(request, visibleTo(asking)));
+        const change = await proposedChange(request.keys, asking, principal, caller);
+        const described = await render.describeChange({ ...change, purpose: 'preview' }, request.revision);
+        const preview = redactPreview(asking, described);
         // These are about the files and items of all users, whatever the keys are.
         return maySee(viewer, 'status', WHOLE_HOST) ? preview : { ...preview, errors: [] };
       },
@@ -284,7 +290,7 @@ export function renderMethods(
       permission: 'user',
       linearizableAuth: true,
       check: checkProposal,
-      run: async ({ keys, reveal }, principal, caller) => {
+      run: async ({ keys, reveal, isForWrite }, principal, caller) => {
         await authorizer.authorizeCheck(
           principal,
           keys.map(({ key }) => key),
@@ -294,20 +300,34 @@ export function renderMethods(
         const mayReveal = identified.isOperator || (await isOperatorOnPage(identified, caller));
         if (reveal && !mayReveal) throw new ConfetdError('permission_denied', REVEAL_DENIED);
         const viewer = { ...identified, isOperator: identified.isOperator || reveal, asksForSecrets: true };
-        const response = await render.check({
-          keys,
-          requester: { user: principal.user, address: caller.address, account: await caller.account?.() },
-          mayRead: visibleTo(viewer),
-          reveal,
-        });
+        const change = await proposedChange(keys, viewer, principal, caller);
+        const response = await render.describeChange({ ...change, purpose: 'check', isForWrite, reveal });
         return { ...redactPreview(viewer, response), mayReveal };
       },
     }),
   };
 }
 
-function visibleTo(viewer: Viewer): CheckRequest['mayRead'] {
-  return (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees }));
+/** What all predictions have in common. */
+async function proposedChange(
+  keys: readonly ProposedKey[],
+  viewer: Viewer,
+  { user }: Principal,
+  caller: Caller,
+): Promise<Omit<ProposedChange, 'purpose'>> {
+  const gone = new AbortController();
+  caller.onDisconnect?.(() => gone.abort());
+  return {
+    keys: keys
+      // No template sees a longer key.
+      .filter(({ key }) => key.length <= MAX_NAME_LENGTH)
+      .map(({ key, value }) => ({ key: byteText(key), value: value && byteText(value) })),
+    requester: { user, address: caller.address, account: await caller.account?.() },
+    mayRead: maySee(viewer, 'status', WHOLE_HOST)
+      ? undefined
+      : (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees })),
+    signal: gone.signal,
+  };
 }
 
 /** Names the caller's user, else the certificate, else the account on this host, else the address. */

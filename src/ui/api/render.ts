@@ -62,18 +62,18 @@ export type PreviewedFile = GatewayJson<PreviewedFileMessage>;
 export type Preview = GatewayJson<RenderPreviewResponse>;
 
 /** The findings for which `confetctl put --check` would refuse the change. */
-export function refusalsOf({ files = [], errors = [], hidden }: Preview): readonly Finding[] {
+export function refusalsOf(preview: Preview): readonly Finding[] {
+  const { files = [], errors = [], findings = [], hidden, is_graded: isGraded = false } = preview;
   const results = files.map(({ effect, skipped, check }) => ({
     effect: toEnum(PreviewedFile_Effect, effect),
     skipped,
     check: check && {
       result: toEnum(FileCheck_Result, check.result),
-      detail: check.detail ?? '',
       unavailable: check.unavailable === true,
     },
   }));
-  return findingsOfCheck({ files: results, errors, hidden: toNumber(hidden) }).filter((finding) =>
-    fails(finding, 'check', { check: true }),
+  return findingsOfCheck({ files: results, errors, findings, isGraded, hidden: toNumber(hidden) }).filter(
+    (finding) => fails(finding, 'check', { check: true }),
   );
 }
 

@@ -10,25 +10,20 @@ import {
 import { fleetHostName } from '../../../fleet/index.ts';
 import { type Backoff, backoffMs, ConfetdError, defer, messageOf, systemCode } from '../../../lib/index.ts';
 import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.ts';
-import { byteText } from '../../../lib/text/index.ts';
-import {
-  FileCheck_Result,
-  type ProposedKey,
-  type RenderPreviewRequest,
-  type RenderPreviewResponse,
-  type RenderRefreshResponse,
-  type RenderStatusResponse,
+import type {
+  RenderPreviewResponse,
+  RenderRefreshResponse,
+  RenderStatusResponse,
 } from '../../../proto/generated/render.ts';
 import type { BriefStatus, FileSelection } from '../../../proto/index.ts';
 import { formatProblem } from '../../../render/confdir/index.ts';
 import { listProblems, type RenderSummary } from '../../../render/index.ts';
-import type { CheckRequest, RenderControl } from '../../../server/index.ts';
+import type { ProposedChange, RenderControl } from '../../../server/index.ts';
 import type { ExecSettings } from '../../../services/index.ts';
 import { CurrentTemplate } from '../../../templates/index.ts';
 import { startThread } from '../../adapters/start-thread.ts';
 import { renderThreadOptions } from '../../adapters/thread-limits.ts';
 import type { StateChoice } from '../../state-directory/index.ts';
-import { PreviewClient } from '../preview/client.ts';
 import type { RendererMethods, RendererSettings } from '../renderer-protocol.ts';
 import type { WorkerHandle } from '../rpc.ts';
 import { RendererConnection, type RendererConnectionOptions } from './connection.ts';
@@ -38,11 +33,6 @@ const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */
 const STABLE_AFTER_MS = 60_000;
 const SHUT_DOWN = 'it was shut down';
-const MAX_LOGGED_KEYS = 20;
-const MAX_LOGGED_KEY_LENGTH = 256;
-/** How often proposed keys are checked while other files are being rolled back, and how long such a rollback is awaited. */
-const MAX_CHECKS = 3;
-const ROLLBACK_WAIT_MS = 5_000;
 /** How long a client's request waits for one run of a template. Clients give up after 5 s by default. */
 const TEMPLATE_WAIT_MS = 2_500;
 
@@ -92,9 +82,6 @@ export class RendererClient implements RenderControl {
   #restartTimer: Timer | undefined;
   /** Where the next thread starts the hooks that have no checkpoint. */
   #startPosition: SourcePosition | undefined;
-  readonly #previews: PreviewClient;
-  /** Has its own thread, so that no preview waits for a slow check. */
-  readonly #checks: PreviewClient;
   /** Paths of the templates that have made a thread run out of memory. The next thread doesn't render them. */
   readonly #quarantined = new Set<string>();
   readonly host: RenderControl['host'] = (readStatus) => this.#options.host(readStatus);
@@ -106,8 +93,6 @@ export class RendererClient implements RenderControl {
   };
   readonly why: RenderControl['why'] = async (...args) =>
     await this.#requireConnection().call('why', ...args);
-  readonly validate: RenderControl['validate'] = async (...args) =>
-    await this.#requireConnection().call('validate', ...args);
   readonly origins: RenderControl['origins'] = async () => await this.#requireConnection().call('origins');
   readonly pause: RenderControl['pause'] = async (...args) =>
     await this.#requireConnection().call('pause', ...args);
@@ -128,12 +113,6 @@ export class RendererClient implements RenderControl {
 
   constructor(options: RendererClientOptions) {
     this.#options = options;
-    const { clock, feed } = options;
-    // Keys must remain writable while the renderer is down.
-    const provenance: RendererMethods['provenance'] = async (dests) =>
-      this.#downReason === undefined ? await this.#requireConnection().call('provenance', dests) : new Map();
-    this.#previews = new PreviewClient({ clock, feed, provenance, settings: () => this.#settings() });
-    this.#checks = new PreviewClient({ clock, feed, provenance, settings: () => this.#settings() });
     // A daemon that only renders exits if the first start fails.
     this.#restartsOnExit = options.servesClients;
   }
@@ -230,42 +209,29 @@ export class RendererClient implements RenderControl {
     );
   }
 
-  async preview(
-    { keys, revision }: RenderPreviewRequest,
-    mayRead: CheckRequest['mayRead'],
-  ): Promise<RenderPreviewResponse> {
-    return await this.#previews.preview(keys.map(decodeKey), revision, mayRead);
+  async validate(change: ProposedChange): ReturnType<RenderControl['validate']> {
+    const connection = this.#connectionToPredict();
+    return await connection.predict(change, (request) => connection.call('validate', request));
   }
 
-  async check({ keys, requester, mayRead, reveal }: CheckRequest): Promise<RenderPreviewResponse> {
-    const { log, flags, reportedAs } = this.#options;
-    const proposed = keys.map(decodeKey);
-    // No history records these keys, so this entry precedes the commands. The values may be secret.
-    const names = proposed.slice(0, MAX_LOGGED_KEYS).map(({ key }) => key.slice(0, MAX_LOGGED_KEY_LENGTH));
-    log.info({ ...requester, keys: names, count: keys.length }, 'checking proposed keys');
-    for (let attempt = 1; ; attempt++) {
-      // Keys must remain writable while the renderer is down: they may be the reason.
-      const notable = this.#downReason === undefined ? (await this.briefStatus()).notableFiles : [];
-      const outdated = notable.filter(
-        ({ status }) => status?.reason?.code === 'ConfigInvalid' && status.reason.usesLastValid,
-      );
-      const response = await this.#checks.check(proposed, outdated, mayRead, reveal);
-      const hasFailed = response.files.some(({ check }) => check?.result === FileCheck_Result.FAILED);
-      if (
-        !hasFailed ||
-        attempt === MAX_CHECKS ||
-        !(await this.#hasRolledBackSince(notable).catch(() => false))
-      )
-        return { ...response, host: reportedAs?.() || fleetHostName(flags.name) };
-    }
+  async describeChange(change: ProposedChange, revision = 0): Promise<RenderPreviewResponse> {
+    const { flags, reportedAs } = this.#options;
+    const connection = this.#connectionToPredict();
+    const response = await connection.predict(change, (request) =>
+      connection.call('describeChange', request, revision),
+    );
+    return {
+      ...response,
+      host: change.purpose === 'check' ? reportedAs?.() || fleetHostName(flags.name) : '',
+    };
   }
 
-  /** Whether the daemon has had a bad file in place for a moment. A check at that time may have failed because of it. */
-  async #hasRolledBackSince(before: BriefStatus['notableFiles']): Promise<boolean> {
-    await withTimeout(this.#options.clock, ROLLBACK_WAIT_MS, this.endOfReloads());
-    const failures = new Map(before.map((file) => [file.dest, file.failures]));
-    return (await this.briefStatus()).notableFiles.some(
-      (file) => file.status?.reason?.rolledBack === true && file.failures !== failures.get(file.dest),
+  /** Keys must remain writable while the renderer is down, since they may be the reason. So it says that it can't tell. */
+  #connectionToPredict(): RendererConnection {
+    if (this.#downReason === undefined || this.#isClosed) return this.#requireConnection();
+    throw new ConfetdError(
+      'failed_precondition',
+      `confetd: the renderer is not running: ${this.#downReason}`,
     );
   }
 
@@ -274,7 +240,6 @@ export class RendererClient implements RenderControl {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#restartTimer?.cancel();
-    await Promise.all([this.#previews.close(), this.#checks.close()]);
     if (this.#downReason !== undefined) return;
     using _ = defer(() => (this.#downReason ??= SHUT_DOWN));
     await this.#connection?.call('shutdown', this.#options.flags['shutdown-timeout']);
@@ -405,10 +370,6 @@ function lateHelperError(error: unknown, directory: string): string | undefined 
     place &&
     `${directory}/${place}: a helper has thrown an exception in a callback or a promise, but must be synchronous`
   );
-}
-
-function decodeKey({ key, value }: ProposedKey) {
-  return { key: byteText(key), value: value && byteText(value) };
 }
 
 function startWorker(): WorkerHandle {

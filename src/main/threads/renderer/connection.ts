@@ -1,12 +1,14 @@
+import { addAbortListener } from 'node:events';
 import { type ClusterClient, type EmbeddedFeed, FeedServer, RelayServer } from '../../../backends/index.ts';
 import type { RolloutHalts } from '../../../fleet/index.ts';
-import { ConfetdError } from '../../../lib/index.ts';
+import { ConfetdError, defer } from '../../../lib/index.ts';
 import type { Clock, Log } from '../../../lib/io/index.ts';
 import type { RenderStatusResponse } from '../../../proto/generated/render.ts';
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.ts';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.ts';
+import type { ProposedChange } from '../../../server/index.ts';
 import type { SupervisedProgram } from '../../../services/index.ts';
-import type { MainThreadMethods, RendererMethods } from '../renderer-protocol.ts';
+import type { MainThreadMethods, RemotePrediction, RendererMethods } from '../renderer-protocol.ts';
 import { Rpc, type RpcPort } from '../rpc.ts';
 
 export interface RendererConnectionOptions {
@@ -35,6 +37,9 @@ export class RendererConnection {
   readonly #feedServer: FeedServer | undefined;
   readonly #relay: RelayServer;
   readonly #rpc: Rpc<RendererMethods>;
+  /** By the ID of each running prediction, which keys its caller may read. */
+  readonly #readers = new Map<number, ProposedChange['mayRead']>();
+  #lastPredictionId = 0;
   readonly call: Rpc<RendererMethods>['call'] = (method, ...args) => this.#rpc.call(method, ...args);
 
   constructor(port: RpcPort, options: RendererConnectionOptions) {
@@ -58,6 +63,7 @@ export class RendererConnection {
       acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted' },
       reportToRollout: async (report) => await slots?.report(report),
       feed: (request) => this.#feedServer?.receive(request),
+      mayRead: (id, files) => this.#readers.get(id)?.(files) ?? [],
       storePosition: async () => await options.storePosition?.(),
       staleLists: async () => options.staleLists?.() ?? [],
       halts: async () => (await options.halts?.forWait()) ?? [],
@@ -83,6 +89,19 @@ export class RendererConnection {
     this.#feedServer =
       feed && new FeedServer(feed, { post: (message) => this.#rpc.notify('feed', message), clock });
     slots?.onAvailable((rollout) => this.#rpc.notify('slotAvailable', rollout));
+  }
+
+  /** Makes the `call` for a prediction, which the thread ends if the change's signal aborts. */
+  async predict<Result>(
+    { mayRead, signal, ...request }: ProposedChange,
+    call: (request: RemotePrediction) => Promise<Result>,
+  ): Promise<Result> {
+    signal.throwIfAborted();
+    const id = ++this.#lastPredictionId;
+    this.#readers.set(id, mayRead);
+    using _reader = defer(() => this.#readers.delete(id));
+    using _listener = addAbortListener(signal, () => this.#rpc.notify('cancelPrediction', id));
+    return await call({ ...request, id, readsAll: mayRead === undefined });
   }
 
   /** Rejects all pending and future calls with `unavailable`. */

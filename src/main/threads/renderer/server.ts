@@ -1,10 +1,11 @@
 import { join } from 'node:path';
 import { EmbeddedSource, openSource, RelayedClient } from '../../../backends/index.ts';
-import { ConfetdError } from '../../../lib/index.ts';
+import { ConfetdError, defer } from '../../../lib/index.ts';
 import { logTo } from '../../../lib/io/index.ts';
 import { configDirectory, reservedDirectories, watchPaths } from '../../../render/confdir/index.ts';
 import type { HookCoordinator } from '../../../render/hooks/index.ts';
 import {
+  type PredictionRequest,
   type RenderDeps,
   RendererSession,
   type RolloutSlots,
@@ -13,7 +14,12 @@ import {
 import type { SupervisedProgram } from '../../../services/index.ts';
 import { CurrentTemplate, Quarantine } from '../../../templates/index.ts';
 import { hostServices } from '../../adapters/render-deps.ts';
-import type { MainThreadMethods, RendererMethods, RendererSettings } from '../renderer-protocol.ts';
+import type {
+  MainThreadMethods,
+  RemotePrediction,
+  RendererMethods,
+  RendererSettings,
+} from '../renderer-protocol.ts';
 import { Rpc, type RpcPort } from '../rpc.ts';
 
 /** The renderer's dependencies without the log, because the thread sends its log entries to the main thread. */
@@ -31,6 +37,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     cancel: (...args) => rpc.notify('cancel', ...args),
   });
   let started: Promise<RendererSession> | undefined;
+  const predictions = new Map<number, AbortController>();
   let onSlotAvailable: (rollout: string) => void = () => {};
   let beforeCommandStarts: (() => Promise<void>) | undefined;
 
@@ -49,7 +56,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     reload: async () => (await session()).reload(),
     wait: async (...args) => (await session()).wait(...args),
     refresh: async (...args) => (await session()).refresh(...args),
-    validate: async (...args) => (await session()).validate(...args),
+    validate: (remote) => predict(remote, (one, request, signal) => one.validate(request, signal)),
+    describeChange: (remote, revision) =>
+      predict(remote, (one, request, signal) => one.describeChange(request, revision, signal)),
+    cancelPrediction: (id) => predictions.get(id)?.abort(),
     why: async (...args) => (await session()).why(...args),
     accept: async (...args) => (await session()).accept(...args),
     retry: async (...args) => (await session()).retry(...args),
@@ -58,7 +68,6 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     whyServicesMayRun: async () => (await session()).renderer.whyServicesMayRun(),
     servedSubtrees: async () => (await session()).renderer.servedSubtrees(),
     verdict: async (...args) => (await session()).renderer.forHooks.verdict(...args),
-    provenance: async (dests) => await (await session()).renderer.provenance(dests),
     origins: async () => (await session()).renderer.origins(),
     pause: async (...args) => (await session()).renderer.controls.pause(...args),
     resume: async (dest) => (await session()).renderer.controls.resume(dest),
@@ -69,6 +78,18 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
 
   function session(): Promise<RendererSession> {
     return started ?? Promise.reject(new ConfetdError('failed_precondition', 'the renderer was not started'));
+  }
+
+  async function predict<Result>(
+    { id, readsAll, ...request }: RemotePrediction,
+    run: (session: RendererSession, request: PredictionRequest, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    const { signal } = predictions.getOrInsert(id, new AbortController());
+    using _ = defer(() => predictions.delete(id));
+    const mayRead: PredictionRequest['mayRead'] = readsAll
+      ? undefined
+      : (files) => rpc.call('mayRead', id, files);
+    return await run(await session(), { ...request, mayRead }, signal);
   }
 
   async function start(settings: RendererSettings, quarantine: Quarantine): Promise<RendererSession> {

@@ -33,6 +33,13 @@ export class Claims {
     this.#reserved = reserved;
   }
 
+  clone(): Claims {
+    const copy = new Claims(this.#reserved);
+    for (const { path, claimants } of this.#destinations.values())
+      for (const resource of claimants.values()) copy.add(resource, path);
+    return copy;
+  }
+
   /** Adds a claim to the real path of a destination. Returns the destinations for which the decision may change. */
   add(resource: Resource, path: string): readonly string[] {
     const { dest, name } = resource;

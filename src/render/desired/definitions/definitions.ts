@@ -56,6 +56,12 @@ export class Definitions {
     return this.#templates.getOrInsertComputed(id, () => this.#deps.templates.usable(spec));
   }
 
+  /** The definition that a resource has, or would have. Never rejects. */
+  async of(resource: Resource): Promise<Definition> {
+    const { template, error, digest = '' } = await this.template(resource);
+    return { resource, template, templateError: error, templateDigest: digest };
+  }
+
   /** Replaces all definitions. `parents` have a `for_each`: errors in their templates count even without items. */
   replace(
     resources: readonly Resource[],

@@ -101,13 +101,13 @@ export class Expansion {
   readonly #emptied = new WeakSet<Resource>();
   #claims = new Claims([]);
   /** The current result, by destination. */
-  readonly #files = new Map<string, Resource>();
+  #files = new Map<string, Resource>();
   readonly #conflicts = new Map<string, readonly ConfigError[]>();
   /**
    * Files created for items, by destination: only these are ever pruned. After `#loadItems`, this includes those of
    * earlier processes, so that the file of an item that was deleted while confetd was stopped is pruned too.
    */
-  readonly #created = new Map<string, Pick<KnownItem, 'item' | 'scope' | 'source'>>();
+  #created = new Map<string, Pick<KnownItem, 'item' | 'scope' | 'source'>>();
   /** The files from before an edit of `dest`, by destination. */
   #former = new Map<string, Resource>();
   readonly #foreign = new Map<string, Staying>();
@@ -239,6 +239,33 @@ export class Expansion {
     });
     const claimed = await this.#claim(items);
     return { ...this.#decide([...claimed, ...released]), ...this.#problems() };
+  }
+
+  /**
+   * What {@link update} would return if the `names` changed as in `keys`, which must otherwise be the present ones.
+   * Undefined if no item would come or go. Changes nothing.
+   */
+  async tryChange(keys: Mirror, names: ReadonlySet<string>): Promise<ExpansionUpdate | undefined> {
+    if (!this.#parents.values().some(({ matches }) => matches?.wouldChange(keys, names))) return undefined;
+    const copy = new Expansion({ ...this.#deps, mirror: keys, formerFiles: undefined }, this.#reserved);
+    copy.#isValid = this.#isValid;
+    copy.#claims = this.#claims.clone();
+    copy.#files = new Map(this.#files);
+    copy.#created = new Map(this.#created);
+    copy.#former = new Map(this.#former);
+    for (const [name, { resource, matches: original, overLimit, orphans }] of this.#parents) {
+      const matches = original && new ItemSet(resource, keys, original);
+      copy.#parents.set(name, {
+        resource,
+        matches,
+        overLimit: new Set(overLimit),
+        orphans: new Map(orphans),
+      });
+      if (matches !== undefined) copy.#lastItems.set(name, matches.items);
+      if (this.#emptied.has(resource)) copy.#emptied.add(resource);
+    }
+    copy.onChange(names);
+    return await copy.update();
   }
 
   /** Called when a file that is no longer wanted is gone, or an operator has accepted that it stays. */

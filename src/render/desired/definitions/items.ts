@@ -1,7 +1,7 @@
 import { denialOf, inSubtrees, listDenialOf, type Mirror } from '../../../backends/index.ts';
 import { compileGlob, messageOf } from '../../../lib/index.ts';
 import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.ts';
-import { instantiate, itemNameError, type Resource } from '../../confdir/index.ts';
+import { itemNameError, type Resource } from '../../confdir/index.ts';
 import type { ConfigError } from './config-errors.ts';
 
 /** Maximum number of skipped keys of one `for_each` that get a warning of their own. */
@@ -23,9 +23,16 @@ export class ItemSet {
   readonly #changed = new Set<string>();
   #warnings: readonly SkipWarning[] | undefined;
 
-  constructor(parent: Resource, mirror: Mirror) {
+  /** With `original`, it begins as a copy of that. */
+  constructor(parent: Resource, mirror: Mirror, original?: ItemSet) {
     this.#parent = parent;
     this.#mirror = mirror;
+    if (original !== undefined) {
+      this.#items = new Set(original.#items);
+      this.#skipped = new Set(original.#skipped);
+      this.error = original.error;
+      return;
+    }
     try {
       for (const key of sortAsBytes(matchesOf(parent, mirror))) this.#setOf(key).add(key);
     } catch (error) {
@@ -47,16 +54,15 @@ export class ItemSet {
     return this.error === undefined && matchAbove(this.#parent, this.#parent.prefix + key) === key;
   }
 
+  /** Whether other `keys`, in which only these names differ, would have other matches. */
+  wouldChange(keys: Mirror, names: Iterable<string>): boolean {
+    return this.#changedMatches(keys, names).next().done !== true;
+  }
+
   /** Follows keys that have just changed in the mirror. Returns whether they add or remove a match. */
   onChange(names: Iterable<string>): boolean {
-    if (this.error !== undefined) return false;
     let isChanged = false;
-    for (const name of names) {
-      const key = matchAbove(this.#parent, name);
-      if (key === undefined) continue;
-      const path = this.#parent.prefix + key;
-      const exists = this.#mirror.get(path) !== undefined || this.#mirror.hasPrefix(`${path}/`);
-      if (exists === (this.#items.has(key) || this.#skipped.has(key))) continue;
+    for (const [key, exists] of this.#changedMatches(this.#mirror, names)) {
       isChanged = true;
       const set = this.#setOf(key);
       if (exists) set.add(key);
@@ -72,6 +78,16 @@ export class ItemSet {
     const keys = sortAsBytes([...this.#changed]);
     this.#changed.clear();
     return keys;
+  }
+
+  *#changedMatches(keys: Mirror, names: Iterable<string>): Generator<readonly [string, boolean]> {
+    if (this.error !== undefined) return;
+    for (const name of names) {
+      const key = matchAbove(this.#parent, name);
+      if (key === undefined) continue;
+      const exists = keys.hasSubtree(this.#parent.prefix + key);
+      if (exists !== (this.#items.has(key) || this.#skipped.has(key))) yield [key, exists];
+    }
   }
 
   #setOf(key: string): Set<string> {
@@ -117,12 +133,6 @@ function matchAbove({ prefix, forEach }: Resource, name: string): string | undef
     parts.length === levels.length &&
     levels.every((level, at) => compileGlob(level).matches(parts[at] ?? ''));
   return matches ? `/${parts.join('/')}` : undefined;
-}
-
-/** The resource of the item that a name of the mirror is, or lies below, whether or not that exists. */
-export function itemAbove(parent: Resource, name: string): Resource | undefined {
-  const key = matchAbove(parent, name);
-  return key === undefined ? undefined : instantiate(parent, key);
 }
 
 /** Whether a file whose reads are unknown may contain a key. That of an item isn't assumed to have those of other items. */

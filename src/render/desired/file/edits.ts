@@ -1,10 +1,10 @@
 // Tells confetd's own content at a destination from what others have written there.
 
-import { isEdited, isLeftover, type ReadSet } from '../../model/index.ts';
+import { isEdited, isLeftover } from '../../model/index.ts';
 import { scopeOf } from '../definitions/definition.ts';
 import type { ManagedFile } from './managed-file.ts';
 
-/** What a daemon knows about the file at a destination, and a preview can't find out by itself. */
+/** What a daemon knows about the file at a destination. */
 export interface Provenance {
   /** Somebody has changed the content since confetd wrote it. */
   readonly hasEdit: boolean;
@@ -12,12 +12,6 @@ export interface Provenance {
   readonly isEditKept?: boolean;
   /** The digest of the applied content, if that is known to be rendered from nothing but the resource's keys. */
   readonly renderedSha256: string | undefined;
-  /** What the latest render and the version on disk have read; undefined if the file may contain other keys. */
-  readonly readSets: readonly ReadSet[] | undefined;
-  /** The latest render has timed out, and nothing has changed for the file since. */
-  readonly hasTimedOut?: boolean;
-  /** The file is sensitive, which a preview may only see if it renders the version on disk. */
-  readonly isSensitive?: boolean;
 }
 
 /** The destination must have been scanned just before. */
@@ -27,9 +21,6 @@ export function provenanceOf({
   history,
   drift,
   emergencyEdit,
-  reads,
-  renderer,
-  isDirty,
   destination: { disk },
 }: ManagedFile): Provenance {
   const { applied } = record.value;
@@ -38,9 +29,7 @@ export function provenanceOf({
   return {
     hasEdit: disk !== undefined && disk.sha256 !== drift.swappedSha256 && isEdited(record.value, disk),
     ...(emergencyEdit.isKept && { isEditKept: true }),
-    ...(renderer.hasTimedOut && !isDirty && { hasTimedOut: true }),
     renderedSha256: isFromKeys ? applied.sha256 : undefined,
-    readSets: reads.areKnown ? reads.readSets : undefined,
   };
 }
 

@@ -1,5 +1,4 @@
 import type { Mirror } from '../../../backends/index.ts';
-import type { ConfetdError } from '../../../lib/index.ts';
 import type { Syntax } from '../../../lib/syntax/index.ts';
 import { bytesOf } from '../../../lib/text/index.ts';
 import {
@@ -75,8 +74,6 @@ export class FileRenderer {
   readonly lookups = new LookupCache();
   /** Where the last render that didn't fail has found mistakes in a Go template. */
   mistakePositions: RenderResult['mistakePositions'];
-  /** By tag, the error of the first value that the last render has refused there. These errors aren't redacted. */
-  readonly refusals = new Map<string, ConfetdError>();
   /** Set by the scheduler. */
   speed: Speed = 'fast';
   #dependencies: Dependencies | undefined;
@@ -91,6 +88,7 @@ export class FileRenderer {
   /** What the last successful render has seen as the revision and the time. See {@link render}. */
   #stamp: Stamp | undefined;
   #lacksKey = false;
+  #refused: RefusedValue[] = [];
   #skipped = NONE_SKIPPED;
   /** The keys that the last successful render has accepted, to notice when an invalid value overwrites a valid one. */
   #validated: ValidatedKeys | undefined;
@@ -146,6 +144,26 @@ export class FileRenderer {
     return this.speed !== 'fast' && this.#kept === undefined && !this.hasTimedOut;
   }
 
+  /** How the last render has gone. */
+  trial({ prefix }: Resource): Trial {
+    const { hasTimedOut, lacksKey } = this;
+    const hasFailed = this.#complete?.lookups !== this.#dependencies;
+    const lookups = [...new Set([this.#dependencies, this.#complete?.lookups])].filter(
+      (one) => one !== undefined,
+    );
+    return { lookups, hasFailed, hasTimedOut, lacksKey, refused: this.#refused, prefix };
+  }
+
+  /** Begins with what the renderer of the same file has learned. A timeout is repeated only if a key has changed. */
+  inherit(original: FileRenderer, hasKeyChange: boolean): void {
+    this.speed = original.speed;
+    this.#complete = original.#complete;
+    this.#validated = original.#validated;
+    if (hasKeyChange || !original.hasTimedOut) return;
+    this.#timeout = original.#timeout;
+    this.#dependencies = original.#dependencies;
+  }
+
   /** Notes that the keys in `names` have changed. Without `names`, any input may have changed. */
   onChanged(names?: readonly string[]): void {
     if (names === undefined || this.#changes?.length === MAX_CHANGES) this.#changes = undefined;
@@ -188,8 +206,10 @@ export class FileRenderer {
     // Don't repeat a render that has timed out: it blocks the thread, and would delay all other files by the whole timeout.
     if (this.#timeout !== undefined) throw this.#timeout.error;
     if (this.#kept !== undefined) return this.#kept;
-    if (needsServiceForSyntax(input.resource)) await this.learnSyntax(input);
-    else this.#seenSyntax = undefined;
+    const { resource, keys } = input;
+    this.#seenSyntax = needsServiceForSyntax(resource)
+      ? await this.#deps.seenSyntax?.(resource, keys)
+      : undefined;
     const job = { template: input.template, file: this, mayWait: request.mayWait };
     return await this.#deps.scheduler.run(job, async () => {
       const wasFast = this.speed === 'fast';
@@ -226,29 +246,6 @@ export class FileRenderer {
     return renderNow();
   }
 
-  /** Finds out how the service reads the file. Each render does so itself, but {@link tryKeys} doesn't. */
-  async learnSyntax({ resource, keys }: Omit<RenderInput, 'template'>): Promise<void> {
-    if (needsServiceForSyntax(resource)) this.#seenSyntax = await this.#deps.seenSyntax?.(resource, keys);
-  }
-
-  /** Runs the template with other keys. Changes nothing, and asks no DNS. `timesOut` gives a failure without a run. */
-  tryKeys(input: RenderInput, timesOut = false): Trial {
-    const { resource, template, keys } = input;
-    const complete = this.#complete?.template === template ? [this.#complete.lookups] : [];
-    const refused: RefusedValue[] = [];
-    const trial = { refused, prefix: resource.prefix };
-    if (timesOut || this.hasTimedOut)
-      return { ...trial, hasFailed: true, lookups: [this.#dependencies ?? [], complete].flat() };
-    const view = new MirrorView(keys, resource);
-    try {
-      const context = this.#contextOf(input, view, this.#deps.clock.wallMs(), new Inputs());
-      const { text } = template.render({ ...context, onRefusal: (value) => refused.push(value) });
-      return { ...trial, text, hasFailed: false, lookups: [view.dependencies] };
-    } catch {
-      return { ...trial, hasFailed: true, lookups: [view.dependencies, ...complete] };
-    }
-  }
-
   /**
    * Renders with the given revision and time. If only that shows the file to be sensitive, its errors and warnings may
    * quote values, so the render is repeated.
@@ -273,10 +270,8 @@ export class FileRenderer {
     let hasTimedOut = false;
     // Only the last run counts: an earlier one had placeholders for results, and may have taken other branches.
     let lookupsOfRun: Lookup[] = [];
-    this.refusals.clear();
-    const onRefusal: RenderContext['onRefusal'] = (value) => {
-      if (!this.refusals.has(value.tag)) this.refusals.set(value.tag, value.error());
-    };
+    this.#refused = [];
+    const onRefusal: RenderContext['onRefusal'] = (value) => this.#refused.push(value);
     const timed: Template = {
       files: template.files,
       render(context) {
@@ -338,12 +333,8 @@ export class FileRenderer {
     return time === '' ? undefined : { code: 'Nondeterministic', src, clock: time };
   }
 
-  #contextOf(
-    { resource }: RenderInput,
-    keys: MirrorView,
-    nowMs: number,
-    inputs = this.#inputs,
-  ): RenderContext {
+  #contextOf({ resource }: RenderInput, keys: MirrorView, nowMs: number): RenderContext {
+    const inputs = this.#inputs;
     const { clock, memory, env, sensitivity } = this.#deps;
     const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
     return {

@@ -2,13 +2,15 @@
 // no change, or a file with two of them could never be repaired.
 import type { Dependencies, RefusedValue } from '../../../templates/index.ts';
 
-/** The result of running a file's template with keys that may not be stored. */
+/** The result of running a file's template. */
 export interface Trial {
   /** What the template has looked up. If it has failed, also what it looked up when it last ran to its end. */
   readonly lookups: readonly Dependencies[];
   readonly hasFailed: boolean;
-  /** What the template has printed, unless it has failed. */
-  readonly text?: string;
+  readonly hasTimedOut: boolean;
+  /** It has failed because a key doesn't exist. */
+  readonly lacksKey: boolean;
+  /** The values that would be read as syntax. Their errors aren't redacted. */
   readonly refused: readonly RefusedValue[];
   readonly prefix: string;
 }

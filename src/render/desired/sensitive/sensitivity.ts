@@ -32,6 +32,7 @@ export class Sensitivity {
   readonly #isWorldReadable: DesiredDeps['isWorldReadable'];
   readonly #redactions: Redactions | Redact;
   readonly #search: SecretSearch | undefined;
+  readonly #daemon: Sensitivity | undefined;
   /** By destination. */
   readonly #assessed = new Map<
     string,
@@ -45,12 +46,14 @@ export class Sensitivity {
    */
   readonly #assessedParents = new Set<string>();
 
-  /** `redactions` keeps the redacted texts, or is a function that discards them. */
+  /** `redactions` keeps the redacted texts, or is a function that discards them. What is sensitive for `daemon` is here too. */
   constructor(
     isReadable: DesiredDeps['isWorldReadable'],
     redactions: Redactions | Redact = discard,
     search?: SecretSearch,
+    daemon?: Sensitivity,
   ) {
+    this.#daemon = daemon;
     this.#search = search;
     this.#isWorldReadable = isReadable;
     this.#redactions = redactions;
@@ -92,7 +95,8 @@ export class Sensitivity {
     const findings = { ...this.#assessed.get(resource.dest), ...update };
     const secrecy = strictest(findings.rendered, findings.applied, findings.inPlace);
     const hasSecrets = resource.sensitive !== false && secrecy !== undefined;
-    const isSensitive = findings.isRestricted !== false || hasSecrets;
+    const isKnown = this.#daemon?.isKnownSensitive(resource) === true;
+    const isSensitive = findings.isRestricted !== false || hasSecrets || isKnown;
     const groups = isSensitive ? [...sharingGroups(resource)] : [];
     if (isSensitive && (findings.isRestricted !== false || secrecy === 'private'))
       groups.push(maskGroup(resource));
@@ -104,13 +108,6 @@ export class Sensitivity {
   async #isRestricted(resource: Resource): Promise<boolean> {
     // Who may read a template says nothing about the output that is printed from it.
     return declaredAs(resource) ?? !(isPrinted(resource) || (await this.isOpen(resource)));
-  }
-
-  /** Whether a file would be sensitive after a render that has read such secrets. The file needn't exist yet. */
-  async wouldBeSensitive(resource: Resource, secrecy: Secrecy | undefined): Promise<boolean> {
-    if (resource.sensitive === false) return false;
-    const isKnown = this.#assessed.get(resource.dest)?.isSensitive === true;
-    return isKnown || secrecy !== undefined || (await this.#isRestricted(resource));
   }
 
   /** Whether every account can read a file, or could if it were created with mode 0644. */
@@ -131,6 +128,10 @@ export class Sensitivity {
   /** A file that hasn't been assessed is sensitive. */
   isSensitive({ dest }: Pick<Resource, 'dest'>): boolean {
     return this.#assessed.get(dest)?.isSensitive ?? true;
+  }
+
+  isKnownSensitive({ dest }: Pick<Resource, 'dest'>): boolean {
+    return this.#assessed.get(dest)?.isSensitive === true;
   }
 
   /** Whether commands and services may quote a sensitive file when they run for these files. */

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { EnvSource } from '../../../../src/backends/env/source.ts';
 import { LayeredSource } from '../../../../src/backends/layered/source.ts';
 import { LayerStack, withStoreChanges } from '../../../../src/backends/layered/stack.ts';
+import { Mirror } from '../../../../src/backends/mirror.ts';
 import type { KeyUpdate, Source, SourceListener } from '../../../../src/backends/source.ts';
 import { HookFeed } from '../../../../src/render/hooks/feed.ts';
 import type { HookBatch } from '../../../../src/render/hooks/input.ts';
-import { withKeys } from '../../../../src/render/preview/proposal.ts';
 import { type ManualSource, sourceOf } from '../../render/scenarios/support/rig.ts';
 
 const { signal } = new AbortController();
@@ -78,21 +78,21 @@ describe('a load', () => {
   test('shows proposed keys as if they were in the store', async () => {
     const store = sourceOf({ '/a': 'store' });
     const source = new LayeredSource([local({ '/a': 'default' }), store, local({ '/b': 'override' })], store);
-    const proposed = withStoreChanges(await source.load([''], signal), [
-      { type: 'delete', key: '/a', modRevision: 0 },
-      { type: 'put', pair: { key: '/b', value: 'new', modRevision: 0 } },
+    const { keys } = withStoreChanges(new Mirror(await source.load([''], signal)), [
+      { key: '/a', value: undefined },
+      { key: '/b', value: 'new' },
     ]);
-    expect(proposed.pairs.map(({ value }) => value)).toEqual(['default', 'override']);
+    expect(keys.withPrefix('').map(({ value }) => value)).toEqual(['default', 'override']);
   });
 
   test('shows a proposed change of a key that is stored without a leading slash', async () => {
     const store = sourceOf({ a: 'old', b: 'old' });
     const snapshot = await new LayeredSource([local({}), store], store).load([''], signal);
-    const { pairs } = withKeys(snapshot, [
+    const { keys } = withStoreChanges(new Mirror(snapshot), [
       { key: 'a', value: 'new' },
       { key: 'b', value: undefined },
     ]);
-    expect(pairs).toMatchObject([{ key: '/a', value: 'new' }]);
+    expect(keys.withPrefix('')).toMatchObject([{ key: '/a', value: 'new' }]);
   });
 
   test('names the layer that has failed, and stops the others', async () => {

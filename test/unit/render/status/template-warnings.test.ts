@@ -1,10 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findingOfProposal } from '../../../../src/grading/proposal.ts';
 import { NodeDisk } from '../../../../src/lib/fs/disk.ts';
-import { checkProposedKeys } from '../../../../src/render/preview/check-proposal.ts';
-import { Previewer } from '../../../../src/render/preview/previewer.ts';
 import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.ts';
 import { scratch } from '../../../support/daemon.ts';
 import { judgeChange, judgeRevision } from '../../../support/judged-wait.ts';
@@ -32,27 +29,12 @@ test.each([
   ['changes a file with a mistake', '95', '/name', 'b', ['warned']],
   ['ends the mistake', '95', '/debug', 'on', []],
   ["doesn't concern the file", '95', '/other', '1', []],
-  ['causes a note', 'on', '/debug', 'off', [undefined]],
+  ['causes a note', 'on', '/debug', 'off', []],
 ])('the check and the wait agree about a put that %s', async (_, debug, key, value, findings) => {
-  const { rig, file } = await started(debug);
-  const { signal } = new AbortController();
-  const { files } = await checkProposedKeys(
-    {
-      previewer: new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal }),
-      load: () => rig.source.load(),
-      mayRead: async (all) => all.map(() => true),
-      provenance: (dests) => rig.renderer.provenance(dests),
-      outdated: [],
-      options: {},
-    },
-    [file],
-    [{ key, value }],
-  );
+  const { rig } = await started(debug);
+  const predicted = await rig.predict({ [key]: value });
   const response = await rig.renderer.wait(await rig.put({ [key]: value }), 1_000);
-  expect([files.map(findingOfProposal), judgeChange(response).verdict?.findings]).toEqual([
-    findings,
-    findings.filter(Boolean),
-  ]);
+  expect([predicted.findings, judgeChange(response).verdict?.findings]).toEqual([findings, findings]);
 });
 
 test('a wait for all files reports an earlier mistake', async () => {

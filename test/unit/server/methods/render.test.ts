@@ -68,17 +68,31 @@ const render: RenderControl = {
   },
   async resume() {},
   refresh: async () => ({ revision: 0, beganAt: 0 }),
-  validate: async () =>
-    [
-      ...[...Object.keys(FILES), '/etc/removed'].map((dest) => ({ dest })),
-      ...['/web/new', '/db/new'].map((key) => ({ dest: `/etc${key}`, newFile: { subtrees: [key] } })),
-    ].map((file) => ({ ...file, template: 't', key: '', problem: 'p' })),
+  validate: async ({ keys, runsNoCommands }) =>
+    Object.entries(keys.length === 0 ? {} : FILES).map(([dest, subtrees]) => ({
+      dest,
+      template: 't',
+      key: '',
+      code: runsNoCommands ? 'TemplateFailed' : 'CheckFailed',
+      problem: 'secret',
+      origin: { subtrees, isPrivate: false },
+      quotesNothing: true,
+    })),
   accept: async (dest = 'all') => ({ dests: [dest], effect: '' }),
   retry: async (dest = 'all') => [dest],
-  async check({ mayRead, requester }) {
-    const isReadable = mayRead(Object.values(FILES));
+  async describeChange({ mayRead, requester, purpose }) {
+    if (purpose === 'preview') {
+      const files = Object.entries(FILES).map(([dest, subtrees]) => ({
+        dest,
+        subtrees,
+        diff: '+1',
+        diffIsPrivate: dest === '/etc/db',
+      }));
+      return RenderPreviewResponse.fromPartial({ files, errors: ['db.toml:1: wrong'] });
+    }
+    const isReadable = mayRead?.(Object.values(FILES));
     const files = Object.entries(FILES)
-      .filter((_file, index) => isReadable[index])
+      .filter((_file, index) => isReadable?.[index] ?? true)
       .map(([dest, subtrees]) => ({
         dest,
         subtrees,
@@ -86,16 +100,11 @@ const render: RenderControl = {
         diffIsPrivate: dest === '/etc/db',
         check: { result: FileCheck_Result.FAILED, detail: 'secret' },
       }));
-    return RenderPreviewResponse.fromPartial({ files, errors: ['db.toml:1: wrong'], host: requester.user });
-  },
-  async preview() {
-    const files = Object.entries(FILES).map(([dest, subtrees]) => ({
-      dest,
-      subtrees,
-      diff: '+1',
-      diffIsPrivate: dest === '/etc/db',
-    }));
-    return RenderPreviewResponse.fromPartial({ files, errors: ['db.toml:1: wrong'] });
+    return RenderPreviewResponse.fromPartial({
+      files,
+      errors: ['db.toml:1: wrong'],
+      host: requester?.user ?? '',
+    });
   },
 };
 
@@ -135,15 +144,15 @@ describe('in a cluster with users', () => {
     expect(JSON.stringify(response)).not.toContain('db');
   });
 
-  test('a user who may write a key learns which of the files that they may see reject a value', async () => {
+  test('a user who may write a key learns which files would fail, but why only if they may see them', async () => {
     const validate = (key: string) =>
       methods.validate(
         { key: Buffer.from(key), value: Buffer.from('x'), keys: [], reveal: false },
         as('web'),
       );
-    expect(await validate('/web/a')).toMatchObject({
-      rejections: [{ dest: '/etc/web' }, { dest: '/etc/web/new' }],
-    });
+    const { rejections } = await validate('/web/a');
+    expect(rejections).toHaveLength(4);
+    expect(rejections.filter(({ problem }) => problem === 'secret')).toMatchObject([{ dest: '/etc/web' }]);
     await expect(validate('/db/a')).rejects.toThrow(DENIED);
   });
 
@@ -302,7 +311,7 @@ describe('in a cluster with users', () => {
       { key: Buffer.from('/web/a'), value: Buffer.from('x'), keys: [], reveal: false },
       as('server'),
     );
-    expect(rejections).toHaveLength(2);
+    expect(rejections.filter(({ problem }) => problem === 'secret')).toHaveLength(1);
   });
 
   test('users pause the files whose keys they may write', async () => {
@@ -589,4 +598,13 @@ test("without a member, only root and the daemon's account may run checks", asyn
   expect((await check(request, from('127.0.0.1', 0))).files).toHaveLength(4);
   for (const caller of [from('127.0.0.1', 61_001), from('127.0.0.1'), from('10.0.0.1')])
     await expect(check(request, caller)).rejects.toThrow(ROOT_ONLY);
+});
+
+test("without a member, a wait has checks run only for root and the daemon's account", async () => {
+  const { validate } = renderMethods(render, localRenderAuthorizer(false));
+  const request = { key: Buffer.from('/web'), value: Buffer.from('x'), keys: [], reveal: false };
+  const codeFor = async (uid: number) =>
+    (await validate(request, { ...ANONYMOUS_CALLER, address: '127.0.0.1', account: async () => uid }))
+      .rejections[0]?.code;
+  expect([await codeFor(0), await codeFor(61_001)]).toEqual(['CheckFailed', 'TemplateFailed']);
 });

@@ -60,8 +60,7 @@ beforeEach(async () => {
       retry: unused,
       host: unused,
       origins: unused,
-      preview: unused,
-      check: unused,
+      describeChange: unused,
     },
   };
   table = createMethodTable(options);

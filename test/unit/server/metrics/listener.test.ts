@@ -32,8 +32,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
     refresh: async () => ({ revision: 0, beganAt: 0 }),
     validate: async () => [],
     retry: unused,
-    preview: unused,
-    check: unused,
+    describeChange: unused,
   };
 }
 

@@ -36,8 +36,7 @@ function setup(unlisted = 0) {
       retry: () => Promise.reject(new Error('not used')),
       host: () => Promise.reject(new Error('not used')),
       origins: () => Promise.reject(new Error('not used')),
-      preview: () => Promise.reject(new Error('not used')),
-      check: () => Promise.reject(new Error('not used')),
+      describeChange: () => Promise.reject(new Error('not used')),
     },
     clock,
   );

@@ -7,7 +7,13 @@ const put = { key: Buffer.from('/web/a'), value: Buffer.from('x') };
 const answeringAfter = (delayMs: number) => ({
   async renderValidate(_keys: unknown, timeoutMs: number) {
     if (timeoutMs < delayMs) throw new Error('timed out');
-    const rejection = { dest: '/a', key: '/web/a', template: 'a.hbs', problem: 'its value must be IP:PORT' };
+    const rejection = {
+      dest: '/a',
+      key: '/web/a',
+      code: 'KeysSkipped',
+      template: 'a.hbs',
+      problem: 'its value must be IP:PORT',
+    };
     return { rejections: [rejection], mayReveal: false };
   },
 });

@@ -63,11 +63,13 @@ describe.each([
 
   test('let one change after another go ahead between two of their runs', async () => {
     const rig = await started(more);
+    // The first prediction loads its code, which takes real time.
+    await rig.refusals({});
     rig.source.put(costs(60_000));
     await timeUntil(rig, () => rig.engine.slowRuns > 0);
     for (const value of ['2', '3', '4']) {
       let isValidated = false;
-      void rig.renderer.rejections([{ key: '/other', value }]).then(() => (isValidated = true));
+      void rig.refusals({ '/other': value }).then(() => (isValidated = true));
       await timeUntil(rig, () => isValidated);
       rig.source.put({ '/other': value });
       await timeUntil(rig, () => rig.out('other') === value);

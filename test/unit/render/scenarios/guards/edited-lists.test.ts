@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/backends/index.ts';
+import { Mirror } from '../../../../../src/backends/mirror.ts';
 import type { Resource } from '../../../../../src/render/confdir/types.ts';
 import { Templates } from '../../../../../src/render/index.ts';
 import { renderOnce } from '../../../../../src/render/once.ts';
@@ -53,7 +54,7 @@ describe.each<[string, string, Partial<Resource>]>([
   test('blocks the file in a preview, and at each start', async () => {
     const rig = (await started()).template('x', template);
     const redefined = resource('x', { ...KEYS, ...more });
-    const preview = new DryRun(rig.source.snapshotNow(), rig.deps, {
+    const preview = new DryRun(new Mirror(rig.source.snapshotNow()), rig.deps, {
       templates: new Templates('/c/templates', rig.deps),
       stateDirectory: '/state',
       reserved: [],

@@ -1,9 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { findingOfProposal } from '../../../../../src/grading/proposal.ts';
 import { Status_State as State } from '../../../../../src/proto/generated/render.ts';
 import { renderOnce } from '../../../../../src/render/once.ts';
-import { checkProposedKeys } from '../../../../../src/render/preview/check-proposal.ts';
-import { Previewer } from '../../../../../src/render/preview/previewer.ts';
 import { terminal } from '../../../../../src/render/status/terminal.ts';
 import { HandlebarsEngine } from '../../../../../src/templates/engines/handlebars/engine.ts';
 import { readOnlyDisk } from '../../../templates/support.ts';
@@ -96,23 +93,12 @@ describe('a loop without an else part over a directory without keys', () => {
     });
   });
 
-  test.each([true, false])('is a note in a preview; by a daemon: %s', async (isForClient) => {
+  test('is a note in a check', async () => {
     const rig = await setUp().rig.start(LB);
-    const { files } = await checkProposedKeys(
-      {
-        previewer: new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal, isForClient }),
-        load: () => rig.source.load(),
-        mayRead: async (all) => all.map(() => true),
-        provenance: (dests) => rig.renderer.provenance(dests),
-        outdated: [],
-        options: {},
-      },
-      [LB],
-      [{ key: '/lb/api/a', value: undefined }],
-    );
-    expect(files.map((file) => [file.note, findingOfProposal(file)])).toEqual([
-      [expect.stringContaining(ADVICE), undefined],
-    ]);
+    expect(await rig.predict({ '/lb/api/a': null })).toMatchObject({
+      files: [{ note: expect.stringContaining(ADVICE) }],
+      findings: [],
+    });
   });
 });
 

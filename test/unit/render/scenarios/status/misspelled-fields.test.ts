@@ -2,8 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { NodeDisk } from '../../../../../src/lib/fs/disk.ts';
-import { Previewer } from '../../../../../src/render/preview/previewer.ts';
-import { previewProposedKeys } from '../../../../../src/render/preview/proposal.ts';
 import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
 import { scratch } from '../../../../support/daemon.ts';
 import { MemoryFiles } from '../support/memory-files.ts';
@@ -34,14 +32,8 @@ describe.each([
     ['{"host":"b","Port":1}', ['"Port"']],
   ])("isn't told to a change to %s", async (value, names) => {
     const expected = names.map((name) => expect.stringContaining(name));
-    const { rig, file } = await started();
-    const { signal } = new AbortController();
-    const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
-    const { files } = await previewProposedKeys(
-      { previewer, load: () => rig.source.load(), provenance: async () => new Map() },
-      [file],
-      [{ key: '/s/b', value }],
-    );
+    const { rig } = await started();
+    const { files } = await rig.predict({ '/s/b': value }, { purpose: 'preview' });
     expect.soft(files.map(({ warnings }) => warnings)).toEqual([expected]);
 
     await rig.put({ '/s/b': value });

@@ -15,6 +15,7 @@ import type { Resource } from '../../../../../src/render/confdir/types.ts';
 import { Renderer, type RendererSettings } from '../../../../../src/render/daemon.ts';
 import type { Accounts } from '../../../../../src/render/disk/accounts.ts';
 import type { RenderEvent } from '../../../../../src/render/model/events.ts';
+import type { PredictionRequest } from '../../../../../src/render/prediction/index.ts';
 import type { RolloutSlots } from '../../../../../src/render/reconcile/rollout/rollout-slots.ts';
 import type { RenderDeps } from '../../../../../src/render/wiring.ts';
 import { Prng } from '../../../../../src/store/raft/prng.ts';
@@ -140,6 +141,10 @@ export function resource(name: string, more: Partial<Resource> = {}): Resource {
   };
 }
 
+function proposed(keys: Readonly<Record<string, string | null>>) {
+  return Object.entries(keys).map(([key, value]) => ({ key, value: value ?? undefined }));
+}
+
 export interface Ran {
   readonly spec: CommandSpec;
   readonly options: CommandOptions;
@@ -235,6 +240,18 @@ export class Rig {
     const revision = this.source.put(keys);
     await this.renderer.idle();
     return revision;
+  }
+
+  /** What the daemon predicts for a change; null deletes. */
+  predict(keys: Readonly<Record<string, string | null>>, more: Partial<PredictionRequest> = {}) {
+    const request = { keys: proposed(keys), purpose: 'check', ...more } as const;
+    return this.renderer.describeChange(request, this.source.revision, new AbortController().signal);
+  }
+
+  /** Why the daemon would refuse a change that waits. */
+  refusals(keys: Readonly<Record<string, string | null>>, more: Partial<PredictionRequest> = {}) {
+    const request = { keys: proposed(keys), purpose: 'wait', isForWrite: true, ...more } as const;
+    return this.renderer.refusals(request, this.source.revision, new AbortController().signal);
   }
 
   /** Lets timers fire, and what they cause end. */

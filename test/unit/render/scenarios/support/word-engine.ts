@@ -83,6 +83,7 @@ function wordOf(
   }
   if (!word.startsWith('$') && !word.startsWith('~')) return word;
   const pair = keys.get(word.startsWith('~') ? `${env.CONFETD_ITEM}/${rest}` : rest);
-  if (pair === undefined) throw new Error(`${path}:1:1: key does not exist: ${rest}`);
-  return pair.value;
+  if (pair !== undefined) return pair.value;
+  keys.onMissing?.();
+  throw new Error(`${path}:1:1: key does not exist: ${rest}`);
 }

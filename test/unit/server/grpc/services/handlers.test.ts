@@ -176,8 +176,7 @@ describe('Render', () => {
         retry: () => Promise.reject(new Error('not used')),
         host: () => Promise.reject(new Error('not used')),
         origins: () => Promise.reject(new Error('not used')),
-        preview: () => Promise.reject(new Error('not used')),
-        check: () => Promise.reject(new Error('not used')),
+        describeChange: () => Promise.reject(new Error('not used')),
       },
     });
     const wait = (revision: number, timeoutMs: number) =>

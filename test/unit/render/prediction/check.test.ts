@@ -5,58 +5,63 @@ import {
   FileCheck_Result as Result,
 } from '../../../../src/proto/generated/render.ts';
 import type { Resource } from '../../../../src/render/confdir/types.ts';
-import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.ts';
+import type { PredictionRequest } from '../../../../src/render/prediction/index.ts';
 import { DryRun } from '../../../../src/render/preview/dry-run.ts';
-import { Previewer } from '../../../../src/render/preview/previewer.ts';
 import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.ts';
-import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
+import { type ManualSource, Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 /** Each command fails, quoting all files, if its first file contains `bad`. Without `showsDisk`, the sandbox copies all files. */
 function setUp(
   resources: readonly Resource[],
-  deps: Partial<CheckProposalDeps> = {},
+  { keys = KEYS, mayRead, ...settings }: Settings = {},
   outputOf = (contents: readonly string[]) => ({ output: contents.join(' ') }),
   showsDisk = false,
 ) {
-  const rig = new Rig({ source: sourceOf({ '/web/a': '1', '/db': 'password' }, 7) })
-    .template('site', 'site $/missing')
-    .template('web', 'web $/web/a')
-    .template('db', 'db $/db');
-  rig.files.put('/out/db', 'db password');
   const seen: SandboxFile[] = [];
   const sandbox: Sandbox = async (placed, commands, _signal, readUntouched) => {
     const files = showsDisk ? placed : [...placed, ...((await readUntouched?.()) ?? [])];
     seen.push(...files);
     return commands.map(({ dests, command }) => {
-      const ok = command === 'true' || !files.find(({ dest }) => dest === dests[0])?.content?.includes('bad');
+      const isBad = files.find(({ dest }) => dest === dests[0])?.content?.includes('bad');
+      const ok = command === 'true' || !(isBad || command === 'sudo');
       const output = outputOf(files.map(({ content }) => content?.toString() ?? ''));
       return { type: 'ran', ok, exit: { type: 'exited', code: ok ? 0 : 1 }, ...output, durationMs: 1 };
     });
   };
-  const { signal } = new AbortController();
-  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal, sandbox });
-  const check = (value: string, key = '/web/a', deleted: readonly string[] = []) =>
-    checkProposedKeys(
-      {
-        previewer,
-        load: () => rig.source.load(),
-        mayRead: async (files) => files.map(() => true),
-        provenance: (dests) => rig.renderer.provenance(dests),
-        outdated: [],
-        options: {},
-        ...deps,
-      },
-      resources,
-      [{ key, value }, ...deleted.map((name) => ({ key: name, value: undefined }))],
+  const rig = new Rig({ source: sourceOf(keys, 7), sandbox, ...settings })
+    .template('site', 'site $/missing')
+    .template('web', 'web $/web/a')
+    .template('db', 'db $/db');
+  let started: Promise<Rig> | undefined;
+  const start = () => (started ??= rig.start(...resources));
+  const check = async (value: string, key = '/web/a', deleted: readonly string[] = []) =>
+    (await start()).predict(
+      { [key]: value, ...Object.fromEntries(deleted.map((name) => [name, null])) },
+      { mayRead },
     );
-  return { check, seen, rig };
+  /** The codes for which a wait would refuse the change. */
+  const refused = async (change: Record<string, string | null>, more: Partial<PredictionRequest> = {}) =>
+    (await (await start()).refusals(change, { mayRead, ...more })).map(({ code }) => code);
+  return { check, refused, seen, rig, start };
+}
+
+type Settings = NonNullable<ConstructorParameters<typeof Rig>[0]> &
+  Pick<PredictionRequest, 'mayRead'> & { readonly keys?: Record<string, string> };
+
+const KEYS = { '/web/a': '1', '/db': 'password' };
+
+/** Has the daemon's own checks reject the files that contain `bad`, when they were last rendered for these keys. */
+async function storeRejected(rig: Rig, keys: Record<string, string>): Promise<void> {
+  rig.onRun = (command) => Number(command === 'check');
+  await rig.put(keys);
 }
 
 const WEB = resource('web', { subtrees: ['/web'], checkCmd: 'check', reloadCmd: 'reload' });
 const DB = resource('db', { subtrees: ['/db'], checkCmd: 'check', reloadCmd: 'reload' });
 
 test('checks the files that would change, beside the other files of their service as they are on disk', async () => {
-  const { check, seen, rig } = setUp([WEB, DB]);
+  const { check, seen, rig, start } = setUp([WEB, DB]);
+  await start();
   rig.files.put('/out/db', 'db earlier');
   expect(await check('2')).toMatchObject({
     revision: 7,
@@ -77,28 +82,33 @@ test.each([
     name: `db${index}`,
     dest: `/out/db${index}`,
   }));
-  const { check, seen, rig } = setUp([WEB, ...others], {}, undefined, showsDisk);
+  const { check, seen, rig, start } = setUp([WEB, ...others], {}, undefined, showsDisk);
+  await start();
   for (const { dest } of others) rig.files.put(dest, 'edited');
-  const render = vi.spyOn(DryRun.prototype, 'preview');
+  const render = vi.spyOn(DryRun.prototype, 'predict');
   const read = vi.spyOn(rig.files, 'read');
   expect((await check('2')).files).toMatchObject([{ check: { result: Result.PASSED } }]);
-  expect(render.mock.calls.map(([{ name }]) => name)).toEqual(['web', 'web']);
+  expect(render.mock.calls.map(([one]) => one.resource.name)).toEqual(['web']);
   render.mockRestore();
   expect(read.mock.calls.filter(([path]) => path.startsWith('/out/db'))).toHaveLength(count - 1);
   expect(seen.slice(1).map(({ content }) => String(content))).toEqual(Array(count - 1).fill('edited'));
 });
 
 test('a change that fails alone is tried with a file that lags behind its edited template', async () => {
-  const { check, seen, rig } = setUp([WEB, DB], {}, undefined, true);
-  rig.template('db', 'new $/db');
+  const { check, seen, rig, start } = setUp([WEB, DB], {}, undefined, true);
+  (await start()).onRun = () => 1;
+  await rig.template('db', 'new $/db').configure(WEB, DB);
+  await rig.renderer.idle();
   await check('bad');
   expect(seen.map(({ content }) => String(content))).toEqual(['web bad', 'web bad', 'new password']);
 });
 
 test('a rejected file fails the check of another one only if they are in one [[group]]', async () => {
-  const load = () => sourceOf({ '/web/a': '1', '/db': 'bad' }).load();
-  const resultWith = async (resources: readonly Resource[]) =>
-    (await setUp(resources, { load }).check('2')).files.map(({ check }) => check?.result);
+  const resultWith = async (resources: readonly Resource[]) => {
+    const { check, start } = setUp(resources);
+    await storeRejected(await start(), { '/db': 'bad' });
+    return (await check('2')).files.map((file) => file.check?.result);
+  };
   expect(await resultWith([WEB, DB])).toEqual([Result.PASSED]);
   expect(await resultWith([WEB, DB].map((one) => ({ ...one, groupName: 'g' })))).toEqual([Result.FAILED]);
 });
@@ -115,8 +125,8 @@ test.each([
 ])('a sensitive file that %s keeps is part of the check, but never quoted', async (_, prune, minEntries) => {
   const forEach = { glob: '/dbs/*', root: '/dbs', subtrees: ['/db'], prune };
   const items = { ...DB, dest: '/out/{{name}}', subtrees: ['/db', '/dbs'], forEach, minEntries };
-  const load = () => sourceOf({ '/web/a': '1', '/db': 'password', '/dbs/db': '1' }).load();
-  const { check, seen } = setUp([WEB, { ...items, sensitive: true }], { load });
+  const keys = { ...KEYS, '/dbs/db': '1' };
+  const { check, seen } = setUp([WEB, { ...items, sensitive: true }], { keys });
   const found = await check('bad', '/web/a', ['/dbs/db']);
   const detail = expect.stringMatching(/\[redacted: repeat this command with --reveal/);
   expect(found.files).toMatchObject([{ check: { detail } }]);
@@ -178,7 +188,7 @@ test('the bound on listed files hides no failure, and counts what is unchecked',
   expect(found).toMatchObject({ more: 66, moreUnchecked: 6 });
   expect(found.files[0]).toMatchObject({
     dest: '/out/web',
-    effect: Effect.NEW,
+    effect: Effect.CHANGED,
     check: { result: Result.FAILED },
   });
 });
@@ -189,25 +199,21 @@ test('a daemon with --sync-only runs no check', async () => {
   expect(seen).toEqual([]);
 });
 
-test('a file that the daemon renders from an earlier configuration is unchecked', async () => {
-  const { files } = await setUp([], {
-    outdated: [WEB, DB].map((file) => ({ ...file, sensitive: false })),
-  }).check('2');
-  expect(files).toMatchObject([{ dest: '/out/web', check: { result: Result.UNCHECKED } }]);
-});
-
-test('output is redacted if a sensitive file is rendered from an earlier configuration', async () => {
-  const found = await setUp([WEB], { outdated: [{ ...DB, sensitive: true }] }).check('bad');
-  expect(found.files).toMatchObject([{ check: { detail: expect.stringContaining('[redacted') } }]);
-});
-
 test.each(['web/a', '/web//a', '/web/a/'])(
   'with layers, a new value of the key %s is checked',
   async (key) => {
     const store = sourceOf({ [key]: '1' });
-    const layered = new LayeredSource([Object.assign(sourceOf({}), { origin: 'file:a' }), store], store);
-    const { check } = setUp([WEB], { load: () => layered.load([''], new AbortController().signal) });
-    expect((await check('bad', key)).files).toMatchObject([{ check: { result: Result.FAILED } }]);
+    const defaults = Object.assign(sourceOf({}), { origin: 'file:a' });
+    const layered = Object.assign(new LayeredSource([defaults, store], store), { revision: 1 });
+    const { rig } = setUp([WEB], { source: layered as unknown as ManualSource });
+    await rig.renderer.start();
+    await rig.configure(WEB);
+    for (const layer of [defaults, store]) {
+      layer.find('here');
+      layer.sendSnapshot();
+    }
+    await rig.renderer.idle();
+    expect((await rig.predict({ [key]: 'bad' })).files).toMatchObject([{ check: { result: Result.FAILED } }]);
   },
 );
 
@@ -223,13 +229,12 @@ test('an item that is already failing counts only if the proposed keys concern i
 /** Checks keys beside a running daemon, whose files have no `keys`. `failing` returns those that a failed file refuses. */
 async function besideDaemon(prepare: (rig: Rig) => unknown, more: Partial<Resource> = {}) {
   const resources = [resource('site', more), resource('web', more)];
-  const { check, rig } = setUp(resources);
+  const { check, rig, start } = setUp(resources);
   await prepare(rig);
-  await rig.start(...resources);
+  await start();
   const failing = async (...keys: readonly string[]) => {
     const found: string[] = [];
-    for (const key of keys)
-      if ((await check('2', key)).files.some(({ effect }) => effect === Effect.FAILED)) found.push(key);
+    for (const key of keys) if ((await check('2', key)).findings.includes('failed')) found.push(key);
     return found;
   };
   return { check, rig, resources, failing };
@@ -264,23 +269,108 @@ test('a failing file fails every check beside an unknown file, and those of its 
 
 test('a check on copies sees the file on disk of a failing template', async () => {
   const site = resource('site', { reloadCmd: 'reload' });
-  const { check, seen, rig } = setUp([WEB, site]);
-  await rig.template('site', '$/db').start(WEB, site);
+  const { check, seen, rig, start } = setUp([WEB, site]);
+  rig.template('site', '$/db');
+  await start();
   await rig.put({ '/db': null });
   expect((await check('2')).files).toMatchObject([{ dest: '/out/web', check: { result: Result.PASSED } }]);
   expect(seen.map(({ content }) => String(content))).toEqual(['web 2', 'password']);
 });
 
-test('a check that the time limit cuts short has failed', async () => {
-  const { deps, source } = new Rig({ source: sourceOf({ '/web/a': '1' }) }).template('web', 'web $/web/a');
-  const abort = new AbortController();
-  const run: typeof deps.run = async () => {
-    abort.abort();
-    return { ok: false, exit: { type: 'exited', code: 1 }, output: '', durationMs: 1 };
+test('a check that the time limit cuts short has failed, but refuses no wait', async () => {
+  const sandbox: Sandbox = async (_files, commands) => {
+    rig.clock.advance(60_000);
+    return commands.map(() => ({ type: 'unfinished', reason: 'the time has run out' }));
   };
-  const options = { deps: { ...deps, run }, confdir: '/c', strict: false, signal: abort.signal };
-  const { check } = setUp([WEB], { previewer: new Previewer(options), load: () => source.load() });
+  const { check, refused, rig } = setUp([WEB], { sandbox });
   expect((await check('2')).files).toMatchObject([
     { check: { result: Result.FAILED, detail: expect.stringContaining('has run out') } },
   ]);
+  expect(await refused({ '/web/a': '2' })).toEqual([]);
+});
+
+test('a wait refuses a failed check only if that passes without the change', async () => {
+  const { refused, check, rig } = setUp([WEB]);
+  expect(await refused({ '/web/a': '2' })).toEqual([]);
+  expect(await refused({ '/web/a': 'bad' })).toEqual(['CheckFailed']);
+  expect(await refused({ '/web/a': 'bad' }, { allowsInvalid: true })).toEqual([]);
+  await storeRejected(rig, { '/web/a': 'bad twice' });
+  expect(await refused({ '/web/a': 'bad' })).toEqual([]);
+  expect((await check('bad')).findings).toEqual(['failed']);
+  expect(await setUp([{ ...WEB, checkCmd: 'sudo' }]).refused({ '/web/a': '2' })).toEqual([]);
+});
+
+test("a check that can't run refuses no strict wait", async () => {
+  const sandbox: Sandbox = async (_files, commands) =>
+    commands.map(() => ({ type: 'skipped', reason: 'no' }));
+  const { refused, check } = setUp([WEB], { sandbox });
+  expect(await refused({ '/web/a': 'bad' }, { strict: true })).toEqual([]);
+  expect((await check('bad')).findings).toEqual(['unchecked']);
+});
+
+test('a wait refuses a new file that fails its check, but not one that lacks keys', async () => {
+  const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
+  const { refused, rig } = setUp([resource('site', { dest: '/out/{{name}}', forEach, checkCmd: 'check' })]);
+  expect(await refused({ '/sites/a': '' })).toEqual([]);
+  expect(await refused({ '/sites/a': '', '/missing': 'bad' })).toEqual(['CheckFailed']);
+  await rig.put({ '/sites/a': '', '/missing': 'good' });
+  expect(await refused({ '/sites/b c': '' })).toEqual(['KeysSkipped']);
+  expect(await refused({ '/missing': null })).toEqual(['TemplateFailed']);
+});
+
+test('a write that would break a hidden file is refused, whereas a dry run only counts that', async () => {
+  const mayRead: PredictionRequest['mayRead'] = async (files) => files.map(() => false);
+  const { refused, rig } = setUp([WEB], { mayRead });
+  expect(await refused({ '/web/a': 'bad' })).toEqual(['CheckFailed']);
+  expect(await rig.predict({ '/web/a': 'bad' }, { mayRead, isForWrite: true })).toMatchObject({
+    files: [],
+    hiddenFailures: 1,
+    findings: ['failed'],
+  });
+  expect(await rig.predict({ '/web/a': 'bad' }, { mayRead })).toMatchObject({
+    hidden: 1,
+    hiddenFailures: 0,
+    findings: ['unchecked'],
+  });
+});
+
+test('a pause refuses nothing, but is mentioned', async () => {
+  const { refused, check, start } = setUp([WEB]);
+  await (await start()).renderer.controls.pause('/out/web', 0);
+  expect(await refused({ '/web/a': '2' }, { strict: true })).toEqual([]);
+  expect(await check('2')).toMatchObject({
+    findings: [],
+    files: [{ note: expect.stringContaining('paused') }],
+  });
+});
+
+test('a stored change that the daemon has yet to apply takes part in the check', async () => {
+  const { check, seen, rig, start } = setUp(
+    [WEB, { ...DB, wait: { minMs: 1_000, maxMs: 1_000 } }],
+    {},
+    undefined,
+    true,
+  );
+  await start();
+  await rig.put({ '/db': 'new' });
+  await check('2');
+  expect([rig.out('db'), ...seen.map(({ content }) => String(content))]).toEqual([
+    'db password',
+    'web 2',
+    'db new',
+  ]);
+});
+
+test('a prediction ends with its request', async () => {
+  const gone = new AbortController();
+  const { rig, seen, start } = setUp([WEB]);
+  await start();
+  const predicted = rig.renderer.describeChange(
+    { keys: [{ key: '/web/a', value: '2' }], purpose: 'check' },
+    7,
+    gone.signal,
+  );
+  gone.abort();
+  await expect(predicted).rejects.toThrow(/./);
+  expect(seen).toEqual([]);
 });

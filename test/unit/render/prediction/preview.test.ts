@@ -1,20 +1,26 @@
 import { expect, test, vi } from 'vitest';
+import type { ProposedKey } from '../../../../src/backends/index.ts';
 import { PreviewedFile_Effect as Effect } from '../../../../src/proto/generated/render.ts';
 import type { Resource } from '../../../../src/render/confdir/types.ts';
-import { Previewer } from '../../../../src/render/preview/previewer.ts';
-import { type ProposedKey, previewProposedKeys } from '../../../../src/render/preview/proposal.ts';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
 
-function proposal(rig: Rig, resources: readonly Resource[], ...keys: readonly ProposedKey[]) {
-  const { signal } = new AbortController();
-  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
-  return previewProposedKeys(
-    { previewer, load: () => rig.source.load(), provenance: (dests) => rig.renderer.provenance(dests) },
-    resources,
-    keys,
-  );
+const { signal } = new AbortController();
+
+/** Starts the daemon, unless the test has. */
+async function proposal(rig: Rig, resources: readonly Resource[], ...keys: readonly ProposedKey[]) {
+  if (rig.source.followed.length === 0) await rig.start(...resources);
+  return await rig.renderer.describeChange({ keys, purpose: 'preview' }, 0, signal);
+}
+
+/** What revision 5 has done to `/web/a`. */
+async function past(rig: Rig, resource: Resource, keysAt: (revision: number) => Record<string, string>) {
+  const loadAt = (_: unknown, revision: number) => sourceOf(keysAt(revision), revision).load();
+  Object.assign(rig.renderer.source, { history: { loadAt } });
+  await rig.start(resource);
+  const keys = [{ key: '/web/a', value: undefined }];
+  return await rig.renderer.describeRevision({ keys, purpose: 'preview' }, 5, signal);
 }
 
 test('shows which files a value would change, and how', async () => {
@@ -38,17 +44,11 @@ test('shows which files a value would change, and how', async () => {
 test("only counts the files whose keys the caller may not read, whether or not they'd change", async () => {
   const rig = new Rig({ source: sourceOf(KEYS) }).template('a', '$/web/a').template('b', '$/web/b $/db');
   const resources = [resource('a', { subtrees: ['/web'] }), resource('b', { subtrees: ['/web', '/db'] })];
-  const { signal } = new AbortController();
+  await rig.start(...resources);
   const preview = (key: string) =>
-    previewProposedKeys(
-      {
-        previewer: new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal }),
-        load: () => rig.source.load(),
-        provenance: async () => new Map(),
-        mayRead: async (files) => files.map((subtrees) => !subtrees.includes('/db')),
-      },
-      resources,
-      [{ key, value: '8' }],
+    rig.predict(
+      { [key]: '8' },
+      { purpose: 'preview', mayRead: async (files) => files.map((subtrees) => !subtrees.includes('/db')) },
     );
   expect(await preview('/web/a')).toMatchObject({ files: [{ dest: '/out/a' }], hidden: 1 });
   for (const key of ['/web/b', '/web/unread'])
@@ -64,22 +64,16 @@ test('runs a template that has timed out in the daemon only for a key that it ha
     .start(...resources);
   const { files } = await proposal(rig, resources, { key: '/web/b', value: '8' });
   expect([files.map(({ dest }) => dest), rig.engine.slowRuns]).toEqual([['/out/b'], 1]);
+  rig.clock.advance(60_000);
   const corrected = await proposal(rig, resources, { key: '/web/a', value: '1' });
   expect(corrected.files).toMatchObject([{ dest: '/out/a', problem: undefined }]);
 });
 
 test('shows what an earlier revision has changed', async () => {
   const rig = new Rig().template('a', 'a $/web/a').template('secret', '$/web/a $PATH');
-  const { signal } = new AbortController();
-  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
-  const load = (_: unknown, revision: number) => sourceOf({ '/web/a': `at ${revision}` }, revision).load();
-  const resources = [resource('a', { subtrees: ['/web'] })];
-  const { files } = await previewProposedKeys(
-    { previewer, load, provenance: async () => new Map() },
-    resources,
-    [{ key: '/web/a', value: undefined }],
-    5,
-  );
+  const { files } = await past(rig, resource('a', { subtrees: ['/web'] }), (at) => ({
+    '/web/a': `at ${at}`,
+  }));
   expect(files).toMatchObject([{ dest: '/out/a', effect: Effect.CHANGED, diffIsPrivate: false }]);
   expect(files[0]?.diff?.split('\n')).toEqual(expect.arrayContaining(['-a at 4', '+a at 5']));
 });
@@ -98,12 +92,13 @@ test('shows the files that an item would add or remove', async () => {
   const forEach = { forEach: { glob: '/web/*', root: '/web', subtrees: ['/web'], prune: true } };
   const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
   const site = resource('site', { dest: '/out/{{name}}', ...forEach });
-  rig.files.put('/out/a', 'a');
+  await rig.start(site);
+  await rig.files.remove('/out/b');
   const found = await proposal(
     rig,
     [site],
     { key: '/web/a', value: undefined },
-    // The file of this item has never been written.
+    // The file of this item is gone already.
     { key: '/web/b', value: undefined },
     { key: '/web/c', value: '3' },
   );
@@ -133,15 +128,8 @@ test.each([
   [false, []],
 ])('an earlier deletion has removed a file only with prune (%s)', async (prune, effects) => {
   const rig = new Rig().template('site', '#NAME');
-  const { signal } = new AbortController();
-  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
-  const load = (_: unknown, at: number) => sourceOf(at < 5 ? KEYS : { '/web/b': '2' }, at).load();
-  const { files } = await previewProposedKeys(
-    { previewer, load, provenance: async () => new Map() },
-    [resource('site', { dest: '/out/{{name}}', forEach: { ...SITES, prune } })],
-    [{ key: '/web/a', value: undefined }],
-    5,
-  );
+  const site = resource('site', { dest: '/out/{{name}}', forEach: { ...SITES, prune } });
+  const { files } = await past(rig, site, (at) => (at < 5 ? KEYS : { '/web/b': '2' }));
   expect(files.map(({ effect }) => effect)).toEqual(effects);
 });
 
@@ -152,7 +140,7 @@ test('the file of another item is compared too if both are in one [[group]]', as
   await rig.start(...group);
   rig.files.put('/out/b', 'by hand');
   const { files } = await proposal(rig, group, { key: '/web/a', value: '8' });
-  expect(files).toMatchObject([{ dest: '/out/db' }, { dest: '/out/b', overwritesEdit: true }]);
+  expect(files).toMatchObject([{ dest: '/out/b', overwritesEdit: true }, { dest: '/out/db' }]);
 });
 
 test('the last item can be removed unless min_entries is set', async () => {
@@ -166,13 +154,14 @@ test('the last item can be removed unless min_entries is set', async () => {
   });
 });
 
-test('the file of another item is located once, and never read', async () => {
+test('the file of another item is neither located nor read', async () => {
   const rig = new Rig({ source: sourceOf(KEYS) }).template('site', '#NAME');
-  const [resolve, read] = [vi.spyOn(rig.files, 'resolve'), vi.spyOn(rig.files, 'read')];
   const site = resource('site', { dest: '/out/{{name}}', forEach: SITES });
+  await rig.start(site);
+  const [resolve, read] = [vi.spyOn(rig.files, 'resolve'), vi.spyOn(rig.files, 'read')];
   const { files } = await proposal(rig, [site], { key: '/web/c', value: '3' });
   expect(files).toMatchObject([{ dest: '/out/c', effect: Effect.NEW }]);
-  expect(resolve.mock.calls.filter(([path]) => path === '/out/a')).toHaveLength(1);
+  expect(resolve).not.toHaveBeenCalledWith('/out/a');
   expect(read).not.toHaveBeenCalledWith('/out/a');
 });
 
@@ -230,12 +219,12 @@ test.each<[string, (rig: Rig) => unknown, object]>([
   [
     'edited',
     (rig) => rig.files.put('/out/a', 'by hand'),
-    { diff: expect.stringContaining('-by hand'), diffIsForeign: true },
+    { diff: expect.stringContaining('-by hand'), diffIsForeign: true, effect: Effect.BLOCKED },
   ],
   [
     'edited, and hidden from other accounts',
     (rig) => rig.files.put('/out/a', 'by hand', 0o600),
-    { diff: '', sensitive: true },
+    { diff: '', sensitive: true, effect: Effect.BLOCKED },
   ],
 ])('the removal of a file that is %s starts from the disk', async (_what, prepare, expected) => {
   const forEach = { ...SITES, subtrees: ['/web/{{name}}', '/db'] };

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Resource } from '../../../../../src/render/confdir/index.ts';
-import { FileRenderer } from '../../../../../src/render/desired/file/file-renderer.ts';
-import { FileSet } from '../../../../../src/render/desired/file/file-set.ts';
-import { GoTemplateEngine } from '../../../../../src/templates/engines/gotemplate/engine.ts';
-import { readOnlyDisk } from '../../../templates/support.ts';
-import { Rig, resource, sourceOf } from '../support/rig.ts';
+import type { Resource } from '../../../../src/render/confdir/index.ts';
+import { FileRenderer } from '../../../../src/render/desired/file/file-renderer.ts';
+import { FileSet } from '../../../../src/render/desired/file/file-set.ts';
+import { GoTemplateEngine } from '../../../../src/templates/engines/gotemplate/engine.ts';
+import { readOnlyDisk } from '../../templates/support.ts';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const SERVERS = '{{range validGets "/web/*" "ip:port"}}{{.Value}}{{end}}';
 const PORT = '{{validGetv "/port" "port" "80"}}';
@@ -21,9 +21,8 @@ async function setUp(templates: Record<string, string>, keys = {}, more: Partial
   for (const [name, text] of Object.entries(templates)) write(name, text);
   const resources = Object.keys(templates).map((name) => resource(name, more));
   await rig.start(...resources);
-  const { renderer, source } = rig;
   const rejecting = async (key: string, value: string): Promise<string> => {
-    const rejections = await renderer.rejections([{ key, value }], source.revision);
+    const rejections = await rig.refusals({ [key]: value });
     return [...new Set(rejections.map(({ template }) => template))].join();
   };
   return { rig, write, resources, rejecting };
@@ -44,8 +43,17 @@ test.each([
   ['a valid value', { a: SERVERS }, '/web/a', '10.0.0.1:80', ''],
   ['a key beside the pattern', { a: SERVERS }, '/web/a/b', 'x', ''],
   ['a key that templates never see', { a: SERVERS }, '/web/..', 'x', ''],
-  ['the type of another file', { a: SERVERS, b: '{{validGets "/*/a" "ip"}}' }, '/web/a', '10.0.0.1', ''],
-  ['another type of the same file', { a: `${PORT}{{validGetv "/port" "name" "a"}}` }, '/port', 'http', ''],
+  ['the type of another file', { a: SERVERS, b: '{{validGets "/*/a" "ip"}}' }, '/web/a', '10.0.0.1', 'a.hbs'],
+  [
+    'another type of the same file',
+    { a: `${PORT}{{validGetv "/port" "name" "a"}}` },
+    '/port',
+    'http',
+    'a.hbs',
+  ],
+  ['a call of fail', { a: '{{if exists "/on"}}{{fail "no"}}{{end}}' }, '/on', '1', 'a.hbs'],
+  ['invalid JSON', { a: '{{(json (getv "/j" "{}")).a}}' }, '/j', '{', 'a.hbs'],
+  ['the first of two missing keys', { a: '{{getv "/a"}} {{getv "/b"}}' }, '/a', '1', ''],
   [
     'a value that a condition exempts',
     { a: `{{if ne (getv "/port" "") "off"}}${PORT}{{end}}` },
@@ -64,7 +72,7 @@ const APPS =
   '{{range validLsdir "/apps"}}{{range validGets (printf "/apps/%s/web/*" .) "ip:port"}}{{end}}{{end}}';
 const ITEM = '{{range validGets (printf "%s/web/*" (getenv "CONFETD_ITEM")) "ip:port"}}{{end}}';
 const FOR_EACH = {
-  dest: '/etc/{{name}}',
+  dest: '/out/{{name}}',
   forEach: { glob: '/apps/*', root: '/apps', subtrees: [''], prune: true },
 };
 
@@ -108,7 +116,7 @@ test.each([
   const { rig } = await setUp({ a: template }, Object.fromEntries(keys), more);
   const search = vi.spyOn(FileSet.prototype, 'candidates');
   onTestFinished(() => search.mockRestore());
-  expect(await rig.renderer.rejections([{ key: '/apps/new/web/a', value: '10.0.0.1:80' }])).toEqual([]);
+  expect(await rig.refusals({ '/apps/new/web/a': '10.0.0.1:80' })).toEqual([]);
   expect(search).toHaveBeenCalledTimes(1);
 });
 
@@ -140,7 +148,7 @@ test('a rejection says if it comes from the last valid version of a broken templ
   const blamed = async (text: string): Promise<string[]> => {
     write('a', text);
     await rig.configure(...resources);
-    const rejections = await rig.renderer.rejections([{ key: '/port', value: 'x' }], rig.source.revision);
+    const rejections = await rig.refusals({ '/port': 'x' });
     const ofBroken = rejections.filter(({ problem }) => /on disk has an error.*last valid/.test(problem));
     return [...new Set(ofBroken.map(({ template }) => template))];
   };
@@ -148,7 +156,7 @@ test('a rejection says if it comes from the last valid version of a broken templ
   expect(await blamed(`${PORT}\n`)).toEqual([]);
 });
 
-test('a reload that hangs delays the verdict only briefly, and the edits behind it count', async () => {
+test("a reload that hangs doesn't delay the verdict, and the edits behind it count", async () => {
   const { rig, write, resources, rejecting } = await setUp({ a: SERVERS }, {}, { reloadCmd: 'reload' });
   await new Promise<void>((onReload) => {
     rig.onRun = () => new Promise(() => onReload());
@@ -157,7 +165,6 @@ test('a reload that hangs delays the verdict only briefly, and the edits behind 
   write('a', SERVERS.replace('ip:port', 'ip'));
   await rig.configure(...resources);
   const verdicts = Promise.all([rejecting('/web/b', '10.0.0.2'), rejecting('/web/b', 'x')]);
-  rig.clock.advance(2_000);
   expect(await verdicts).toEqual(['', 'a.hbs']);
 });
 
@@ -176,7 +183,7 @@ test.each([
   ['a good value beside bad ones', LIST, BAD, { '/web/c': '5' }, false],
   ['the repair of one of two values', LIST, BAD, { '/web/b': '3' }, false],
   ['the repair of a part of a printed list', 'a {{getvs "/web/*"}};', BAD, { '/web/b': '3' }, false],
-  ['a deletion', LIST, BAD, { '/web/a': undefined }, false],
+  ['a deletion', LIST, BAD, { '/web/a': null }, false],
   ['a missing key that has hidden bad values', `{{getv "/a"}}${LIST}`, BAD, { '/a': '1' }, false],
   [
     'an entry that prints a bad value once more',
@@ -189,14 +196,12 @@ test.each([
     'a bad value that the same change hides',
     `{{if exists "/other"}}${LIST}{{end}}`,
     {},
-    { ...BAD, '/other': undefined },
+    { ...BAD, '/other': null },
     false,
   ],
 ])('whether a change is refused for its syntax: %s', async (_, template, keys, change, isRefused) => {
   const { rig } = await setUp({ a: template }, keys);
-  const rejections = await rig.renderer.rejections(
-    Object.entries<string | undefined>(change).map(([key, value]) => ({ key, value })),
-  );
+  const rejections = await rig.refusals(change);
   expect(rejections.map(({ problem }) => problem)).toEqual(
     isRefused ? [expect.stringContaining('would be read as syntax')] : [],
   );
@@ -221,8 +226,8 @@ test('a bad value is traced to its key below a prefix', async () => {
 test('only the files that read a key are rendered', async () => {
   const keys = Object.fromEntries(['a', 'b', 'c'].map((app) => [`/apps/${app}/web/a`, '10.0.0.1:80']));
   const { rig } = await setUp({ a: ITEM }, keys, FOR_EACH);
-  const render = vi.spyOn(FileRenderer.prototype, 'tryKeys');
+  const render = vi.spyOn(FileRenderer.prototype, 'render');
   onTestFinished(() => render.mockRestore());
-  await rig.renderer.rejections([{ key: '/apps/b/web/a', value: '10.0.0.2:80' }]);
+  await rig.refusals({ '/apps/b/web/a': '10.0.0.2:80' });
   expect(render).toHaveBeenCalledTimes(1);
 });

@@ -1,0 +1,2 @@
+/** Many daemons are never asked for a prediction. */
+export const importResponses = () => import('./responses.ts');
