@@ -9,8 +9,8 @@
  * Start with `runConfetctl` in confetctl/run.ts, which loads one command of registry.ts. The parts of confetctl/, from the top:
  *
  * - commands/ has each command, with what only it needs, and etcdctl-v2/ those of API 2.
- * - change/ has the steps of every change of keys (submit.ts): examine, store, wait, drain, report. invalid-value.ts asks
- *   the daemon beforehand whether its templates would reject a value.
+ * - change/ has the steps of every change of keys (submit.ts): examine, store, wait, drain, report. examination.ts asks
+ *   a daemon beforehand what the change would do.
  * - wait/ waits for one daemon or for all hosts, and decides the exit code. drain/ also waits until no load balancer uses
  *   a server.
  * - keys/ reads, compares and writes many keys, and masks their values.

@@ -31,10 +31,12 @@ import {
 import type {
   ProposedKey,
   RenderHostResponse,
+  RenderPreviewRequest,
   RenderPreviewResponse,
   RenderRefreshResponse,
   RenderStatusRequest,
   RenderStatusResponse,
+  RenderValidateRequest,
   RenderValidateResponse,
   RenderWaitRequest,
   RenderWaitResponse,
@@ -93,6 +95,12 @@ export class Client {
 
   get requestTimeoutMs(): number {
     return this.#pool.options.requestTimeoutMs;
+  }
+
+  /** The one that currently receives the calls comes first. */
+  get endpoints(): readonly string[] {
+    const given = this.#pool.options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
+    return [...new Set([this.#pool.current, ...given].map(({ text }) => text))];
   }
 
   range(request: Partial<RangeRequest>, options?: Partial<CallOptions>): Promise<RangeResponse> {
@@ -275,34 +283,27 @@ export class Client {
     return await connection.unary(RenderService.refresh, { timeoutMs }, options);
   }
 
-  /** Asks the daemon at the current endpoint which of its templates would reject a change. Never retried. */
+  /** Asks the daemon at this endpoint why a change that waits must not be stored. */
   async renderValidate(
-    keys: readonly ProposedKey[],
+    fields: Partial<RenderValidateRequest>,
+    endpoint: string,
     timeoutMs: number,
-    reveal = false,
   ): Promise<RenderValidateResponse> {
     const { RenderService, RenderValidateRequest } = await import('../proto/generated/render.ts');
-    const connection = await this.#pool.readyAt(this.#pool.current, this.requestTimeoutMs);
-    const [only, ...others] = keys;
-    const single = only?.value && others.length === 0 && { key: only.key, value: only.value };
-    const request = RenderValidateRequest.fromPartial({ ...(single || { keys: [...keys] }), reveal });
-    return await connection.unary(RenderService.validate, request, { timeoutMs });
+    const request = RenderValidateRequest.fromPartial(fields);
+    return await this.#callEndpoint(endpoint, RenderService.validate, request, timeoutMs);
   }
 
-  /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
+  /** Has the daemon at this endpoint render its files with proposed keys, and run their checks. */
   async renderCheck(
     keys: readonly ProposedKey[],
-    reveal = false,
-    isForWrite = false,
+    options: Partial<RenderPreviewRequest> = {},
+    endpoint = this.#pool.current.text,
+    timeoutMs = CHECK_TIMEOUT_MS,
   ): Promise<RenderPreviewResponse> {
     const { RenderService } = await import('../proto/generated/render.ts');
-    const connection = await this.#pool.readyAt(this.#pool.current, this.requestTimeoutMs);
-    const options = { timeoutMs: CHECK_TIMEOUT_MS };
-    return await connection.unary(
-      RenderService.check,
-      { keys: [...keys], revision: 0, reveal, isForWrite },
-      options,
-    );
+    const request = { revision: 0, reveal: false, ...options, keys: [...keys] };
+    return await this.#callEndpoint(endpoint, RenderService.check, request, timeoutMs);
   }
 
   /** Calls any method, optionally with the caller's own codec. `kind` decides whether the call may be retried. */
@@ -334,9 +335,9 @@ export class Client {
     endpoint: string,
     method: Method<Request, Response>,
     request: Request,
+    timeoutMs = this.requestTimeoutMs,
   ): Promise<Response> {
-    const timeoutMs = this.requestTimeoutMs;
-    const connection = await this.#pool.readyAt(parseEndpoint(endpoint), timeoutMs);
+    const connection = await this.#pool.readyAt(parseEndpoint(endpoint), this.requestTimeoutMs);
     return connection.unary(method, request, { timeoutMs });
   }
 }

@@ -2,9 +2,8 @@
 
 import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.ts';
 import { type Finding, findingsOfCheck, type Strictness } from '../../../grading/index.ts';
-import { codeOf, messageOf } from '../../../lib/index.ts';
 import { humanBytes } from '../../../lib/text/index.ts';
-import { failure } from '../../exit-error.ts';
+import type { ProposedKey, RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import { colorsOf } from '../../output/colors.ts';
 import { formatElapsed } from '../../progress.ts';
 import type { Invocation } from '../invocation/command.ts';
@@ -12,7 +11,6 @@ import type { Report } from '../invocation/report.ts';
 import { maskedSubtrees, masking, readHostResources } from '../keys/masking.ts';
 import type { PlannedKeyChange } from '../keys/plan.ts';
 import { enforceContract } from '../wait/judge.ts';
-import { REVEAL_UNKNOWN } from './reveal.ts';
 import {
   type CheckOutcome,
   changesJson,
@@ -37,17 +35,21 @@ export interface Proposal {
   readonly warning?: string | undefined;
 }
 
+/** See `Examination.check`. */
+type CheckFiles = (keys: readonly ProposedKey[]) => Promise<RenderPreviewResponse | string>;
+
 /** Reports the changes and the results of the checks, and fails if what they find is a failure. */
 export async function review(
   invocation: Invocation,
   report: Report,
   { changes, skipped, bypass = 'skip the checks with --check=false', warning }: Proposal,
+  checkFiles: CheckFiles,
   strictness: Strictness,
   reveal = false,
 ): Promise<void> {
   const client = await invocation.client();
   const hosts = await readHostResources(client);
-  const outcome = skipped ?? (await check(invocation, changes, hosts ?? [], reveal));
+  const outcome = skipped ?? (await check(invocation, changes, hosts ?? [], checkFiles));
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
@@ -101,24 +103,13 @@ async function check(
   invocation: Invocation,
   changes: readonly PlannedKeyChange[],
   hosts: readonly HostWithResources[],
-  reveal: boolean,
+  checkFiles: CheckFiles,
 ): Promise<CheckOutcome> {
-  const client = await invocation.client();
-  const keys = changes.map(({ key, value }) => ({ key, value }));
   const progress = invocation.progress();
   progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
-  try {
-    const response = await client.renderCheck(keys, reveal);
-    if (reveal && !response.mayReveal) throw failure(REVEAL_UNKNOWN);
-    const unreadKeys = response.unreadKeys.filter((name) => !mayReadElsewhere(hosts, response.host, name));
-    return { type: 'checked', response: { ...response, unreadKeys } };
-  } catch (error) {
-    if (codeOf(error) === 'unimplemented') return { type: 'unavailable', reason: NO_FILES };
-    throw failure(`nothing was written, because the files could not be checked: ${messageOf(error)}`);
-  } finally {
-    progress.done();
-  }
+  const keys = changes.map(({ key, value }) => ({ key, value }));
+  const response = await checkFiles(keys).finally(() => progress.done());
+  if (typeof response === 'string') return { type: 'unavailable', reason: response };
+  const unreadKeys = response.unreadKeys.filter((name) => !mayReadElsewhere(hosts, response.host, name));
+  return { type: 'checked', response: { ...response, unreadKeys } };
 }
-
-const NO_FILES =
-  'this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on';

@@ -26,7 +26,7 @@ export interface Change<Reviewed extends Proposal> extends PlannedChange {
   readonly isMeantToLast?: boolean;
   /** Set if the keys were typed one by one, so that a leading slash may have been forgotten. */
   readonly hasTypedKeys?: boolean;
-  /** Returns the keys of a change that a wait or a drain refuses if a value is invalid, or a last server is removed. */
+  /** Returns the keys of a change that a wait or a drain refuses if it would break a file. */
   readonly validated?: (() => Promise<readonly ProposedKey[]>) | undefined;
   /** Set if the `validated` keys are refused only for removing a last server. */
   readonly allowsInvalid?: boolean;
@@ -64,33 +64,30 @@ export async function submitChange<Reviewed extends Proposal>(
   const message = changeMessage(invocation, flags.message);
   const client = await invocation.client();
 
-  // Examine: can the hosts be asked afterwards, would the change last, is the value valid, and do the files pass their checks?
+  // Can the hosts be asked afterwards, and would the change last?
   let wait: WaitForChange | undefined;
   if ((flags.wait || flags.drain !== '') && change.dryRun === undefined) {
-    try {
-      wait = await prepareWait(invocation, flags, origins, change.readPrevious);
-      await checkListSyncs(invocation, flags, change);
-      if (change.validated !== undefined) {
-        const { refuseInvalidValue } = await import('./invalid-value.ts');
-        await refuseInvalidValue(
-          client,
-          await change.validated(),
-          flags.timeout,
-          flags.reveal,
-          change.allowsInvalid,
-        );
-      }
-    } catch (error) {
-      throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);
-    }
+    wait = await prepareWait(invocation, flags, origins, change.readPrevious).catch(nothingWasStored);
+    await checkListSyncs(invocation, flags, change).catch(nothingWasStored);
   } else if (change.isMeantToLast) await checkListSyncs(invocation, flags, change);
 
   await withReport(invocation, async (report) => {
     if (change.defaultJson !== undefined) await report('', change.defaultJson);
+
+    // Examine.
+    const validated = wait && change.validated;
     const proposal = await change.propose?.();
-    if (proposal !== undefined) {
-      const { review } = await import('./review.ts');
-      await review(invocation, report, proposal, flags, flags.reveal);
+    if (validated !== undefined || proposal !== undefined) {
+      const { Examination } = await import('./examination.ts');
+      const examination = new Examination(client, invocation.deps.clock, flags);
+      const rules = { strict: flags.strict, allowsInvalid: change.allowsInvalid };
+      if (validated !== undefined)
+        await examination.validate(await validated(), rules).catch(nothingWasStored);
+      if (proposal !== undefined) {
+        const { review } = await import('./review.ts');
+        const check = (keys: readonly ProposedKey[]) => examination.check(keys, change.dryRun === undefined);
+        await review(invocation, report, proposal, check, flags, flags.reveal);
+      }
     }
     if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
 
@@ -118,6 +115,10 @@ export async function submitChange<Reviewed extends Proposal>(
       throw failure(`${reason}\n${undo()}`);
     }
   });
+}
+
+function nothingWasStored(error: unknown): never {
+  throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);
 }
 
 /** The `readPrevious` of a change that hasn't read its keys itself. */

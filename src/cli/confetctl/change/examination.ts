@@ -1,0 +1,142 @@
+// Asks an endpoint what a change would do, before it is stored. Silence and errors are no pass.
+
+import type { Client } from '../../../client/index.ts';
+import { codeOf, lacksPermission, messageOf } from '../../../lib/index.ts';
+import { type Clock, sleep } from '../../../lib/io/index.ts';
+import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
+import type {
+  ProposedKey,
+  RejectedValue,
+  RenderPreviewResponse,
+  RenderValidateRequest,
+} from '../../../proto/generated/render.ts';
+import { failure } from '../../exit-error.ts';
+import { REVEAL_UNKNOWN } from './reveal.ts';
+
+/** Longer than a daemon takes to load and render edited templates. A short --timeout doesn't shorten it. */
+const SILENCE_MS = 15_000;
+const RETRY_MS = 200;
+
+/** The examination of one command's change. */
+export class Examination {
+  readonly #client: Pick<Client, 'endpoints' | 'renderValidate' | 'renderCheck'>;
+  readonly #clock: Clock;
+  readonly #deadlineMs: number;
+  readonly #reveal: boolean;
+
+  constructor(
+    client: Pick<Client, 'endpoints' | 'renderValidate' | 'renderCheck'>,
+    clock: Clock,
+    { timeout, reveal = false }: { readonly timeout: number; readonly reveal?: boolean },
+  ) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#deadlineMs = clock.monotonicMs() + timeout;
+    this.#reveal = reveal;
+  }
+
+  /** Fails if the change would newly give a file a reason that fails its wait. It passes if the endpoint can't tell. */
+  async validate(
+    keys: readonly ProposedKey[],
+    rules: Pick<RenderValidateRequest, 'strict' | 'allowsInvalid'>,
+  ): Promise<void> {
+    if (keys.length === 0) return;
+    const request = { keys: [...keys], reveal: this.#reveal, ...rules };
+    const response = await this.#ask((endpoint) =>
+      this.#client.renderValidate(request, endpoint, SILENCE_MS),
+    ).catch((error: unknown) => {
+      // A refusal of --reveal must not let an invalid value pass.
+      if (lacksPermission(error) && this.#reveal) throw error;
+      if (lacksPermission(error) || cannotTell(error) || isTooLarge(error)) return undefined;
+      throw failure(`the change could not be checked: ${messageOf(error)}\n${ADVICE}`);
+    });
+    // The previous release doesn't know `allowsInvalid`.
+    const rejections = response?.rejections.filter(
+      ({ isLastServer }) => isLastServer || !rules.allowsInvalid,
+    );
+    if (rejections?.length) throw failure(describeRefusal(keys, rejections));
+  }
+
+  /** Has the files rendered and checked. Returns the reason instead if the endpoint can't tell. */
+  async check(keys: readonly ProposedKey[], isForWrite: boolean): Promise<RenderPreviewResponse | string> {
+    const request = { reveal: this.#reveal, isForWrite };
+    try {
+      // The commands of a check have timeouts of their own, so the last endpoint gets the time that they need.
+      return await this.#ask((endpoint, isLast) =>
+        this.#client.renderCheck(keys, request, endpoint, isLast ? undefined : SILENCE_MS),
+      );
+    } catch (error) {
+      if (cannotTell(error)) return codeOf(error) === 'unimplemented' ? NO_FILES : messageOf(error);
+      const advice = isForWrite && !lacksPermission(error) ? `\n${ADVICE}` : '';
+      throw failure(
+        `nothing was written, because the files could not be checked: ${messageOf(error)}${advice}`,
+      );
+    }
+  }
+
+  /** Returns the first answer. A silent endpoint is given up, and one that isn't ready is asked again until --timeout. */
+  async #ask<Response extends { readonly mayReveal: boolean }>(
+    call: (endpoint: string, isLast: boolean) => Promise<Response>,
+  ): Promise<Response> {
+    const left = new Set(this.#client.endpoints);
+    for (;;) {
+      let lastError: unknown;
+      for (const endpoint of left) {
+        try {
+          const response = await call(endpoint, left.size === 1);
+          if (this.#reveal && !response.mayReveal) throw failure(REVEAL_UNKNOWN);
+          return response;
+        } catch (error) {
+          if (codeOf(error) === 'deadline_exceeded') left.delete(endpoint);
+          else if (!isBusy(error)) throw error;
+          lastError = error;
+        }
+      }
+      if (left.size === 0 || this.#clock.monotonicMs() >= this.#deadlineMs) throw lastError;
+      await sleep(this.#clock, RETRY_MS);
+    }
+  }
+}
+
+const ADVICE = 'To store it anyway, add --check=false.';
+const NO_FILES =
+  'this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on';
+
+function cannotTell(error: unknown): boolean {
+  return codeOf(error) === 'unimplemented' || codeOf(error) === 'failed_precondition';
+}
+
+/** A deletion of a range or a rollback may have more keys than one request can name. */
+function isTooLarge(error: unknown): boolean {
+  return /larger than max|request is too large/.test(messageOf(error));
+}
+
+function isBusy(error: unknown): boolean {
+  return codeOf(error) === 'unavailable' || (codeOf(error) === 'resource_exhausted' && !isTooLarge(error));
+}
+
+function describeRefusal(keys: readonly ProposedKey[], all: readonly RejectedValue[]): string {
+  const puts = keys.filter(({ value }) => value !== undefined);
+  // Without a file, it is about the name of an item. The previous release sends no codes, and
+  // rejects only values and the removal of a last server.
+  const invalid = all.filter(
+    ({ key, dest, code, isLastServer }) => !isLastServer && (key !== '' || dest === '' || code === ''),
+  );
+  const emptied = all.filter(({ isLastServer }) => isLastServer);
+  // An invalid value may be why a list is empty, and an empty list why a check fails.
+  const rejections = [invalid, emptied].find(({ length }) => length > 0) ?? all;
+  // All files of a for_each have the same template.
+  const lines = new Set(
+    rejections.map(({ template, key, problem }) => {
+      // The error of a render names its template and its key itself.
+      if (template === '' || problem.includes(`${template}:`)) return problem;
+      return `${template}: ${puts.length > 1 && key !== '' ? `${goQuote(key)}: ` : ''}${problem}`;
+    }),
+  );
+  const subject = puts.length === 1 && puts[0] ? goQuote(byteText(puts[0].key)) : 'a value';
+  let heading = `the change would break ${all[0]?.dest}`;
+  if (rejections === invalid) heading = `${subject} would be invalid`;
+  if (rejections === emptied) heading = 'the change would leave requests without a server';
+  const details = [...lines].flatMap((text) => text.split('\n')).map((line) => `    ${line}`);
+  return [heading, ...details, ADVICE].map((line) => printableLine(line)).join('\n');
+}

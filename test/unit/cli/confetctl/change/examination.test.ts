@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { Examination } from '../../../../../src/cli/confetctl/change/examination.ts';
+import { ConfetdError, type ErrorCode } from '../../../../../src/lib/index.ts';
+import { NodeClock } from '../../../../../src/lib/node/index.ts';
+import { RejectedValue, RenderValidateResponse } from '../../../../../src/proto/generated/render.ts';
+
+const put = { key: Buffer.from('/web/a'), value: Buffer.from('x') };
+const INVALID = { key: '/web/a', code: 'KeysSkipped', template: 'a.hbs', problem: 'must be IP:PORT' };
+
+type Answer = ErrorCode | readonly Partial<RejectedValue>[];
+
+/** Validates a put at endpoints that give these answers, one after the other. */
+function validate(answers: Record<string, Answer[]>, reveal = false): Promise<void> {
+  const client = {
+    endpoints: Object.keys(answers),
+    renderCheck: () => Promise.reject(new Error('unexpected')),
+    async renderValidate(_request: unknown, endpoint: string) {
+      const answer = answers[endpoint]?.shift() ?? 'internal';
+      if (typeof answer === 'string') throw new ConfetdError(answer, `${endpoint}: ${answer}`);
+      return RenderValidateResponse.fromPartial({
+        rejections: answer.map((one) => RejectedValue.fromPartial(one)),
+      });
+    },
+  };
+  return new Examination(client, new NodeClock(), { timeout: 1_000, reveal }).validate([put], {});
+}
+
+test('silence and errors are no pass', async () => {
+  await expect(validate({ a: ['deadline_exceeded'] })).rejects.toThrow(/a: deadline.*--check=false/s);
+  await expect(validate({ a: ['internal'] })).rejects.toThrow('--check=false');
+});
+
+test('the next endpoint is asked after silence, and one that is not ready is asked again', async () => {
+  const answers: Record<string, Answer[]> = { a: ['deadline_exceeded'], b: ['unavailable', [INVALID]] };
+  await expect(validate(answers)).rejects.toThrow('"/web/a" would be invalid');
+});
+
+test.each(['unimplemented', 'failed_precondition', 'permission_denied'] as const)(
+  'the change passes if the endpoint answers %s',
+  async (code) => {
+    await expect(validate({ a: [code] })).resolves.toBeUndefined();
+  },
+);
+
+test('a failed check names its file', async () => {
+  const failed = { dest: '/a.conf', code: 'CheckFailed', template: 'a.hbs', problem: 'bad port' };
+  await expect(validate({ a: [[failed]] })).rejects.toThrow(
+    'the change would break /a.conf\n    a.hbs: bad port\nTo store it anyway, add --check=false.',
+  );
+});
+
+test('a daemon that ignores --reveal is named as the cause', async () => {
+  await expect(validate({ a: [[INVALID]] }, true)).rejects.toThrow('too old for --reveal');
+});
