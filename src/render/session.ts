@@ -48,6 +48,8 @@ export const HOOK_GRACE_MS = 200;
 const REREAD_WAIT_MS = 2_000;
 /** How long a prediction waits for an edited configuration. */
 const LOAD_WAIT_MS = 5_000;
+/** How many keys a prediction looks up for the hooks. The others count as changed, as all keys of `apply` are. */
+const MAX_COMPARED_KEYS = 16;
 
 export interface SessionDeps
   extends RenderDeps,
@@ -222,13 +224,25 @@ export class RendererSession {
   ): Promise<RenderPreviewResponse> {
     if (revision > 0) return await this.renderer.describeRevision(request, revision, signal);
     const response = await this.renderer.describeChange(request, await this.#catchUp(signal), signal);
-    const names = request.keys.map(({ key }) => cleanKey(key));
-    const hooks = this.#configuration.hooks.filter((hook) => names.some((name) => isHookKey(hook, name)));
+    const all = this.#configuration.hooks;
+    const hasHook = (key: string): boolean => all.some((hook) => isHookKey(hook, key));
+    const keys = request.keys.filter(({ key }) => hasHook(key));
+    // The renderer's copy lacks the keys that only hooks read.
+    const compared = keys.slice(0, MAX_COMPARED_KEYS).map(({ key }) => cleanKey(key));
+    const history = compared.length > 0 ? this.#source.history : undefined;
+    const stored = await history?.loadAt(compared, response.revision, signal).catch(() => undefined);
+    const values = new Map(stored?.pairs.map(({ key, value }) => [cleanKey(key), value]));
+    const hooks = all.filter((hook) =>
+      keys.some(({ key, value }, index) => {
+        const isEqual = stored && index < compared.length && values.get(cleanKey(key)) === value;
+        return isHookKey(hook, key) && (!isEqual || (value !== undefined && hook.onUnchanged === 'run'));
+      }),
+    );
     const isShown = await request.mayRead?.(hooks.map(({ subtrees }) => subtrees));
     return {
       ...response,
       hooks: hooks.filter((_hook, index) => isShown?.[index] ?? true).map(({ name }) => name),
-      unreadKeys: response.unreadKeys.filter((name) => !hooks.some((hook) => isHookKey(hook, name))),
+      unreadKeys: response.unreadKeys.filter((name) => !hasHook(name)),
     };
   }
 

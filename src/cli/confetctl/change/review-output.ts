@@ -78,18 +78,21 @@ export function changesJson(changes: readonly PlannedKeyChange[], isMasked: IsMa
 /** In the result, only the colors are control characters. */
 export function checkText(outcome: CheckOutcome, colors: Colors): string {
   if (outcome.type !== 'checked') return `\nnothing was checked: ${printable(outcome.reason)}\n`;
-  const { files, errors, unreadKeys, host, mayReveal } = outcome.response;
+  const { files, errors, hooks, unreadKeys, host, mayReveal } = outcome.response;
   const failed = files.flatMap(({ dest, effect, problem }) =>
     problem && effect === Effect.UNCHANGED ? dest : [],
   );
   const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`, failed)];
+  const hookLines = hooks.map((name) => `hook ${name} would run`);
   const sections = [
     ...groupEqualFiles(files.map(describeFile), ({ effect, difference, remarks }) => [
       effect,
       changedLines(difference),
       remarks,
     ]).map((equal) => fileLines(equal, colors)),
-    ...[errors, unread, summaryLines(outcome.response)].map((lines) => lines.map((line) => printable(line))),
+    ...[hookLines, errors, unread, summaryLines(outcome.response)].map((lines) =>
+      lines.map((line) => printable(line)),
+    ),
   ];
   const text = sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
   return mayReveal ? text : text.replaceAll(DISCARDED_TEXT, () => notRevealable(printableLine(host)));
@@ -175,12 +178,13 @@ function fileLines(equal: readonly [FileText, ...FileText[]], colors: Colors): s
   ];
 }
 
-function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: RenderPreviewResponse): string[] {
-  if (files.length + more + hidden + errors.length === 0)
+function summaryLines(response: RenderPreviewResponse): string[] {
+  const { files, host, more, moreUnchecked, hidden, hiddenFailures, errors } = response;
+  if (files.length + more + hidden + hiddenFailures + errors.length === 0)
     return [`nothing was checked: no file on ${host} would change`];
   const count = (result: Result): number => files.filter(({ check }) => check?.result === result).length;
   const unchecked = count(Result.UNCHECKED) + moreUnchecked + hidden;
-  const [passed, failed] = [count(Result.PASSED), count(Result.FAILED)];
+  const [passed, failed] = [count(Result.PASSED), count(Result.FAILED) + hiddenFailures];
   const counts = [
     passed > 0 && `${passed} passed`,
     failed > 0 && `${failed} failed`,
@@ -191,6 +195,8 @@ function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: Rend
   return [
     more > 0 && `${plural(more, 'more file')} would change`,
     hidden > 0 && `${plural(hidden, 'file')} may change whose other keys this user may not read`,
+    hiddenFailures > 0 &&
+      `${plural(hiddenFailures, 'file')} would fail whose other keys this user may not read`,
     isAnyChecked
       ? `checked on ${host}: ${counts.join(', ')}; other hosts were not asked`
       : !files.some(({ skipped, effect }) => skipped || effect === Effect.FAILED) &&
@@ -200,14 +206,17 @@ function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: Rend
 
 export function checkJson(outcome: CheckOutcome): GoJson {
   if (outcome.type !== 'checked') return { host: null, skipped: outcome.reason, files: [] };
-  const { host, files, errors, more, moreUnchecked, hidden, unreadKeys } = outcome.response;
+  const { host, files, hooks, errors, more, moreUnchecked, hidden, hiddenFailures, unreadKeys } =
+    outcome.response;
   return {
     host,
     files: files.map(fileJson),
+    hooks,
     errors,
     more,
     more_unchecked: moreUnchecked,
     hidden,
+    hidden_failures: hiddenFailures,
     unread_keys: unreadKeys,
   };
 }

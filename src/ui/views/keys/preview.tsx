@@ -65,6 +65,7 @@ function isStopped({ effect, check }: PreviewedFile): boolean {
 /** Sums up the result of the services' checks. */
 export function CheckSummary({ response }: { readonly response: Preview }) {
   const { files = [], more, more_unchecked: moreUnchecked, hidden } = response;
+  const hiddenFailures = toNumber(response.hidden_failures);
   // The response has the machine's name for a member without one, which the page calls "default".
   const host = servingHost.value;
   const refusals = refusalsOf(response);
@@ -79,6 +80,7 @@ export function CheckSummary({ response }: { readonly response: Preview }) {
     return (
       <p class="alert">
         <b>The check failed on {host}.</b> Nothing was saved.
+        {hiddenFailures > 0 && ` ${hiddenFiles(hiddenFailures)} would fail.`}
       </p>
     );
   const passed =
@@ -143,7 +145,7 @@ interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'impact' | 'write
 }
 
 function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
-  const { files = [], more, errors = [], unread_keys: unreadKeys = [] } = preview;
+  const { files = [], more, errors = [], hooks = [], unread_keys: unreadKeys = [] } = preview;
   const local = hosts.value.find(({ host }) => isServingHost(host.name))?.host.name ?? '';
   const unread = unreadKeys.filter((key) => !mayReadElsewhere(hosts.value, local, key));
   const count = impact.files.length + toNumber(more);
@@ -172,6 +174,11 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
       {hidden > 0 && (count > 0 || files.some(isStopped)) && (
         <p class="warning">{hiddenFiles(hidden)} may change.</p>
       )}
+      {hooks.map((name) => (
+        <p key={name}>
+          The hook <code>{name}</code> will run.
+        </p>
+      ))}
       {errors.map((error) => (
         <p key={error} class="failed">
           {displayOutput(error)}
