@@ -79,6 +79,22 @@ const VARIANTS: readonly (readonly [string, Example])[] = [
     'a file that a one-shot has rendered from the last good revision of its rollout',
     { ...usual('RolloutHalted'), hasGoodRevision: true },
   ],
+  [
+    'only for the refusal before a write: a failure that the file also has without the change',
+    { ...usual('CheckFailed'), isOld: true },
+  ],
+  [
+    'only for the refusal before a write: a block that only an operator can end',
+    { ...usual('KeysMissing'), isOld: true },
+  ],
+  [
+    'only for the refusal before a write: a failed check of a certificate or key',
+    { ...usual('CheckFailed'), isOfCertificate: true },
+  ],
+  [
+    'only for the refusal before a write: `KeyUnusable`, `CertificateInvalid` and `ServedNameLost`',
+    { ...usual('KeyUnusable'), isPredicted: true },
+  ],
 ];
 
 const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;

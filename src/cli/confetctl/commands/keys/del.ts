@@ -51,7 +51,7 @@ export const del = command({
     ...DEL_FLAGS,
     range: flag.boolean('delete the range [<key>, <range_end>) without a delay'),
     check: flag.boolean(
-      'first show how files would change, and delete the keys only if their checks run and pass; with --check=false, --wait and --drain delete even a longer name or the last server of a backend',
+      'first show how files would change, and delete the keys only if their checks run and pass; with --check=false, --wait and --drain delete even a longer name, or a key that a file needs',
     ),
     ...REVEAL_FLAG,
     ...MESSAGE_FLAG,

@@ -61,7 +61,7 @@ export const put = command({
     ...PUT_FLAGS,
     ttl: flag.seconds('delete the key after this time, by attaching it to a new lease; 0: never'),
     check: flag.boolean(
-      'first show how files would change, and store the key only if their checks run and pass; with --check=false, --wait stores even an invalid value',
+      'first show how files would change, and store the key only if their checks run and pass; with --check=false, --wait and --drain store even a value that breaks a file',
     ),
     ...REVEAL_FLAG,
     ...MESSAGE_FLAG,

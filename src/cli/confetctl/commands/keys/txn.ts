@@ -34,7 +34,7 @@ export const txn = command({
     "With --wait, nothing is stored if validGets or validGetv rejects a value, or a file's reader would take a part of one for syntax. A prefix that matches a longer name is refused, as by `del --wait`.",
   flags: {
     interactive: flag.boolean('prompt for each part', { short: 'i' }),
-    check: flag.boolean('with --check=false, --wait refuses neither an invalid value nor a prefix', {
+    check: flag.boolean('with --check=false, --wait and --drain refuse neither a broken file nor a prefix', {
       default: true,
     }),
     ...REVEAL_FLAG,
