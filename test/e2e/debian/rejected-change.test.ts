@@ -77,12 +77,12 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
     'leaves the last good file in place of one that only %s',
     async (_what, name, dest, key, bad, corrected) => {
       const good = await answers();
-      const put = await host.run(`confetctl put --wait /${name}/${key} '${bad}' 2>&1`);
+      const put = await host.run(`confetctl put --wait --check=false /${name}/${key} '${bad}' 2>&1`);
       expect([put.code, put.stdout]).toEqual([1, expect.stringContaining(ROLLED_BACK)]);
       await rebootAndExpect(good, dest);
 
       await host.sh('systemctl stop nginx haproxy');
-      const other = await host.run(`confetctl put --wait /${name}/text two 2>&1`);
+      const other = await host.run(`confetctl put --wait --check=false /${name}/text two 2>&1`);
       expect([other.code, other.stdout]).toEqual([1, expect.stringContaining(KEPT_UNTIL_START)]);
       await rebootAndExpect(good, dest);
 

@@ -19,7 +19,10 @@ export function wholeFiles(host: () => BootedHost) {
   };
   /** Returns the error, or '' if the file is in effect. */
   const put = async (name: string, text: string): Promise<string> => {
-    const { code, stdout } = await host().run(`confetctl put --wait /${name} "$(cat)" 2>&1`, text);
+    const { code, stdout } = await host().run(
+      `confetctl put --wait --check=false /${name} "$(cat)" 2>&1`,
+      text,
+    );
     return code === 0 && !/warning/i.test(stdout) ? '' : stdout;
   };
   const get = (port: number): Promise<string> => host().sh(`curl -sS http://127.0.0.1:${port}/`);

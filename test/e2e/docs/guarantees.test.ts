@@ -61,6 +61,7 @@ test.skipIf(!peers('nginx'))(
     const patiently = { timeout: 30_000 };
     await vi.waitFor(() => follow('guarantees.md', 'status'), patiently);
     await follow('guarantees.md', 'wait');
+    await follow('guarantees.md', 'refused', 1);
     await follow('guarantees.md', 'bad', 1);
     // The same value fails again, and so does a good change of the same file.
     for (const change of ['/upload-limit huge', '/web/a 10.0.0.4:8001'])

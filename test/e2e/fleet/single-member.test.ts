@@ -49,7 +49,9 @@ test('the commands of the fleet show it and wait for it, although it stores no r
     fails(/nothing was stored: .*only one is solo/),
   );
 
-  expect(await ctl('put --wait --hosts solo /web/a bad')).toMatchObject(fails(/revision \d+ is stored, but/));
+  expect(await ctl('put --wait --check=false --hosts solo /web/a bad')).toMatchObject(
+    fails(/revision \d+ is stored, but/),
+  );
   for (const line of ['status', 'wait --hosts solo'])
     expect(await ctl(line)).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('web.conf') });
   // --hosts sends the request through the store, as with several hosts.

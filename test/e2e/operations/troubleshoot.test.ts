@@ -18,7 +18,7 @@ test.skipIf(!canEnterMachine() || !peers('nginx'))(
     await Promise.all(HOSTS.map((host) => manageNginx(lan, host, 'client_max_body_size {{web.max_body}};')));
     await lan.run('a', 'confetctl put --wait /web/max_body 2m');
     await lan.run('c', 'systemctl stop confetd');
-    await lan.run('a', '! confetctl put --wait --hosts a,b /web/max_body 10MB');
+    await lan.run('a', '! confetctl put --wait --check=false --hosts a,b /web/max_body 10MB');
 
     await lan.followUntilShown('a', page, 'status', { code: 1 });
     await lan.followUntilShown('a', page, 'why');

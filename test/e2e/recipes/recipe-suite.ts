@@ -83,7 +83,8 @@ ${commands}`,
       latest++;
       return setup.config({ serial: latest, port, ...parameters });
     };
-    const put = (text: string): Promise<Result> => confetd.confetctl('put', '--wait', '--', '/file', text);
+    const put = (text: string, ...flags: string[]): Promise<Result> =>
+      confetd.confetctl('put', '--wait', ...flags, '--', '/file', text);
     const expectServing = async (): Promise<void> => expect(await setup.query(port)).toBe(serial);
     const waitUntilServing = (what = (): string => confetd.process.output): Promise<void> =>
       eventually(expectServing, { what });
@@ -96,7 +97,7 @@ ${commands}`,
     };
     const expectRejected = async (text: string): Promise<void> => {
       const before = readFileSync(file, 'utf8');
-      const { result, outageMs } = await longestOutage(expectServing, () => put(text));
+      const { result, outageMs } = await longestOutage(expectServing, () => put(text, '--check=false'));
       expect(result.code, `${result.stderr}\n${confetd.process.output}`).toBe(1);
       expect(result.stderr).toContain(file);
       expectFasterThan(MAX_OUTAGE_MS, outageMs, confetd.process.output);

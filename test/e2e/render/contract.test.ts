@@ -102,7 +102,7 @@ describe('a daemon', () => {
   test('so is a key that a for_each skips', async () => {
     const skipped = expect.stringContaining('for_each skips the key "/sites/a*"');
     expect(await run('put --check /sites/a*/v 1')).toMatchObject({ code: 1, stdout: skipped });
-    expect(await run('put --wait /sites/a*/v 1')).toMatchObject({ code: 1, stderr: skipped });
+    expect(await run('put --wait --check=false /sites/a*/v 1')).toMatchObject({ code: 1, stderr: skipped });
     expect(await run('put --check --wait --strict /sites/b 1')).toMatchObject({ code: 0 });
     expect(await run('del --wait /sites/a*/v')).toMatchObject({ code: 0 });
   });

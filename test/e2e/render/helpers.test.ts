@@ -34,7 +34,7 @@ test("a daemon follows a helper's file, and stops a helper that loops", async ()
   writeFiles(cwd, { 'helpers/loud.js': helper('?') });
   await eventually(() => expect(read()).toBe('A?'));
 
-  const { code, stderr } = await daemon.confetctl('put', '--wait', '/name', 'loop');
+  const { code, stderr } = await daemon.confetctl('put', '--wait', '--check=false', '/name', 'loop');
   expect([code, stderr, read()]).toEqual([1, expect.stringMatching(/loud.js:2: .*deadline/), 'A?']);
   expect((await daemon.confetctl('put', '--check', '--wait', '/name', 'b')).code).toBe(0);
   expect(read()).toBe('B?');

@@ -138,7 +138,13 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
 
   test('is protected by the check from an invalid value', async () => {
     const before = readFileSync(file, 'utf8');
-    const { code, stderr } = await daemon.confetctl('put', '--wait', '/services/web/bad', 'not an address');
+    const { code, stderr } = await daemon.confetctl(
+      'put',
+      '--wait',
+      '--check=false',
+      '/services/web/bad',
+      'not an address',
+    );
     expect(code).toBe(1);
     expect(stderr).toContain('nginx.conf');
     expect(readFileSync(file, 'utf8')).toBe(before);

@@ -42,7 +42,7 @@ describe('a template that needs more memory than the renderer has', () => {
   test.each(['lists', 'texts', 'external', 'split', 'json'])(
     'fails without affecting the others, and keeps its old file: %s',
     async (name) => {
-      const { code, stderr } = await daemon.confetctl('put', '--wait', `/${name}`, '');
+      const { code, stderr } = await daemon.confetctl('put', '--wait', '--check=false', `/${name}`, '');
       expect([code, stderr]).toEqual([1, expect.stringMatching(`${name}.tmpl:1.* memory limit of \\d+ MiB`)]);
       expect([read(name), crashes()]).toEqual(['old', 0]);
       expect((await daemon.confetctl('del', '--wait', `/${name}`)).code).toBe(0);

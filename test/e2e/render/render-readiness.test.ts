@@ -32,7 +32,7 @@ test('/readyz/render and /metrics reflect the state of the files, while /readyz 
   const directory = createConfdir();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   await eventually(async () => expect(await get(`${daemon.url}/readyz/render`)).toEqual([200, 'ok\n']));
-  await daemon.confetctl('put', '--wait', '/b', 'bad');
+  await daemon.confetctl('put', '--wait', '--check=false', '/b', 'bad');
   const [code, body] = await get(`${daemon.url}/readyz/render`);
   expect([code, body]).toEqual([503, expect.stringContaining(`${directory}/b.out\tfailed\tCheckFailed`)]);
   expect(body.trimEnd().split('\n').length).toBe(1);

@@ -32,7 +32,7 @@ describe.skipIf(peer('nginx') === undefined)('with nginx outside of PATH', () =>
       (text) => /^\d+\n$/.test(text) && text !== '5000000\n',
     );
     onTestFinished(() => void process.kill(Number(pid)));
-    const { code, stderr } = await daemon.confetctl('put', '--wait', '/line', 'bogus;');
+    const { code, stderr } = await daemon.confetctl('put', '--wait', '--check=false', '/line', 'bogus;');
     expect([code, stderr]).toEqual([1, expect.stringContaining('unknown directive "bogus"')]);
     expect(readFileSync(join(cwd, 'nginx.conf'), 'utf8')).not.toContain('bogus');
     await daemon.stop();

@@ -340,11 +340,13 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     const passed = /check passed.*exit 0$/s;
     const [old, renewed] = [keyPair(), keyPair()];
     await put('site.key', old.key, '--wait');
-    expect(await put('tls.site', tlsServer(`${cwd}/n`), '--wait')).toMatch(/exit 1$/);
+    expect(await put('tls.site', tlsServer(`${cwd}/n`), '--wait', '--check=false')).toMatch(/exit 1$/);
     expect(await put('site.crt', old.crt, '--check')).toMatch(passed);
     await eventually(async () => expect((await daemon.confetctl('wait', '--local')).code).toBe(0));
 
-    expect(await put('shop.site', 'upstream shop { server 10.0.0.1:99999; }', '--wait')).toMatch(/exit 1$/);
+    expect(
+      await put('shop.site', 'upstream shop { server 10.0.0.1:99999; }', '--wait', '--check=false'),
+    ).toMatch(/exit 1$/);
     expect(await put('blog.site', 'server { }', '--check', '--wait')).toMatch(passed);
     expect(await put('wiki.site', 'bogus;', '--check')).toMatch(/unknown directive "bogus".*exit 1$/s);
     expect(await put('site.crt', renewed.crt, '--wait')).toMatch(/exit 1$/);

@@ -131,7 +131,7 @@ command = "cat; exit 3"
   });
 
   const put = (key: string, value: string) =>
-    daemon.confetctl('put', '--wait', '--local', '--timeout', '30s', key, value);
+    daemon.confetctl('put', '--wait', '--check=false', '--local', '--timeout', '30s', key, value);
   const reserved = async () => combinedOutput(await daemon.confetctl('get', '--prefix', '/_confetd/'));
   const why = async (dest: string, ...flags: readonly string[]) =>
     combinedOutput(await daemon.confetctl('why', '--local', ...flags, dest));

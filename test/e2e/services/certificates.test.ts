@@ -236,8 +236,8 @@ describe.skipIf(peer('nginx') === undefined)('certificates of nginx', () => {
     // nginx's own check accepts a key of another type than the certificate's.
     await put({ [`/sites/${port}/crt`]: crt, [`/sites/${port}/key`]: rsaKey() });
     await untilUpToDate();
-    for (const flag of ['--check', '--wait']) {
-      const { code, stdout, stderr } = await daemon.confetctl('put', flag, `/enabled/${port}`, 'yes');
+    for (const flags of [['--check'], ['--wait', '--check=false']]) {
+      const { code, stdout, stderr } = await daemon.confetctl('put', ...flags, `/enabled/${port}`, 'yes');
       expect([code, stdout + stderr]).toEqual([1, expect.stringMatching(/don't\s+belong\s+together/)]);
     }
 

@@ -65,7 +65,7 @@ probe = { http = "http://127.0.0.1:${port}/", host = "localhost", timeout = "1s"
     });
     return `${response.status} ${await response.text()}`;
   };
-  const put = (key: string, value: string) => daemon.confetctl('put', '--wait', key, value);
+  const put = (key: string, value: string) => daemon.confetctl('put', '--wait', '--check=false', key, value);
 
   test('the service has loaded the file when put --wait returns', async () => {
     expect(await put('/web/text', 'second')).toMatchObject({ code: 0, stderr: '' });

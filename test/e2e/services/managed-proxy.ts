@@ -53,7 +53,7 @@ export async function startManagedProxy(
     master,
     daemon,
     page,
-    put: (key: string, value: string) => daemon.confetctl('put', '--wait', '--', key, value),
+    put: (key: string, value: string) => daemon.confetctl('put', '--wait', '--check=false', '--', key, value),
     async status(name = kind.file) {
       const { resources } = JSON.parse((await daemon.confetctl('status', '--local', '-w', 'json')).stdout);
       return resources.find(({ dest }: { dest: string }) => dest === join(directory, name));

@@ -67,7 +67,7 @@ export async function startSites({ settings, files, args = [] }: SitesOptions = 
     serves: (name: string): Promise<string> => worker().then(() => page(name)),
     read: (name: string): string => readFileSync(dest(name), 'utf8'),
     edit: (name: string, text: string): void => writeFileSync(dest(name), site(name, text)),
-    put: (name: string, text: string) => daemon.confetctl('put', '--wait', `/${name}`, text),
+    put: (name: string, text: string) => daemon.confetctl('put', '--wait', '--check=false', `/${name}`, text),
     /** Resolves once the daemon has nothing left to do, whatever the result. */
     settle: () => daemon.confetctl('wait', '--local'),
     async status(name: string) {

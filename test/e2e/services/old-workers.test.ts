@@ -128,7 +128,9 @@ describe.skipIf(!peers('nginx', 'haproxy'))('old workers', () => {
     });
     await eventually(() => expect(readdirSync(directory)).toContain('a.extra'));
     expect(await host.change('--wait')).toMatchObject({ code: 0 });
-    expect(await host.daemon.confetctl('put', '--wait', '/extra', 'wrong;')).toMatchObject({ code: 1 });
+    expect(await host.daemon.confetctl('put', '--wait', '--check=false', '/extra', 'wrong;')).toMatchObject({
+      code: 1,
+    });
     await host.daemon.confetctl('del', '--wait', '/extra');
     await eventually(() => expect(host.workers()).toHaveLength(2));
     leaveRoomFor(1, host.pid);

@@ -90,8 +90,9 @@ describe.skipIf(peer('haproxy') === undefined)('an address of two proxies', () =
     const { one, free, answers, startDaemon } = await start();
     const { put, confetctl } = await startDaemon();
     expectRefusal(await put('/b', site('b', at(one)), '--check'), one);
-    expect((await confetctl('get', '/b')).stdout).toBe('');
     expectRefusal(await put('/b', site('b', at(one))), one);
+    expect((await confetctl('get', '/b')).stdout).toBe('');
+    expectRefusal(await put('/b', site('b', at(one)), '--check=false'), one);
     expect((await confetctl('status', '--local', '-w', 'json')).stdout).toContain('ServiceConflict');
     expect(await answers(one)).toEqual(['a']);
     await put('/a', site('a', at(free)));
@@ -132,7 +133,7 @@ describe.skipIf(peer('haproxy') === undefined)('an address of two proxies', () =
     const { put, apply } = await startDaemon();
     expect(await apply(exchanged, '--check')).toMatchObject({ code: 0 });
     expect(await answers(one)).toEqual(['b']);
-    expectRefusal(await put('/a', site('a', at(one))), one, 'b');
+    expectRefusal(await put('/a', site('a', at(one)), '--check=false'), one, 'b');
     await put('/b', site('b', at(two)));
     await eventually(async () => expect([await answers(one), await answers(two)]).toEqual([['a'], ['b']]));
   });

@@ -121,7 +121,7 @@ export class Workload {
 
   async #breakAndRemoveSite(): Promise<void> {
     const key = `/sites/broken-${this.#deployment}`;
-    await this.#confetctl(['put', '--wait', key, '"; unknown "'], 1);
+    await this.#confetctl(['put', '--wait', '--check=false', key, '"; unknown "'], 1);
     await this.#confetctl(['del', key]);
   }
 

@@ -69,7 +69,7 @@ DocumentRoot ${directory}
     onTestFinished(async () => {
       await daemon.stop();
     });
-    const put = (text: string) => daemon.confetctl('put', '--wait', '/file', text);
+    const put = (text: string) => daemon.confetctl('put', '--wait', '--check=false', '/file', text);
     expect(await put(config(2))).toMatchObject({ code: 0, stderr: '' });
 
     // The worker of this client outlives the main process.

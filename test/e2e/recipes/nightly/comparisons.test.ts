@@ -41,7 +41,15 @@ service = { ${settings.join(', ')} }`,
     killDaemon(directory);
   });
   return async (file: string, text: string) => {
-    const { code, stderr } = await confetd.confetctl('put', '--wait', '--strict', '--', `/${file}`, text);
+    const { code, stderr } = await confetd.confetctl(
+      'put',
+      '--wait',
+      '--check=false',
+      '--strict',
+      '--',
+      `/${file}`,
+      text,
+    );
     // Only warnings about this file count, because the others may have no key yet.
     return { code, stderr: code === 0 && !stderr.includes(file) ? '' : stderr };
   };

@@ -122,7 +122,7 @@ max_wal_senders = 0
   await eventually(async () =>
     expect(await sql("select count(*) from pg_stat_activity where state = 'idle'")).toBe('1'),
   );
-  const put = (text: string) => confetd.confetctl('put', '--wait', '/settings', text);
+  const put = (text: string) => confetd.confetctl('put', '--wait', '--check=false', '/settings', text);
   return { directory, logFile, confetd, sql, put };
 }
 

@@ -107,7 +107,7 @@ export class TrialHost {
 
   /** Stores the texts and waits for the files. Returns the exit code and the output of confetctl. */
   async put(texts: Texts): Promise<{ code: number | null; output: string }> {
-    const command = `${CONFETCTL} txn --wait --timeout 100s 2>&1`;
+    const command = `${CONFETCTL} txn --wait --check=false --timeout 100s 2>&1`;
     const { code, stdout } = await this.#host.run(command, this.#transaction(texts));
     return { code, output: stdout };
   }

@@ -42,7 +42,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
 
   const declareHaproxy = (more = '') =>
     declare('haproxy', HAPROXY, `dest = "/etc/haproxy/haproxy.cfg"\nservice = "haproxy"\n${more}`);
-  const bind = (address: string) => host.run(`confetctl put --wait /bind ${address} 2>&1`);
+  const bind = (address: string) => host.run(`confetctl put --wait --check=false /bind ${address} 2>&1`);
 
   async function expectVerified(port: number): Promise<void> {
     expect(await bind(`127.0.0.1:${port}`)).toMatchObject({
