@@ -106,16 +106,16 @@ export class Connection {
   /**
    * Resolves when the channel is connected and logged in. Rejects with `unavailable` when the connection fails or after
    * `timeoutMs`, with `cancelled` when the signal aborts, and with the server's error if it rejects the login.
+   * `requireLeader` applies to the login.
    */
-  async ready(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  async ready(timeoutMs: number, signal?: AbortSignal, requireLeader = false): Promise<void> {
     await this.#connect(timeoutMs, signal);
     if (this.#credentials === undefined || this.#token !== undefined) return;
     // Concurrent calls share one login, because it costs the server a slow hash.
-    this.#loggingIn ??= this.#logIn(this.#credentials, Math.max(timeoutMs, MIN_LOGIN_TIMEOUT_MS)).finally(
-      () => {
-        this.#loggingIn = undefined;
-      },
-    );
+    const options = { timeoutMs: Math.max(timeoutMs, MIN_LOGIN_TIMEOUT_MS), requireLeader };
+    this.#loggingIn ??= this.#logIn(this.#credentials, options).finally(() => {
+      this.#loggingIn = undefined;
+    });
     await this.#loggingIn;
   }
 
@@ -131,10 +131,10 @@ export class Connection {
     );
   }
 
-  async #logIn({ username, password }: UserCredentials, timeoutMs: number): Promise<void> {
+  async #logIn({ username, password }: UserCredentials, options: CallOptions): Promise<void> {
     try {
       const request = { name: username, password };
-      const { token } = await this.#call(AuthService.authenticate, request, { timeoutMs });
+      const { token } = await this.#call(AuthService.authenticate, request, options);
       this.#token = token;
     } catch (error) {
       // As in etcd's client, no token is needed if authentication is disabled.
@@ -189,7 +189,7 @@ export class Connection {
       if (this.#token === token) this.discardBadToken(error);
       // Tokens expire on the server, which rejects such a call before it does anything, so it can be repeated.
       if (this.#credentials === undefined || !isTokenRejected(error)) throw error;
-      await this.ready(options.timeoutMs, options.signal);
+      await this.ready(options.timeoutMs, options.signal, options.requireLeader);
       return await this.#call(method, request, options);
     }
   }

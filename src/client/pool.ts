@@ -1,4 +1,11 @@
-import { type Backoff, backoffMs, ConfetdError, codeOf, FailoverOrder } from '../lib/index.ts';
+import {
+  type Backoff,
+  backoffMs,
+  ConfetdError,
+  codeOf,
+  FailoverOrder,
+  isRemoteEtcdError,
+} from '../lib/index.ts';
 import { type Clock, type Random, sleep } from '../lib/io/index.ts';
 import {
   type CallOptions,
@@ -32,6 +39,8 @@ export interface ClientOptions
   readonly startTimeoutMs?: number;
   /** Timeout for each call; 5 s by default. */
   readonly requestTimeoutMs?: number;
+  /** Until this monotonic time, a call that has run out of time starts again at another endpoint, if it may be repeated. */
+  readonly retryUntilMs?: () => number;
   /** Called before each call. A different object means that the certificates were renewed. */
   readonly tls?: () => Promise<TlsOptions>;
   /** Credentials for etcd's authentication, used to log in on each connection. */
@@ -109,7 +118,7 @@ export class Pool {
       const endpoint = this.current;
       const connection = await this.connection(endpoint);
       try {
-        await connection.ready(connectTimeoutMs, signal);
+        await connection.ready(connectTimeoutMs, signal, this.#hasOthers && attempt < this.#count);
         this.#state.reached.add(endpoint.text);
         return connection;
       } catch (error) {
@@ -122,7 +131,7 @@ export class Pool {
         const message = failures.size === 0 ? abortReason(signal) : describeFailures();
         throw new ConfetdError('cancelled', message);
       }
-      const triedAll = attempt + 1 >= this.#state.endpoints.all.length;
+      const triedAll = attempt + 1 >= this.#count;
       if (triedAll && clock.monotonicMs() - startMs >= connectTimeoutMs) {
         throw new ConfetdError('unavailable', describeFailures());
       }
@@ -175,7 +184,10 @@ export class Pool {
   /**
    * Makes one call. A read that fails because the member is unavailable is retried on the next endpoint until its time
    * is up or it is aborted, and then rejects with the last error that a member returned, if there was one. A write is
-   * sent once: it only skips endpoints that couldn't be connected to.
+   * sent again only if it is known to have had no effect.
+   *
+   * With several endpoints, a member without a leader is left at once. If none has one, only a write to the store goes
+   * on asking for a leader, because other calls may need none.
    */
   async call<Request, Response>(
     method: Method<Request, Response>,
@@ -183,32 +195,46 @@ export class Pool {
     kind: CallKind,
     options: Partial<CallOptions>,
   ): Promise<Response> {
-    const { clock, random, requestTimeoutMs } = this.options;
+    const { clock, random, requestTimeoutMs, retryUntilMs } = this.options;
     const { timeoutMs = requestTimeoutMs, signal } = options;
     if (this.#startTimeoutMs !== undefined) await this.ready(timeoutMs, signal);
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const remainingMs = (): number => deadlineMs - clock.monotonicMs();
+    const lastMs = Math.max(deadlineMs, (this.#hasOthers && retryUntilMs?.()) || 0);
+    const remainingMs = (): number => Math.max(1, Math.min(timeoutMs, lastMs - clock.monotonicMs()));
+    const needsLeader = kind === 'write' && method.path.startsWith('/etcdserverpb.');
     /** Kept because "no leader" is more helpful than the timeout of the last, shorter attempt. */
     let lastServerError: unknown;
     for (let attempt = 0; ; attempt++) {
-      const connection = await this.ready(Math.max(1, remainingMs()), signal).catch((error: unknown) => {
-        throw codeOf(error) === 'unavailable' || signal?.aborted ? (lastServerError ?? error) : error;
-      });
+      const skipsLeaderless = this.#hasOthers && (needsLeader || attempt < this.#count);
+      let connection: Connection | undefined;
       try {
-        const timeouts = { timeoutMs: Math.max(1, remainingMs()), totalTimeoutMs: timeoutMs };
-        return await connection.unary(method, request, { ...options, ...timeouts });
+        connection = await this.ready(remainingMs(), signal);
+        return await connection.unary(method, request, {
+          ...options,
+          ...(skipsLeaderless && { requireLeader: true }),
+          timeoutMs: remainingMs(),
+          totalTimeoutMs: timeoutMs,
+        });
       } catch (error) {
-        if (signal?.aborted && codeOf(error) === 'cancelled')
-          throw lastServerError ?? new ConfetdError('cancelled', abortReason(signal));
-        const timedOut = codeOf(error) === 'deadline_exceeded';
-        const unavailable = codeOf(error) === 'unavailable';
+        const code = codeOf(error);
+        const hadNoEffect =
+          connection === undefined ||
+          wasNeverSent(error) ||
+          (skipsLeaderless && isRemoteEtcdError(error, 'noLeader'));
+        const isRepeatable = kind === 'read' || hadNoEffect;
+        // An earlier refusal must not hide that the outcome of a write is unknown.
+        const earlier = isRepeatable ? lastServerError : undefined;
+        if (signal?.aborted && code === 'cancelled')
+          throw earlier ?? (connection ? new ConfetdError('cancelled', abortReason(signal)) : error);
+        if (code !== 'unavailable' && code !== 'deadline_exceeded') throw error;
         // An endpoint that doesn't respond may be hung, so retries go to another one.
-        if (unavailable || timedOut) this.failOver(connection);
+        if (connection !== undefined) this.failOver(connection);
+        const isAnswer = connection !== undefined && code === 'unavailable';
         const delayMs = backoffMs(attempt, RETRY_BACKOFF, random);
-        if (timedOut) throw lastServerError ?? error;
-        const isRepeatable = kind === 'read' ? unavailable : wasNeverSent(error);
-        if (!isRepeatable || remainingMs() <= delayMs || signal?.aborted === true) throw error;
-        lastServerError = error;
+        const hasTime = (isAnswer || lastMs > deadlineMs) && lastMs - clock.monotonicMs() > delayMs;
+        if (!isRepeatable || !hasTime || signal?.aborted === true)
+          throw isAnswer ? error : (earlier ?? error);
+        if (isAnswer) lastServerError = error;
         await sleep(clock, delayMs, signal);
       }
     }
@@ -218,6 +244,14 @@ export class Pool {
     this.#state.isClosed = true;
     for (const connection of this.#state.connections.values()) connection.close();
     this.#state.connections.clear();
+  }
+
+  get #count(): number {
+    return this.#state.endpoints.all.length;
+  }
+
+  get #hasOthers(): boolean {
+    return this.#count > 1;
   }
 
   /** Undefined once any endpoint has been reached. */

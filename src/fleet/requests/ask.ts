@@ -1,8 +1,8 @@
-import { ConfetdError, defer, lacksPermission } from '../../lib/index.ts';
+import { ConfetdError, codeOf, defer, lacksPermission } from '../../lib/index.ts';
 import { type Clock, type Random, sleep } from '../../lib/io/index.ts';
 import { bytesOf, printableLine } from '../../lib/text/index.ts';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
-import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../api.ts';
+import { type ByteRange, type Entry, type FleetApi, isUnreachable, singleKey, withPrefix } from '../api.ts';
 import { hostMatcher, nameMatcher } from '../hosts/host-pattern.ts';
 import { type Host, listHosts, type StartingHost, startingHost } from '../hosts/list.ts';
 import { describeMismatch } from '../hosts/protocol.ts';
@@ -64,6 +64,8 @@ export interface Replies<Kind extends RequestKind> {
 
 /** How long a host is waited for that may be starting or restarting, or has just lost its lease. */
 export const GRACE_MS = 5_000;
+/** The pause before a request is written again. */
+const RETRY_MS = 250;
 /** The shortest pause between two evaluations of the records. */
 const COALESCE_MS = 5;
 /** An evaluation visits every host, so the pause grows with the fleet, and the work per second stays the same. */
@@ -78,7 +80,8 @@ const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
  * offline, or until the timeout. Hosts that start meanwhile count too. A stopped host that counts is waited for, as it
  * may be restarting, and a drain also waits for offline ones. `counted.ts` has the rules.
  * @throws `failed_precondition` if the request or its revision is lost, as after a restore, or if a host that counts
- * speaks another protocol; `invalid_argument` if a host refuses the request; the store's error if it can't be written.
+ * speaks another protocol; `invalid_argument` if a host refuses the request; the store's error if it can't be written
+ * until the timeout.
  */
 export async function askHosts<Kind extends RequestKind>(
   kind: Kind,
@@ -86,23 +89,22 @@ export async function askHosts<Kind extends RequestKind>(
   options: AskOptions<Kind>,
   deps: AskDeps,
 ): Promise<Replies<Kind>> {
-  const { api } = deps;
-  const isSummarized = kind === 'drain' && !(await mayReadFullAnswers(api));
-  const ttl = Math.min(Math.ceil(options.timeoutMs / 1_000) + LEASE_MARGIN_SECONDS, MAX_LEASE_SECONDS);
+  const { api, clock } = deps;
+  const deadlineMs = clock.monotonicMs() + options.timeoutMs;
+  const remainingMs = () => (options.signal?.aborted ? 0 : Math.max(0, deadlineMs - clock.monotonicMs()));
   const lease = randomLease(deps.random);
-  await api.leaseGrant({ ID: lease, TTL: ttl });
-  const scope = scopeForKey(options.scopes ?? [], 'change' in request ? request.change?.keys[0] : undefined);
-  const key = scopePrefix(kind, scope ?? SHARED_SCOPE) + lease.toString(16);
-  const put = putOp({ key: bytesOf(key), value: bytesOf(JSON.stringify(request)), lease });
-  const revision = (await api.txn({ compare: [], success: [put], failure: [] })).header?.revision ?? 0;
-  const open = {
-    key,
-    revision,
-    lease,
-    answers: (isSummarized ? drainSummaryPrefix : answerPrefix)(revision),
-  };
+  let open: OpenRequest | undefined;
+  while (open === undefined)
+    open = await openRequest(kind, request, lease, options, api).catch(async (error: unknown) => {
+      if (!isUnreachable(error) || remainingMs() <= RETRY_MS) throw error;
+      await sleep(clock, RETRY_MS, options.signal);
+      return undefined;
+    });
+  const { key, revision, isSummarized } = open;
   const isPossible = !('revision' in request && (request.revision ?? 0) >= revision);
-  const collecting = isPossible ? new Collector(kind, open, request, deps).run(options) : undefined;
+  const collecting = isPossible
+    ? new Collector(kind, open, request, deps).run({ ...options, timeoutMs: remainingMs() })
+    : undefined;
   const replies = await collecting?.catch(async (error: unknown) => {
     await withdraw(api, open);
     throw error;
@@ -129,6 +131,33 @@ interface OpenRequest {
   readonly lease: bigint;
   /** The prefix of the answers that the user may read. */
   readonly answers: string;
+  readonly isSummarized: boolean;
+}
+
+/** Writes a request, unless it exists. So this can be repeated with the same lease after an unknown outcome. */
+async function openRequest<Kind extends RequestKind>(
+  kind: Kind,
+  request: FleetRequest<Kind>,
+  lease: bigint,
+  { timeoutMs, scopes = [] }: AskOptions<Kind>,
+  api: FleetApi,
+): Promise<OpenRequest> {
+  const isSummarized = kind === 'drain' && !(await mayReadFullAnswers(api));
+  const ttl = Math.min(Math.ceil(timeoutMs / 1_000) + LEASE_MARGIN_SECONDS, MAX_LEASE_SECONDS);
+  await api.leaseGrant({ ID: lease, TTL: ttl }).catch((error: unknown) => {
+    // The lease exists already.
+    if (codeOf(error) !== 'failed_precondition') throw error;
+  });
+  const scope = scopeForKey(scopes, 'change' in request ? request.change?.keys[0] : undefined);
+  const key = scopePrefix(kind, scope ?? SHARED_SCOPE) + lease.toString(16);
+  const { succeeded, header } = await api.txn({
+    compare: [modifiedAt(bytesOf(key), 0)],
+    success: [putOp({ key: bytesOf(key), value: bytesOf(JSON.stringify(request)), lease })],
+    failure: [],
+  });
+  const revision = (succeeded ? header?.revision : (await readKey(api, key))?.modRevision) ?? 0;
+  const answers = (isSummarized ? drainSummaryPrefix : answerPrefix)(revision);
+  return { key, revision, lease, answers, isSummarized };
 }
 
 function randomLease(random: Random): bigint {

@@ -57,6 +57,36 @@ async function kvServer(behavior: Behavior): Promise<FakeServer & { readonly cal
 
 describe('calls', () => {
   const unavailable = { code: grpcStatus.UNAVAILABLE, details: 'etcdserver: no leader' };
+  const persistent = { requestTimeoutMs: 1_000, retryUntilMs: () => Number.POSITIVE_INFINITY };
+  const leaderless: Behavior = { kv: (_call, _caller, hasLeader) => (hasLeader ? unavailable : 'hang') };
+
+  test.each(['range', 'put'] as const)('%s leaves a member without a leader at once', async (name) => {
+    const [bad, good] = [await kvServer(leaderless), await kvServer({ kv: () => 9 })];
+    const response = await createClient([bad.endpoint, good.endpoint])[name]({ key: KEY });
+    expect([response.header?.revision, bad.calls(), good.calls()]).toEqual([9, 1, 1]);
+  });
+
+  test('if no member has a leader, a write waits for one, and a read that needs none is answered', async () => {
+    const electing: Behavior = {
+      kv: (call, _caller, hasLeader) => (!hasLeader ? 1 : call < 4 ? unavailable : 9),
+    };
+    const client = createClient([(await kvServer(electing)).endpoint, (await kvServer(electing)).endpoint]);
+    expect((await client.range({ key: KEY, serializable: true })).header?.revision).toBe(1);
+    expect((await client.put({ key: KEY })).header?.revision).toBe(9);
+  });
+
+  test("a member's refusal doesn't hide that a write may have been applied by the next one", async () => {
+    const [bad, hung] = [await kvServer(leaderless), await kvServer({ kv: () => 'hang' })];
+    const written = createClient([bad.endpoint, hung.endpoint], persistent).put({ key: KEY });
+    await expect(written).rejects.toMatchObject({ code: 'deadline_exceeded' });
+    expect(hung.calls()).toBe(1);
+  });
+
+  test('with time for retries, a read that times out is repeated at the next endpoint', async () => {
+    const [hung, good] = [await kvServer({ kv: () => 'hang' }), await kvServer({ kv: () => 9 })];
+    const response = await createClient([hung.endpoint, good.endpoint], persistent).range({ key: KEY });
+    expect(response.header?.revision).toBe(9);
+  });
 
   test('an endpoint that nobody listens on is skipped, for writes too', async () => {
     const server = await kvServer({ kv: () => 5 });
@@ -100,10 +130,10 @@ describe('calls', () => {
   });
 
   test('a write whose outcome is unknown is never sent again', async () => {
-    for (const outcome of [unavailable, 'hang'] as const) {
+    for (const outcome of [{ ...unavailable, details: 'etcdserver: request timed out' }, 'hang'] as const) {
       const bad = await kvServer({ kv: () => outcome });
       const good = await kvServer({ kv: () => 9 });
-      const client = createClient([bad.endpoint, good.endpoint], { requestTimeoutMs: 1_000 });
+      const client = createClient([bad.endpoint, good.endpoint], persistent);
       await expect(client.put({ key: KEY })).rejects.toMatchObject({
         code: outcome === 'hang' ? 'deadline_exceeded' : 'unavailable',
       });

@@ -59,7 +59,7 @@ export function closeLater(opened: { close?(): void; stop?(): void }): void {
 
 export function createClient(
   endpoints: readonly string[],
-  options: Pick<ClientOptions, 'requestTimeoutMs' | 'dialTimeoutMs' | 'credentials'> = {},
+  options: Pick<ClientOptions, 'requestTimeoutMs' | 'dialTimeoutMs' | 'credentials' | 'retryUntilMs'> = {},
 ): Client {
   const client = new Client({ clock: new NodeClock(), random: new NodeRandom(), endpoints, ...options });
   closeLater(client);

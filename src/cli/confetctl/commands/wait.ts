@@ -48,6 +48,7 @@ export const waitForHosts = command({
     const target = { ...(revision !== undefined && { revision }), ...(digest && { digest }) };
     const timeoutMs = addresses && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : timeout;
     const strictness = { strict };
+    invocation.retryFor(timeoutMs);
     const { daemon, store } = await findScope(invocation, { local });
     // Only the store can drain, select hosts by name, or answer for several endpoints.
     const needsStore = addresses !== undefined || hosts !== '' || daemon?.globals.endpoints.length !== 1;

@@ -32,6 +32,7 @@ export class Invocation {
   /** Every client that was created, so that `close` can close them. */
   readonly #clients: Pick<Client, 'close'>[] = [];
   #credentials: Promise<UserCredentials | undefined> | undefined;
+  #retryUntilMs = 0;
 
   constructor(
     args: readonly string[],
@@ -53,6 +54,11 @@ export class Invocation {
   async client(requestTimeoutMs?: number): Promise<Client> {
     this.#client ??= await this.createClient(this.globals.endpoints, requestTimeoutMs);
     return this.#client;
+  }
+
+  /** For the next `timeoutMs`, a request that an endpoint doesn't answer is repeated at the others, if that is safe. */
+  retryFor(timeoutMs: number): void {
+    this.#retryUntilMs = this.deps.clock.monotonicMs() + timeoutMs;
   }
 
   /** Whether the command has tried to reach a server. */
@@ -95,7 +101,11 @@ export class Invocation {
       random,
       dialTimeoutMs,
       ...(requestTimeoutMs === undefined
-        ? { startTimeoutMs: dialTimeoutMs, requestTimeoutMs: commandTimeoutMs }
+        ? {
+            startTimeoutMs: dialTimeoutMs,
+            requestTimeoutMs: commandTimeoutMs,
+            retryUntilMs: () => this.#retryUntilMs,
+          }
         : { requestTimeoutMs }),
       ...(tls === undefined ? {} : { tls }),
       maxSendBytes: this.globals['max-request-bytes'] || undefined,
@@ -130,6 +140,7 @@ export class Invocation {
       given: this.endpointsGiven,
     });
     other.#credentials = this.#credentials;
+    other.#retryUntilMs = this.#retryUntilMs;
     this.#clients.push(other);
     return other;
   }

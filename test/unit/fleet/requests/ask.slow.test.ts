@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { withPrefix } from '../../../../src/fleet/api.ts';
 import { ProcessLeases } from '../../../../src/fleet/leases/process-leases.ts';
 import { deployPermissions, hasPermissions } from '../../../../src/fleet/permissions.ts';
@@ -278,6 +278,28 @@ test('a host that takes a name over does not inherit its answer', async () => {
   await first.stop();
   await second.rename('a');
   expect(names(await clock.until(asked))).toContain('a failed');
+});
+
+test.each(['leaseGrant', 'txn'] as const)('asks once, although the response to %s is lost', async (name) => {
+  const { clock, waiter, start, ask, keys } = await fleet();
+  const handler = vi.fn(async () => DONE);
+  await start('a', handler);
+  const send = waiter.api[name].bind(waiter.api);
+  vi.spyOn(waiter.api, name).mockImplementationOnce(async (request: unknown) => {
+    await send(request as never);
+    throw new ConfetdError('deadline_exceeded', 'no response');
+  });
+  expect(names(await clock.until(ask()))).toEqual(['a up_to_date']);
+  expect(handler).toHaveBeenCalledOnce();
+  expect(await keys('/_confetd/requests/')).toEqual([]);
+});
+
+test("fails at the timeout if the request can't be written", async () => {
+  const { clock, waiter, ask } = await fleet();
+  waiter.cut();
+  const startMs = clock.monotonicMs();
+  await expect(clock.until(ask())).rejects.toMatchObject({ code: 'unavailable' });
+  expect(clock.monotonicMs() - startMs).toBeCloseTo(TIMEOUT_MS, -3);
 });
 
 test('fails if the request is lost, as in a restore', async () => {
