@@ -241,6 +241,29 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     expect(await stored()).toEqual({ ...before, [key]: 'theirs' });
   });
 
+  test.each([
+    ['all', 'app: {a: 2, b: 2}', 0],
+    ['a part', 'app: {a: 2, b: 1, old: 1}', 1],
+  ])('apply goes on if %s of its change was written meanwhile', async (_name, theirs, writes) => {
+    await put({ '/app/a': '1', '/app/b': '1', '/app/old': '1' });
+    let printed = '';
+    const stdout = async (output: string | Buffer) => {
+      if (output.includes('nothing was checked')) await ctl(PRUNE, theirs);
+      printed += output;
+    };
+    const revision = async () => (await client.range(ALL)).header?.revision ?? 0;
+    const before = await revision();
+    const command = new RunningCommand([`--endpoints=${etcd.endpoint}`, ...PRUNE], {}, { stdout });
+    command.write('app: {a: 2, b: 2}');
+    command.end();
+    expect(await command.result).toMatchObject({ exitCode: 0 });
+    expect(printed).toContain(writes === 0 ? 'nothing to do: 2 keys' : '1 changed, 1 deleted, 1 unchanged');
+    expect([await stored(), await revision()]).toEqual([
+      { '/app/a': '2', '/app/b': '2' },
+      before + 1 + writes,
+    ]);
+  });
+
   test('batches that stop halfway print a command that undoes them, on the same cluster', async () => {
     await put({ '/app/k0': 'old' });
     const stderr = async (output: string | Buffer) => {

@@ -8,7 +8,7 @@ import {
   type TxnRequest,
 } from '../../../proto/generated/etcd_rpc.ts';
 import { createdAt, deleteOp, modifiedAt, putOp } from '../../../proto/index.ts';
-import { failure } from '../../exit-error.ts';
+import { EXIT, ExitError, failure } from '../../exit-error.ts';
 import { goQuote } from '../../output/text.ts';
 import type { RangeSelector } from '../invocation/arguments.ts';
 import { splitIntoTransactions, type TransactionLimits } from './bulk.ts';
@@ -153,7 +153,9 @@ export async function write(
       throw stopped(messageOf(explainLimit(error)));
     });
     if (!succeeded)
-      throw stopped(count === 0 ? CHANGED_MEANWHILE : 'keys were changed meanwhile: run the command again');
+      throw count === 0
+        ? new Conflict(EXIT.error, CHANGED_MEANWHILE)
+        : stopped('keys were changed meanwhile: run the command again');
     return header?.revision ?? 0;
   };
   await mapConcurrently(preconditions, CONCURRENT_READS, send);
@@ -166,6 +168,9 @@ export async function write(
   }
   return revisions;
 }
+
+/** A condition has failed before anything was written. */
+export class Conflict extends ExitError {}
 
 export const CHANGED_MEANWHILE =
   'nothing was written, because keys were changed meanwhile: run the command again to see what would change now';

@@ -5,7 +5,8 @@ import { submitChange } from '../../../change/submit.ts';
 import { validateWaitFlags } from '../../../change/wait-flags.ts';
 import { badArguments, command } from '../../../invocation/command.ts';
 import { revisionsText } from '../../../keys/bulk.ts';
-import { rejectLeased } from '../../../keys/plan.ts';
+import { type Plan, rejectLeased } from '../../../keys/plan.ts';
+import { writeRemaining } from './conflict.ts';
 import { APPLY_FLAGS } from './flags.ts';
 import { readInput } from './input.ts';
 import { replaceLists } from './lists.ts';
@@ -39,13 +40,17 @@ export const apply = command({
     textOrJson(globals['write-out'], 'text', 'json');
     const file = await readInput(deps, paths, flags.prefix);
     const client = await invocation.client();
-    let plan = await planList(invocation, flags, file.keys);
-    if (!flags.prune) plan = await replaceLists(client, file, plan, limitsOf(invocation, flags));
+    invocation.retryFor(flags.timeout);
+    const makePlan = async () => {
+      const listed = await planList(invocation, flags, file.keys);
+      return flags.prune ? listed : await replaceLists(client, file, listed, limitsOf(invocation, flags));
+    };
+    const plan = await makePlan();
     rejectLeased(plan.changes, 'remove it from the file, or delete it first');
     const { changes, unchanged } = plan;
     const isEmpty = changes.length === 0;
     const nothingToDo = {
-      text: `nothing to do: ${plural(unchanged.length, 'key')} unchanged\n`,
+      text: `nothing to do: ${plural(file.keys.size, 'key')} unchanged\n`,
       json: {},
     };
     const dryRun = isEmpty
@@ -74,10 +79,21 @@ export const apply = command({
         }
         const keys = changes.map(({ key }) => key);
         const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
-        const revisions = await writeWithProgress(invocation, writer, transactions, keys.length, undo);
+        const write = (next: Plan) => {
+          const remaining = next === plan ? transactions : proposePlan(invocation, flags, next);
+          return writeWithProgress(invocation, writer, remaining, next.changes.length, undo);
+        };
+        const steps = { clock: deps.clock, makePlan, write };
+        const { plan: last, revisions } = await writeRemaining(plan, flags.timeout, steps);
+        // The wait and the drain also cover the part of the first plan that somebody else has written.
+        const change = changeOf(
+          plan,
+          last === plan ? revisions : [plan.revision + 1, last.revision, ...revisions],
+        );
+        if (revisions.length === 0) return { ...nothingToDo, change };
         return {
-          change: changeOf(plan, revisions),
-          text: `${revisionsText(revisions)}: ${countsText(plan)}\n`,
+          change,
+          text: `${revisionsText(revisions)}: ${countsText(last)}\n`,
           json: { revisions },
           undo: () => undo(revisions[0] ?? 0),
         };
