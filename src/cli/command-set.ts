@@ -51,6 +51,7 @@ export function commandsFor<Invocation>() {
       invocation: Invocation,
       flags: FlagValues<Flags>,
       origins: Settings<Flags>['origins'],
+      given: GivenFlags,
     ) => Promise<void>;
   }): Command<Invocation> => ({
     synopsis: '',
@@ -58,7 +59,7 @@ export function commandsFor<Invocation>() {
     ...help,
     start: (invocation, given) => {
       const { values, origins } = resolveSettings(flags ?? ({} as Flags), given);
-      return run(invocation, values, origins);
+      return run(invocation, values, origins, given);
     },
   });
 }

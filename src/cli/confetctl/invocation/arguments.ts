@@ -1,7 +1,14 @@
-import { type FlagValues, flag, parseInteger } from '../../../lib/flags/index.ts';
+import {
+  type FlagSet,
+  type FlagValues,
+  flag,
+  type GivenFlags,
+  parseInteger,
+} from '../../../lib/flags/index.ts';
 import { prefixEnd, toByteString, toBytes } from '../../../lib/index.ts';
 import { EXIT, ExitError } from '../../exit-error.ts';
 import { badArguments, type Invocation } from './command.ts';
+import { ETCDCTL_FLAGS } from './globals.ts';
 
 /** A key range as in etcd's API: an empty `rangeEnd` selects only `key`, and `\0` all keys from `key` on. */
 export interface RangeSelector {
@@ -55,6 +62,14 @@ export function isLinearizable(consistency: string): boolean {
 export function onlyArgument({ args: [text, ...more] }: Invocation, message: string): string {
   if (text === undefined || more.length > 0) throw badArguments(message);
   return text;
+}
+
+/**
+ * Whether the command line has a flag that etcdctl lacks. No script for etcdctl has one, so the arguments may then be
+ * checked more strictly. `shared` are the flags of etcdctl's command.
+ */
+export function hasOwnFlag({ given }: GivenFlags, shared: FlagSet): boolean {
+  return given.keys().some((name) => !(name in shared || name in ETCDCTL_FLAGS));
 }
 
 /** Parses a lease ID in hex. The error message begins with `messagePrefix`. */

@@ -10,8 +10,8 @@ import type { CliDeps } from './deps.ts';
 
 export const DEFAULT_ADDRESS = { host: '127.0.0.1', port: 2379 };
 
-/** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
-export const GLOBAL_FLAGS = {
+/** The global flags that etcdctl has too. */
+export const ETCDCTL_FLAGS = {
   endpoints: flag.list(
     'endpoints of confetd or etcd, comma-separated; without them, commands for files, such as `status`, ask the daemon of this host',
     {
@@ -59,7 +59,6 @@ export const GLOBAL_FLAGS = {
     { synonyms: ['username'] },
   ),
   password: flag.string('password of --user, which then holds only the name'),
-  'pass-env': PASS_ENV_FLAG,
   'discovery-srv': flag.string('domain whose SRV records list the endpoints', { short: 'd' }),
   'discovery-srv-name': flag.string('suffix of the service in these records, as in _etcd-client-NAME'),
   'insecure-discovery': flag.boolean('accept SRV records of endpoints without TLS', { default: true }),
@@ -68,6 +67,9 @@ export const GLOBAL_FLAGS = {
   }),
   'max-recv-bytes': flag.integer('maximum size of a response; 0 means 2 GiB', { min: 0 }),
 };
+
+/** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
+export const GLOBAL_FLAGS = { ...ETCDCTL_FLAGS, 'pass-env': PASS_ENV_FLAG };
 
 export type Globals = FlagValues<typeof GLOBAL_FLAGS>;
 
