@@ -60,6 +60,18 @@ describe('without a server', () => {
     });
   });
 
+  test.each([
+    ['del --wait --strict /sites/b --message tenant left', 'add --range'],
+    ['del /a /c --check=false', 'add --range'],
+    ['del /a /c --pass-env ETCDCTL_USER', 'add --range'],
+    ['put /k v --message renew cert', 'put takes a key and one value'],
+    ['del /a /c --wait --range', "can't connect"],
+    ['put /k v ignored --prev-kv -w json', "can't connect"],
+  ])('only a command line of etcdctl may have a stray word: %s', async (line, message) => {
+    const args = ['--endpoints=127.0.0.1:1', '--dial-timeout=50ms', ...line.split(' ')];
+    expect((await confetctl(args, '', { CONFETCTL_PASS_ENV: 'ETCDCTL_USER' })).stderr).toContain(message);
+  });
+
   test.each(['downgrade enable 3.5', 'downgrade', 'help downgrade'])('%s is unsupported', async (words) => {
     expect(await confetctl(words.split(' '))).toEqual({
       exitCode: 4,

@@ -14,7 +14,7 @@ import { MESSAGE_FLAG } from '../../change/message.ts';
 import { REVEAL_FLAG } from '../../change/reveal.ts';
 import { previousIn, submitChange } from '../../change/submit.ts';
 import { PREVIOUS, validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
-import { keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.ts';
+import { hasOwnFlag, keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.ts';
 import { badArguments, command } from '../../invocation/command.ts';
 import { hasNoNeighbours, keysBelowHint, refuseNeighbours } from '../../keys/neighbours.ts';
 import { warnOfOtherSpelling } from '../../keys/other-spelling.ts';
@@ -27,6 +27,12 @@ const RANGE_DELETE_DELAY_MS = 2_000;
 export const DEL_FLAGS = {
   ...RANGE_FLAGS,
   'prev-kv': flag.boolean('also show each key that was deleted, with its last value'),
+};
+
+const RANGE_FLAG = {
+  range: flag.boolean(
+    'delete the range [<key>, <range_end>) without a delay; required for a range with any flag that etcdctl lacks, such as --wait',
+  ),
 };
 
 /** Builds the request for `del <key> [range_end]`. */
@@ -49,7 +55,7 @@ export const del = command({
   ],
   flags: {
     ...DEL_FLAGS,
-    range: flag.boolean('delete the range [<key>, <range_end>) without a delay'),
+    ...RANGE_FLAG,
     check: flag.boolean(
       'first show how files would change, and delete the keys only if their checks run and pass; with --check=false, --wait and --drain delete even a longer name, or a key that a file needs',
     ),
@@ -57,14 +63,14 @@ export const del = command({
     ...MESSAGE_FLAG,
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags, origins) {
+  async run(invocation, flags, origins, given) {
     const { args, deps } = invocation;
     validateWaitFlags(flags, origins);
     const request = delRequest(args.map(utf8), flags);
     if (args.length > 1 && !flags.range) {
-      if (flags.drain !== '')
+      if (hasOwnFlag(given, { ...DEL_FLAGS, ...RANGE_FLAG }))
         throw badArguments(
-          'two arguments are a range of keys: add --range, or name a server as in --drain=HOST:PORT',
+          `two arguments are a range of keys: add --range, or ${flags.drain === '' ? 'quote a text that has spaces' : 'name a server as in --drain=HOST:PORT'}`,
         );
       await deps.stderr(
         `Warning: Keys between ${goQuote(args[0] ?? '')} and ${goQuote(args[1] ?? '')} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,

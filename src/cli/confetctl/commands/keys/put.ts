@@ -5,7 +5,7 @@ import { MESSAGE_FLAG } from '../../change/message.ts';
 import { REVEAL_FLAG } from '../../change/reveal.ts';
 import { previousIn, submitChange } from '../../change/submit.ts';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
-import { parseLeaseId, utf8 } from '../../invocation/arguments.ts';
+import { hasOwnFlag, parseLeaseId, utf8 } from '../../invocation/arguments.ts';
 import { badArguments, command } from '../../invocation/command.ts';
 import { readWholeValue } from '../../invocation/lines.ts';
 
@@ -67,8 +67,11 @@ export const put = command({
     ...MESSAGE_FLAG,
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags, origins) {
+  async run(invocation, flags, origins, given) {
     validateWaitFlags(flags, origins);
+    // etcdctl ignores further arguments.
+    if (invocation.args.length > 2 && hasOwnFlag(given, PUT_FLAGS))
+      throw badArguments('put takes a key and one value: quote a text that has spaces');
     if (flags.check && flags['ignore-value'])
       throw badArguments('--check needs a value: remove --ignore-value');
     const request = await putRequest(invocation.args.map(utf8), flags, () =>
