@@ -36,6 +36,8 @@ import type {
   RenderRefreshResponse,
   RenderStatusRequest,
   RenderStatusResponse,
+  RenderTurnRequest,
+  RenderTurnResponse,
   RenderValidateRequest,
   RenderValidateResponse,
   RenderWaitRequest,
@@ -281,6 +283,20 @@ export class Client {
     const timeoutMs = Math.ceil(Math.max(waitMs, requestTimeoutMs));
     const options = { timeoutMs: timeoutMs + requestTimeoutMs };
     return await connection.unary(RenderService.refresh, { timeoutMs }, options);
+  }
+
+  async renderTurn(
+    fields: Partial<RenderTurnRequest>,
+    endpoint: string,
+    timeoutMs?: number,
+  ): Promise<RenderTurnResponse> {
+    const { RenderService, RenderTurnRequest } = await import('../proto/generated/render.ts');
+    return await this.#callEndpoint(
+      endpoint,
+      RenderService.turn,
+      RenderTurnRequest.fromPartial(fields),
+      timeoutMs,
+    );
   }
 
   /** Asks the daemon at this endpoint why a change that waits must not be stored. */

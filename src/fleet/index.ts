@@ -10,6 +10,7 @@
  *   `decide.ts` grants the slots, and `results.ts` begins and ends a halt.
  * - Hooks (`hooks/coordinator.ts`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
+ * - Turns (`turns/`): checked changes of one service are examined and stored one after another.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.
  * - List syncs (`list-syncs/`): one `confetctl apply --follow` at a time writes a prefix, under a lease that survives it.
  *   Each daemon reports the prefixes that no list sync keeps current.
@@ -21,7 +22,15 @@
  * Records only gain fields: read `hosts/protocol.ts` before you change one.
  */
 
-export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './api.ts';
+export {
+  clientApi,
+  type Entry,
+  type FleetApi,
+  isUnreachable,
+  type KeyChange,
+  toEntry,
+  withPrefix,
+} from './api.ts';
 export { FleetHooks } from './daemon/hooks.ts';
 export { describeHost } from './daemon/host.ts';
 export { FleetReports } from './daemon/reports.ts';
@@ -147,3 +156,5 @@ export {
   rolloutState,
 } from './rollout/list.ts';
 export { ROLLOUTS_PREFIX } from './rollout/record.ts';
+export { localTurns, storedTurns, type TurnList } from './turns/lists.ts';
+export { serveTurn } from './turns/serve.ts';

@@ -22,6 +22,8 @@ export const HOOK_ATTEMPTS_PREFIX = `${RESERVED_DIRECTORY}hooks/attempts/`;
 export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
 /** `hooks/awaited/ID` names the hosts whose files such a hook waits for. It has the lease of the lock. */
 export const HOOK_AWAITED_PREFIX = `${RESERVED_DIRECTORY}hooks/awaited/`;
+/** `turns/ID` names the services of a checked change that has its turn, or waits for it. It has a lease. */
+export const TURNS_PREFIX = `${RESERVED_DIRECTORY}turns/`;
 /**
  * `followers/PREFIX/` is the claim of the `confetctl apply` that keeps the keys of that prefix equal to a source. The keys
  * that don't end with a slash are those of list-syncs/records.ts.

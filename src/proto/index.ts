@@ -55,5 +55,6 @@ export {
   WAIT_LIMITS,
   warningLabel,
 } from './render-status.ts';
+export { TURN_SECRET_BYTES, TURN_TTL_MS, Turn, type TurnCall } from './turn.ts';
 export { varintBytes, writeVarint } from './varint.ts';
 export { BinaryReader, type BinaryWriter, EMPTY, takeWriter, WireType } from './wire.ts';

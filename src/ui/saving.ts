@@ -1,7 +1,7 @@
 // Writes the user's edits, and finds out what has become of a write that got no response.
 
 import { signal } from '@preact/signals';
-import { GRPC_CODE, RpcError } from './api/gateway.ts';
+import { GRPC_CODE, isUnanswered, RpcError } from './api/gateway.ts';
 import { compareAndSwap, type KeyValue, type KeyWrite, readVersions } from './api/kv.ts';
 import { fetchChangesSince } from './recent-changes.ts';
 import { cluster } from './state.ts';
@@ -60,14 +60,6 @@ export async function save(writes: readonly KeyWrite[], options: SaveOptions): P
       throw new RpcError(error.code, `it isn't known whether the change was saved: ${error.message}`);
     }
   }
-}
-
-function isUnanswered(error: unknown): boolean {
-  const { cancelled, deadlineExceeded, unavailable } = GRPC_CODE;
-  return (
-    error instanceof RpcError &&
-    [cancelled, deadlineExceeded, unavailable].some((code) => code === error.code)
-  );
 }
 
 /** Finds out whether the writes were stored after the revision `since`. */

@@ -10,8 +10,10 @@ import {
   FleetSlots,
   FleetStore,
   fleetHostName,
+  localTurns,
   RolloutHalts,
   StaleLists,
+  storedTurns,
 } from '../../fleet/index.ts';
 import { ConfetdError, messageOf } from '../../lib/index.ts';
 import { withTimeout } from '../../lib/io/index.ts';
@@ -83,6 +85,7 @@ export async function createRenderer(
         cwd: process.cwd(),
       })
     : undefined;
+  const ownTurns = localTurns(clock);
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
@@ -90,6 +93,11 @@ export async function createRenderer(
     installationId:
       source.type === 'embedded' && member ? installationIdOf(member.identity, flags) : undefined,
     feed: server.feed,
+    async turns() {
+      if ((await renderer.host()).isOnly) return ownTurns;
+      const deps = await store.open();
+      return deps && storedTurns(deps);
+    },
     clusterClient: () => store.client(),
     storePosition: async () => {
       if (source.type === 'etcdv3') return await clusterPosition(store.client(), clock);

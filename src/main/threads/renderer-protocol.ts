@@ -50,13 +50,18 @@ export type RemotePrediction = Omit<PredictionRequest, 'mayRead'> & {
 
 /** The methods of the renderer's thread, which the main thread calls. */
 export interface RendererMethods
-  extends Omit<RenderControl, 'host' | 'validate' | 'describeChange' | 'refresh' | 'wait' | 'unlessBlocked'> {
+  extends Omit<
+    RenderControl,
+    'host' | 'turn' | 'validate' | 'describeChange' | 'refresh' | 'wait' | 'unlessBlocked'
+  > {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly ConfigProblem[]>;
   wait: RendererSession['wait'];
   refresh: RendererSession['refresh'];
   validate(request: RemotePrediction): ReturnType<RendererSession['validate']>;
   describeChange(request: RemotePrediction, revision: number): ReturnType<RendererSession['describeChange']>;
+  /** The services whose files can see one of these keys of the store. */
+  servicesSeeing(keys: readonly string[]): Promise<readonly string[]>;
   /** Ends the prediction with this ID. */
   cancelPrediction(id: number): void;
   /** Unlike `status`, it examines no file and no service. */

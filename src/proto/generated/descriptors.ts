@@ -82,6 +82,15 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"timeout_ms","jsonName":"timeoutMs","number":5,"type":"double"},
     {"name":"program","number":6,"type":"string"},
   ],
+  "confetdpb.RenderTurnRequest": [
+    {"name":"secret","number":1,"type":"bytes"},
+    {"name":"keys","number":2,"type":"bytes","repeated":true},
+    {"name":"ends","number":3,"type":"bool"},
+  ],
+  "confetdpb.RenderTurnResponse": [
+    {"name":"is_held","jsonName":"isHeld","number":1,"type":"bool"},
+    {"name":"is_waiting","jsonName":"isWaiting","number":2,"type":"bool"},
+  ],
   "confetdpb.RenderValidateRequest": [
     {"name":"key","number":1,"type":"bytes"},
     {"name":"value","number":2,"type":"bytes"},
@@ -1085,6 +1094,7 @@ export const METHODS: Readonly<Record<string, { readonly request: string; readon
   "/confetdpb.Render/Accept": {"request":"confetdpb.RenderAcceptRequest","response":"confetdpb.RenderAcceptResponse"},
   "/confetdpb.Render/Retry": {"request":"confetdpb.RenderRetryRequest","response":"confetdpb.RenderRetryResponse"},
   "/confetdpb.Render/Why": {"request":"confetdpb.RenderWhyRequest","response":"confetdpb.RenderWhyResponse"},
+  "/confetdpb.Render/Turn": {"request":"confetdpb.RenderTurnRequest","response":"confetdpb.RenderTurnResponse"},
   "/confetdpb.Render/Validate": {"request":"confetdpb.RenderValidateRequest","response":"confetdpb.RenderValidateResponse"},
   "/confetdpb.Render/Preview": {"request":"confetdpb.RenderPreviewRequest","response":"confetdpb.RenderPreviewResponse"},
   "/confetdpb.Render/Check": {"request":"confetdpb.RenderPreviewRequest","response":"confetdpb.RenderPreviewResponse"},

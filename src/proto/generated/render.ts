@@ -231,6 +231,21 @@ export namespace Exit_Type {
   export type NOT_STARTED = typeof Exit_Type.NOT_STARTED;
 }
 
+export interface RenderTurnRequest {
+  /** At least 16 random bytes, which identify the turn. */
+  secret: Buffer;
+  /** The keys to change, which the user must be allowed to write. Without any, the turn is only renewed. */
+  keys: Buffer[];
+  ends: boolean;
+}
+
+/** If neither field is set after a request with keys, no turn is needed or can be stored, and the change proceeds. */
+export interface RenderTurnResponse {
+  isHeld: boolean;
+  /** Other changes are still ahead after 2 s. The next request keeps its place. */
+  isWaiting: boolean;
+}
+
 export interface RenderValidateRequest {
   key: Buffer;
   value: Buffer;
@@ -1976,6 +1991,138 @@ export const Exit: MessageFns<Exit> = {
     message.signal = object.signal ?? "";
     message.timeoutMs = object.timeoutMs ?? 0;
     message.program = object.program ?? "";
+    return message;
+  },
+};
+
+function createBaseRenderTurnRequest(): RenderTurnRequest {
+  return { secret: EMPTY, keys: [], ends: false };
+}
+
+export const RenderTurnRequest: MessageFns<RenderTurnRequest> = {
+  encode(message: RenderTurnRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.secret.length !== 0) {
+      writer.uint32(10).bytes(message.secret);
+    }
+    for (const v of message.keys) {
+      writer.uint32(18).bytes(v!);
+    }
+    if (message.ends !== false) {
+      writer.uint32(24).bool(message.ends);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderTurnRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderTurnRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.secret = reader.bytes();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.keys.push(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.ends = reader.bool();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderTurnRequest>, I>>(base?: I): RenderTurnRequest {
+    return RenderTurnRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderTurnRequest>, I>>(object: I): RenderTurnRequest {
+    const message = createBaseRenderTurnRequest();
+    message.secret = object.secret ?? EMPTY;
+    message.keys = object.keys?.map((e) => e) || [];
+    message.ends = object.ends ?? false;
+    return message;
+  },
+};
+
+function createBaseRenderTurnResponse(): RenderTurnResponse {
+  return { isHeld: false, isWaiting: false };
+}
+
+export const RenderTurnResponse: MessageFns<RenderTurnResponse> = {
+  encode(message: RenderTurnResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.isHeld !== false) {
+      writer.uint32(8).bool(message.isHeld);
+    }
+    if (message.isWaiting !== false) {
+      writer.uint32(16).bool(message.isWaiting);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderTurnResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderTurnResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.isHeld = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.isWaiting = reader.bool();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderTurnResponse>, I>>(base?: I): RenderTurnResponse {
+    return RenderTurnResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderTurnResponse>, I>>(object: I): RenderTurnResponse {
+    const message = createBaseRenderTurnResponse();
+    message.isHeld = object.isHeld ?? false;
+    message.isWaiting = object.isWaiting ?? false;
     return message;
   },
 };
@@ -7612,6 +7759,19 @@ export const RenderService = {
     responseSerialize: (value: RenderWhyResponse): Buffer => RenderWhyResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderWhyResponse => RenderWhyResponse.decode(value),
   },
+  /**
+   * Takes, renews or ends a turn. While a change has its turn, others wait for theirs if the same service can see their
+   * keys. A client takes it before Validate or Check, and ends it after its write. It expires 5 s after the last request.
+   */
+  turn: {
+    path: "/confetdpb.Render/Turn" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenderTurnRequest): Buffer => RenderTurnRequest.encode(value).finish(),
+    requestDeserialize: (value: Buffer): RenderTurnRequest => RenderTurnRequest.decode(new BinaryReader(value, true)),
+    responseSerialize: (value: RenderTurnResponse): Buffer => RenderTurnResponse.encode(value).finish(),
+    responseDeserialize: (value: Buffer): RenderTurnResponse => RenderTurnResponse.decode(value),
+  },
   /** Whether a change would newly give a file a reason that fails its wait. Stores nothing. */
   validate: {
     path: "/confetdpb.Render/Validate" as const,
@@ -7672,6 +7832,11 @@ export interface RenderServer extends UntypedServiceImplementation {
   retry: handleUnaryCall<RenderRetryRequest, RenderRetryResponse>;
   /** What a file is made from, and which change caused its last render. */
   why: handleUnaryCall<RenderWhyRequest, RenderWhyResponse>;
+  /**
+   * Takes, renews or ends a turn. While a change has its turn, others wait for theirs if the same service can see their
+   * keys. A client takes it before Validate or Check, and ends it after its write. It expires 5 s after the last request.
+   */
+  turn: handleUnaryCall<RenderTurnRequest, RenderTurnResponse>;
   /** Whether a change would newly give a file a reason that fails its wait. Stores nothing. */
   validate: handleUnaryCall<RenderValidateRequest, RenderValidateResponse>;
   /**

@@ -90,6 +90,7 @@ export const PATHS: Paths = {
     accept: ['/render/accept'],
     refresh: ['/render/refresh'],
     retry: ['/render/retry'],
+    turn: ['/render/turn'],
     validate: ['/render/validate'],
     preview: ['/render/preview'],
     check: ['/render/check'],

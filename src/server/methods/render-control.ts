@@ -6,6 +6,8 @@ import type {
   RenderPreviewResponse,
   RenderRefreshResponse,
   RenderStatusResponse,
+  RenderTurnRequest,
+  RenderTurnResponse,
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.ts';
@@ -64,6 +66,8 @@ export interface RenderControl {
   ): Promise<RenderWaitResponse>;
   /** Returns a revision that includes every change of the source before this call. Rejects if it can't be read in time. */
   refresh(timeoutMs: number): Promise<RenderRefreshResponse>;
+  /** Serves the call `Turn`, with the daemon's own rights in the store. */
+  turn(request: RenderTurnRequest, signal: AbortSignal): Promise<RenderTurnResponse>;
   /** Why a change that waits must not be stored. */
   validate(
     change: ProposedChange,

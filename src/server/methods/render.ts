@@ -16,7 +16,7 @@ import {
   RenderStatusResponse,
   type RenderWaitRequest,
 } from '../../proto/generated/render.ts';
-import { type BriefStatus, fitsInWait, WAIT_LIMITS } from '../../proto/index.ts';
+import { type BriefStatus, fitsInWait, TURN_SECRET_BYTES, WAIT_LIMITS } from '../../proto/index.ts';
 import type { Caller, Principal } from '../../store/auth/index.ts';
 import {
   isOperatorOnPage,
@@ -232,6 +232,21 @@ export function renderMethods(
         return { dests: [...(await render.retry(dest))] };
       },
     }),
+    turn: authorizer.method({
+      permission: 'user',
+      check({ secret }) {
+        if (secret.length < TURN_SECRET_BYTES)
+          throw new ConfetdError(
+            'invalid_argument',
+            `confetd: secret needs ${TURN_SECRET_BYTES} bytes or more`,
+          );
+      },
+      run: async (request, principal, caller) => {
+        if (!authorizer.mayWrite(principal, request.keys)) throw etcdError('permissionDenied');
+        const keys = request.keys.map((key) => key.subarray(0, MAX_NAME_LENGTH));
+        return await render.turn({ ...request, keys }, untilDisconnect(caller));
+      },
+    }),
     validate: authorizer.method({
       permission: 'user',
       run: async (request, principal, caller) => {
@@ -308,6 +323,12 @@ export function renderMethods(
   };
 }
 
+function untilDisconnect(caller: Caller): AbortSignal {
+  const gone = new AbortController();
+  caller.onDisconnect?.(() => gone.abort());
+  return gone.signal;
+}
+
 /** What all predictions have in common. */
 async function proposedChange(
   keys: readonly ProposedKey[],
@@ -315,8 +336,6 @@ async function proposedChange(
   { user }: Principal,
   caller: Caller,
 ): Promise<Omit<ProposedChange, 'purpose'>> {
-  const gone = new AbortController();
-  caller.onDisconnect?.(() => gone.abort());
   return {
     keys: keys
       // No template sees a longer key.
@@ -326,7 +345,7 @@ async function proposedChange(
     mayRead: maySee(viewer, 'status', WHOLE_HOST)
       ? undefined
       : (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees })),
-    signal: gone.signal,
+    signal: untilDisconnect(caller),
   };
 }
 

@@ -19,6 +19,14 @@ export class RpcError extends Error {
   }
 }
 
+export function isUnanswered(error: unknown): boolean {
+  const { cancelled, deadlineExceeded, unavailable } = GRPC_CODE;
+  return (
+    error instanceof RpcError &&
+    [cancelled, deadlineExceeded, unavailable].some((code) => code === error.code)
+  );
+}
+
 const TIMEOUT_MS = 10_000;
 /** The time of the host that serves this page, minus the browser's. */
 let clockOffsetMs = 0;

@@ -6,14 +6,15 @@ import {
   type RenderPreviewResponse,
   type RenderReconcile,
   type RenderStatusResponse,
+  type RenderTurnResponse,
   type RenderWhyResponse,
   type Status,
   Status_State,
 } from '../../proto/generated/render.ts';
-import { type State, stateName } from '../../proto/index.ts';
+import { type State, stateName, TURN_SECRET_BYTES, Turn, type TurnCall } from '../../proto/index.ts';
 import { toBase64 } from './bytes.ts';
 import { decode } from './decode.ts';
-import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.ts';
+import { call, type GatewayJson, GRPC_CODE, isUnanswered, RpcError, toEnum, toNumber } from './gateway.ts';
 import type { KeyWrite } from './kv.ts';
 
 /** The status of the renderer on the host that serves this page. */
@@ -100,12 +101,40 @@ export function fetchPreview(writes: readonly Omit<KeyWrite, 'base'>[], revision
 const CHECK_TIMEOUT_MS = 125_000;
 
 /** Like {@link fetchPreview}, but also runs the services' checks on the files that would change. `reveal` is `--reveal`. */
-export function fetchCheck(writes: readonly Omit<KeyWrite, 'base'>[], reveal: boolean): Promise<Preview> {
+export function fetchCheck(
+  writes: readonly Omit<KeyWrite, 'base'>[],
+  reveal: boolean,
+  isForWrite: boolean,
+): Promise<Preview> {
   return call<RenderPreviewResponse>(
     '/render/check',
-    { keys: proposedKeys(writes), reveal },
+    { keys: proposedKeys(writes), reveal, is_for_write: isForWrite },
     CHECK_TIMEOUT_MS,
   );
+}
+
+/** The turn in which writes are checked and saved. Its times are those of `performance.now()`. */
+export function turnFor(writes: readonly Pick<KeyWrite, 'key'>[]): Turn {
+  const secret = toBase64(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(TURN_SECRET_BYTES))));
+  const send: TurnCall = async (action) => {
+    const keys = action === 'take' ? writes.map(({ key }) => toBase64(key)) : [];
+    const response = await call<RenderTurnResponse>(
+      '/render/turn',
+      { secret, keys, ends: action === 'end' },
+      PREVIEW_TIMEOUT_MS,
+    ).catch((error: unknown) => {
+      if (isUnanswered(error)) throw error;
+      return undefined;
+    });
+    return { isHeld: response?.is_held === true, isWaiting: response?.is_waiting === true };
+  };
+  return new Turn(send, {
+    monotonicMs: () => performance.now(),
+    schedule(delayMs, run) {
+      const timer = setTimeout(run, delayMs);
+      return { cancel: () => clearTimeout(timer) };
+    },
+  });
 }
 
 function proposedKeys(writes: readonly Omit<KeyWrite, 'base'>[]) {

@@ -123,6 +123,7 @@ const REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   '/render/host': [{}, { records: true }],
   '/render/wait': [{ timeout_ms: '1' }, { timeout_ms: '1', revision: '1', ...KEY }],
   '/render/why': [{ resource: 'private', limit: 10 }],
+  '/render/turn': [{ secret: b64('0123456789abcdef'), keys: [KEY.key] }],
   '/render/validate': [
     { ...KEY, value: b64('x') },
     { key: b64('/web/a'), value: b64('ault/key') },

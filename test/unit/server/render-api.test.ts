@@ -72,6 +72,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
         return { dests: [dest], effect: '' };
       },
       refresh: async () => ({ revision: 0, beganAt: 0 }),
+      turn: async () => ({ isHeld: false, isWaiting: false }),
       validate: async () => [],
       retry: async (dest = 'all') => {
         commands.push(`retry ${dest}`);

@@ -1,8 +1,9 @@
 // Asks an endpoint what a change would do, before it is stored. Silence and errors are no pass.
 
 import type { Client } from '../../../client/index.ts';
+import { isUnreachable } from '../../../fleet/index.ts';
 import { codeOf, lacksPermission, messageOf } from '../../../lib/index.ts';
-import { type Clock, sleep } from '../../../lib/io/index.ts';
+import { type Clock, type Random, sleep } from '../../../lib/io/index.ts';
 import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
 import type {
   ProposedKey,
@@ -10,6 +11,7 @@ import type {
   RenderPreviewResponse,
   RenderValidateRequest,
 } from '../../../proto/generated/render.ts';
+import { TURN_SECRET_BYTES, Turn } from '../../../proto/index.ts';
 import { failure } from '../../exit-error.ts';
 import { REVEAL_UNKNOWN } from './reveal.ts';
 
@@ -17,22 +19,59 @@ import { REVEAL_UNKNOWN } from './reveal.ts';
 const SILENCE_MS = 15_000;
 const RETRY_MS = 200;
 
-/** The examination of one command's change. */
+type Endpoints = Pick<Client, 'endpoints' | 'renderTurn' | 'renderValidate' | 'renderCheck'>;
+
+/** The examination of one command's change, with its turn. */
 export class Examination {
-  readonly #client: Pick<Client, 'endpoints' | 'renderValidate' | 'renderCheck'>;
+  readonly #client: Endpoints;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
   readonly #reveal: boolean;
+  /** The endpoints that haven't been silent. */
+  readonly #endpoints: Set<string>;
+  readonly #secret: Buffer;
 
   constructor(
-    client: Pick<Client, 'endpoints' | 'renderValidate' | 'renderCheck'>,
-    clock: Clock,
+    client: Endpoints,
+    { clock, random }: { readonly clock: Clock; readonly random: Random },
     { timeout, reveal = false }: { readonly timeout: number; readonly reveal?: boolean },
   ) {
     this.#client = client;
     this.#clock = clock;
     this.#deadlineMs = clock.monotonicMs() + timeout;
     this.#reveal = reveal;
+    this.#endpoints = new Set(client.endpoints);
+    this.#secret = Buffer.from(Array.from({ length: TURN_SECRET_BYTES }, () => random.uint32() % 256));
+  }
+
+  /** Repeats `examine` until it has run within one turn for the keys. The caller has to end that turn after its write. */
+  async inTurn(keys: readonly Buffer[], examine: () => Promise<void>): Promise<Turn> {
+    const secret = this.#secret;
+    let giver = '';
+    const turn = new Turn(async (action) => {
+      if (action !== 'take') return await this.#client.renderTurn({ secret, ends: action === 'end' }, giver);
+      return await this.#ask((endpoint) => {
+        giver = endpoint;
+        return this.#client.renderTurn({ secret, keys: [...keys] }, endpoint, SILENCE_MS);
+      }).catch((error: unknown) => {
+        // Any other error is an answer, as from etcd or the previous release.
+        if (isUnreachable(error)) throw error;
+        return undefined;
+      });
+    }, this.#clock);
+    try {
+      do {
+        await turn.take(this.#deadlineMs).catch((error: unknown) => {
+          throw failure(`nothing was stored: ${notChecked(error)}`);
+        });
+        await examine();
+        if (await turn.lasts()) return turn;
+      } while (this.#clock.monotonicMs() < this.#deadlineMs);
+      throw failure(`nothing was stored: ${notChecked('its turn has expired')}`);
+    } catch (error) {
+      await turn.end();
+      throw error;
+    }
   }
 
   /** Fails if the change would newly give a file a reason that fails its wait. It passes if the endpoint can't tell. */
@@ -45,11 +84,13 @@ export class Examination {
     const response = await this.#ask((endpoint) =>
       this.#client.renderValidate(request, endpoint, SILENCE_MS),
     ).catch((error: unknown) => {
+      const isDenied = lacksPermission(error) || codeOf(error) === 'permission_denied';
       // A refusal of --reveal must not let an invalid value pass.
-      if (lacksPermission(error) && this.#reveal) throw error;
-      if (lacksPermission(error) || cannotTell(error) || isTooLarge(error)) return undefined;
-      throw failure(`the change could not be checked: ${messageOf(error)}\n${ADVICE}`);
+      if (isDenied && this.#reveal) throw error;
+      if (isDenied || cannotTell(error) || isTooLarge(error)) return undefined;
+      throw failure(notChecked(error));
     });
+    if (this.#reveal && response?.mayReveal === false) throw failure(REVEAL_UNKNOWN);
     // The previous release doesn't know `allowsInvalid`.
     const rejections = response?.rejections.filter(
       ({ isLastServer }) => isLastServer || !rules.allowsInvalid,
@@ -62,12 +103,14 @@ export class Examination {
     const request = { reveal: this.#reveal, isForWrite };
     try {
       // The commands of a check have timeouts of their own, so the last endpoint gets the time that they need.
-      return await this.#ask((endpoint, isLast) =>
+      const response = await this.#ask((endpoint, isLast) =>
         this.#client.renderCheck(keys, request, endpoint, isLast ? undefined : SILENCE_MS),
       );
+      if (this.#reveal && !response.mayReveal) throw failure(REVEAL_UNKNOWN);
+      return response;
     } catch (error) {
       if (cannotTell(error)) return codeOf(error) === 'unimplemented' ? NO_FILES : messageOf(error);
-      const advice = isForWrite && !lacksPermission(error) ? `\n${ADVICE}` : '';
+      const advice = isForWrite && isUnreachable(error) ? `\n${ADVICE}` : '';
       throw failure(
         `nothing was written, because the files could not be checked: ${messageOf(error)}${advice}`,
       );
@@ -75,17 +118,13 @@ export class Examination {
   }
 
   /** Returns the first answer. A silent endpoint is given up, and one that isn't ready is asked again until --timeout. */
-  async #ask<Response extends { readonly mayReveal: boolean }>(
-    call: (endpoint: string, isLast: boolean) => Promise<Response>,
-  ): Promise<Response> {
-    const left = new Set(this.#client.endpoints);
+  async #ask<Response>(call: (endpoint: string, isLast: boolean) => Promise<Response>): Promise<Response> {
+    const left = this.#endpoints;
     for (;;) {
       let lastError: unknown;
       for (const endpoint of left) {
         try {
-          const response = await call(endpoint, left.size === 1);
-          if (this.#reveal && !response.mayReveal) throw failure(REVEAL_UNKNOWN);
-          return response;
+          return await call(endpoint, left.size === 1);
         } catch (error) {
           if (codeOf(error) === 'deadline_exceeded') left.delete(endpoint);
           else if (!isBusy(error)) throw error;
@@ -101,6 +140,10 @@ export class Examination {
 const ADVICE = 'To store it anyway, add --check=false.';
 const NO_FILES =
   'this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on';
+
+function notChecked(error: unknown): string {
+  return `the change could not be checked: ${messageOf(error)}\n${ADVICE}`;
+}
 
 function cannotTell(error: unknown): boolean {
   return codeOf(error) === 'unimplemented' || codeOf(error) === 'failed_precondition';

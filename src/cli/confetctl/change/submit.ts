@@ -2,9 +2,10 @@
 
 import type { Client } from '../../../client/index.ts';
 import type { Strictness } from '../../../grading/index.ts';
-import { messageOf } from '../../../lib/index.ts';
+import { codeOf, messageOf } from '../../../lib/index.ts';
 import type { GoJsonObject } from '../../../lib/text/index.ts';
 import type { ProposedKey } from '../../../proto/generated/render.ts';
+import type { Turn } from '../../../proto/index.ts';
 import { ExitError, exitCodeOf, failure } from '../../exit-error.ts';
 import type { Output } from '../../output/printer.ts';
 import { goQuote } from '../../output/text.ts';
@@ -12,7 +13,7 @@ import { endpointHost, hostAt } from '../hosts/endpoint.ts';
 import type { HostFlags } from '../hosts/flags.ts';
 import type { RangeSelector } from '../invocation/arguments.ts';
 import type { Invocation } from '../invocation/command.ts';
-import { withReport } from '../invocation/report.ts';
+import { type Report, withReport } from '../invocation/report.ts';
 import { warnOfMissingSlash } from '../keys/other-spelling.ts';
 import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.ts';
 import type { WaitResult } from '../wait/report.ts';
@@ -63,6 +64,7 @@ export async function submitChange<Reviewed extends Proposal>(
 ): Promise<void> {
   const message = changeMessage(invocation, flags.message);
   const client = await invocation.client();
+  if (flags.wait || flags.drain !== '' || flags.check) invocation.retryFor(flags.timeout);
 
   // Can the hosts be asked afterwards, and would the change last?
   let wait: WaitForChange | undefined;
@@ -74,25 +76,23 @@ export async function submitChange<Reviewed extends Proposal>(
   await withReport(invocation, async (report) => {
     if (change.defaultJson !== undefined) await report('', change.defaultJson);
 
-    // Examine.
     const validated = wait && change.validated;
-    const proposal = await change.propose?.();
-    if (validated !== undefined || proposal !== undefined) {
-      const { Examination } = await import('./examination.ts');
-      const examination = new Examination(client, invocation.deps.clock, flags);
-      const rules = { strict: flags.strict, allowsInvalid: change.allowsInvalid };
-      if (validated !== undefined)
-        await examination.validate(await validated(), rules).catch(nothingWasStored);
-      if (proposal !== undefined) {
-        const { review } = await import('./review.ts');
-        const check = (keys: readonly ProposedKey[]) => examination.check(keys, change.dryRun === undefined);
-        await review(invocation, report, proposal, check, flags, flags.reveal);
-      }
-    }
+    const { proposal, turn } = await examine(invocation, report, flags, { ...change, validated });
     if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
 
-    // Store.
-    const { change: stored, text, json, undo } = await change.store(client.withMessage(message), proposal);
+    const {
+      change: stored,
+      text,
+      json,
+      undo,
+    } = await change.store(client.withMessage(message), proposal).catch(async (error: unknown) => {
+      // A write that got no answer may still arrive.
+      if (['unavailable', 'deadline_exceeded'].includes(codeOf(error) ?? '')) turn?.letExpire();
+      await turn?.end();
+      throw error;
+    });
+    const ended = turn?.end();
+    await using _ = { [Symbol.asyncDispose]: async () => await ended };
     await report(text, json);
     if (change.hasTypedKeys)
       await warnOfMissingSlash(client, stored.written, stored.revision, invocation.deps);
@@ -115,6 +115,38 @@ export async function submitChange<Reviewed extends Proposal>(
       throw failure(`${reason}\n${undo()}`);
     }
   });
+}
+
+/** Fails if the change is refused. Otherwise, it has its turn, unless it isn't checked or won't be stored. */
+async function examine<Reviewed extends Proposal>(
+  invocation: Invocation,
+  report: Report,
+  flags: WaitFlags & { readonly reveal?: boolean },
+  { propose, validated, allowsInvalid, dryRun }: Change<Reviewed>,
+): Promise<{ readonly proposal?: Reviewed | undefined; readonly turn?: Turn }> {
+  const read = async () => ({
+    proposal: await propose?.(),
+    keys: await validated?.().catch(nothingWasStored),
+  });
+  let { proposal, keys } = await read();
+  if (proposal === undefined && keys === undefined) return {};
+  const { Examination } = await import('./examination.ts');
+  const examination = new Examination(await invocation.client(), invocation.deps, flags);
+  const judge = async (): Promise<void> => {
+    await examination.validate(keys ?? [], { strict: flags.strict, allowsInvalid }).catch(nothingWasStored);
+    if (proposal === undefined) return;
+    const { review } = await import('./review.ts');
+    const check = (proposed: readonly ProposedKey[]) => examination.check(proposed, dryRun === undefined);
+    await review(invocation, report, proposal, check, flags, flags.reveal);
+  };
+  const names = (keys ?? (proposal?.skipped ? [] : proposal?.changes) ?? []).map(({ key }) => key);
+  if (dryRun !== undefined || names.length === 0) return await judge().then(() => ({ proposal }));
+  const turn = await examination.inTurn(names, async () => {
+    // Another change may have had its turn since the keys were read.
+    ({ proposal, keys } = await read());
+    await judge();
+  });
+  return { proposal, turn };
 }
 
 function nothingWasStored(error: unknown): never {

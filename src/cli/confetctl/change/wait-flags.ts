@@ -15,7 +15,10 @@ export const WAIT_FLAGS = {
     { bare: PREVIOUS },
   ),
   ...HOST_FLAGS,
-  timeout: flag.seconds('maximum time to wait with --wait; with --drain, the default is 5m', 30),
+  timeout: flag.seconds(
+    'maximum time to wait for other checked changes, and then with --wait; with --drain, the default is 5m',
+    30,
+  ),
   strict: flag.boolean(
     'turn most warnings into failures, such as a stopped service or a key that no file reads',
   ),
@@ -37,6 +40,6 @@ export function validateWaitFlags(flags: WaitFlags, origins: WaitOrigins): void 
   validateHostFlags(flags);
   if (flags.local && !wait) throw badArguments('--local needs --wait or --drain');
   if (hosts !== '' && !wait) throw badArguments('--hosts needs --wait or --drain');
-  if (timeoutMs !== WAIT_FLAGS.timeout.default && !wait)
+  if (timeoutMs !== WAIT_FLAGS.timeout.default && !wait && check !== true)
     throw badArguments('--timeout needs --wait; to limit a request, use --command-timeout');
 }

@@ -7,13 +7,16 @@ import {
   sourceSpec,
   storeFlags,
 } from '../../../config/index.ts';
-import { fleetHostName } from '../../../fleet/index.ts';
+import { fleetHostName, serveTurn, type TurnList } from '../../../fleet/index.ts';
 import { type Backoff, backoffMs, ConfetdError, defer, messageOf, systemCode } from '../../../lib/index.ts';
 import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.ts';
+import { byteText } from '../../../lib/text/index.ts';
 import type {
   RenderPreviewResponse,
   RenderRefreshResponse,
   RenderStatusResponse,
+  RenderTurnRequest,
+  RenderTurnResponse,
 } from '../../../proto/generated/render.ts';
 import type { BriefStatus, FileSelection } from '../../../proto/index.ts';
 import { formatProblem } from '../../../render/confdir/index.ts';
@@ -58,6 +61,8 @@ export interface RendererClientOptions extends Omit<RendererConnectionOptions, '
   /** The newest revision of the store, from a linearizable read; undefined if the backend is no such store. */
   readonly newestRevision?: () => Promise<number | undefined>;
   readonly host: RenderControl['host'];
+  /** Where the turns of changes are kept. */
+  readonly turns?: () => Promise<TurnList | undefined>;
   /** Called when the renderer's thread has exited. */
   readonly onExit?: () => void;
   /** Replaces the worker thread in tests. */
@@ -207,6 +212,14 @@ export class RendererClient implements RenderControl {
       'failed_precondition',
       "confetd: the daemon couldn't read its present keys or configuration, so its files may be outdated: see confetctl status",
     );
+  }
+
+  async turn(request: RenderTurnRequest, signal: AbortSignal): Promise<RenderTurnResponse> {
+    const list = await this.#options.turns?.();
+    if (list === undefined) return { isHeld: false, isWaiting: false };
+    const names = request.keys.map((key) => byteText(key));
+    const findServices = () => this.#connectionToPredict().call('servicesSeeing', names);
+    return await serveTurn(request, findServices, { list, clock: this.#options.clock }, signal);
   }
 
   async validate(change: ProposedChange): ReturnType<RenderControl['validate']> {

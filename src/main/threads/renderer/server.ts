@@ -59,6 +59,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     validate: (remote) => predict(remote, (one, request, signal) => one.validate(request, signal)),
     describeChange: (remote, revision) =>
       predict(remote, (one, request, signal) => one.describeChange(request, revision, signal)),
+    servicesSeeing: async (keys) => (await session()).renderer.servicesSeeing(keys),
     cancelPrediction: (id) => predictions.get(id)?.abort(),
     why: async (...args) => (await session()).why(...args),
     accept: async (...args) => (await session()).accept(...args),

@@ -3,9 +3,10 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { changeMessageProblem } from '../../../lib/index.ts';
 import { DISCARDED_TEXT } from '../../../lib/text/index.ts';
+import type { Turn } from '../../../proto/index.ts';
 import { GRPC_CODE, RpcError } from '../../api/gateway.ts';
 import type { KeyWrite } from '../../api/kv.ts';
-import { fetchCheck, fetchPreview, type Preview, refusalsOf } from '../../api/render.ts';
+import { fetchCheck, fetchPreview, type Preview, refusalsOf, turnFor } from '../../api/render.ts';
 import { type Edit, rebase } from '../../pending-edits.ts';
 import { isSaving, save } from '../../saving.ts';
 import { connection, saves } from '../../state.ts';
@@ -36,6 +37,8 @@ type CheckState =
   | { readonly type: 'error'; readonly message: string };
 
 const DEBOUNCE_MS = 300;
+/** How long Save waits for other checked changes, as `confetctl` does by default. */
+const TURN_TIMEOUT_MS = 30_000;
 
 /**
  * Previews how writes would change the files, and commits them with a compare-and-swap. As with `confetctl put --check`,
@@ -63,17 +66,18 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
   const preview = useAsync(() => fetchPreview(writes), [writesId], DEBOUNCE_MS);
   const result = check.type === 'finished' ? { value: check.response, error: '', isCurrent: true } : preview;
   const impact = useImpact(result.isCurrent && result.error === '' ? result.value : undefined, writes);
-  const runChecks = async (reveal = false) => {
+  const runChecks = async (reveal: boolean, turn?: Turn) => {
     lastCheck.value = { writesId, state: { type: 'running' } };
-    const state = await checkWrites(writes, reveal);
+    const state = await checkWrites(writes, reveal, turn);
     lastCheck.value = { writesId, state };
     return state;
   };
-  const write = async () => {
+  const write = async (turn?: Turn) => {
     lastCheck.value = undefined;
     isSaving.value = true;
     const onUnknown = () => {
       isUnknown.value = true;
+      turn?.letExpire();
     };
     const text = message.value.trim();
     const outcome = await save(writes, { message: text, onUnknown, signal: closed.signal }).finally(() => {
@@ -90,10 +94,15 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
   };
   const { isBusy, error, run } = useAction(async (action: 'check' | 'reveal' | 'save' | 'save anyway') => {
     if (action === 'save anyway') return await write();
-    const state = await runChecks(action === 'reveal');
-    // While the checks ran, the user may have cancelled or typed on.
-    if (action === 'save' && !isRejected(state) && !closed.signal.aborted && shownId.current === writesId)
-      await write();
+    const turn = action === 'save' ? turnFor(writes) : undefined;
+    try {
+      const state = await runChecks(action === 'reveal', turn);
+      // While the checks ran, the user may have cancelled or typed on.
+      if (turn && !isRejected(state) && !closed.signal.aborted && shownId.current === writesId)
+        await write(turn);
+    } finally {
+      void turn?.end();
+    }
   });
   const outcomeArea = useRef<HTMLDivElement>(null);
   const buttons = useRef<HTMLParagraphElement>(null);
@@ -165,9 +174,14 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
   );
 }
 
-async function checkWrites(writes: readonly KeyWrite[], reveal: boolean): Promise<CheckState> {
+/** With a turn, the writes are meant to be saved, so they are checked while it lasts. */
+async function checkWrites(writes: readonly KeyWrite[], reveal: boolean, turn?: Turn): Promise<CheckState> {
   try {
-    return { type: 'finished', response: await fetchCheck(writes, reveal) };
+    await turn?.take(performance.now() + TURN_TIMEOUT_MS);
+    const response = await fetchCheck(writes, reveal, turn !== undefined);
+    if ((await turn?.lasts()) === false)
+      throw new Error('Its turn has expired: run the checks, and save again.');
+    return { type: 'finished', response };
   } catch (error) {
     if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return { type: 'no renderer' };
     return { type: 'error', message: errorMessage(error) };

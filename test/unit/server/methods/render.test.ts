@@ -68,6 +68,7 @@ const render: RenderControl = {
   },
   async resume() {},
   refresh: async () => ({ revision: 0, beganAt: 0 }),
+  turn: async () => ({ isHeld: false, isWaiting: false }),
   validate: async ({ keys, runsNoCommands }) =>
     Object.entries(keys.length === 0 ? {} : FILES).map(([dest, subtrees]) => ({
       dest,

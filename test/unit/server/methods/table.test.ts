@@ -56,6 +56,7 @@ beforeEach(async () => {
       resume: unused,
       accept: unused,
       refresh: async () => ({ revision: 0, beganAt: 0 }),
+      turn: async () => ({ isHeld: false, isWaiting: false }),
       validate: async () => [],
       retry: unused,
       host: unused,

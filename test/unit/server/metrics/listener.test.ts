@@ -30,6 +30,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
     resume: unused,
     accept: unused,
     refresh: async () => ({ revision: 0, beganAt: 0 }),
+    turn: async () => ({ isHeld: false, isWaiting: false }),
     validate: async () => [],
     retry: unused,
     describeChange: unused,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Examination } from '../../../../../src/cli/confetctl/change/examination.ts';
 import { ConfetdError, type ErrorCode } from '../../../../../src/lib/index.ts';
-import { NodeClock } from '../../../../../src/lib/node/index.ts';
+import { NodeClock, NodeRandom } from '../../../../../src/lib/node/index.ts';
 import { RejectedValue, RenderValidateResponse } from '../../../../../src/proto/generated/render.ts';
 
 const put = { key: Buffer.from('/web/a'), value: Buffer.from('x') };
@@ -13,6 +13,7 @@ type Answer = ErrorCode | readonly Partial<RejectedValue>[];
 function validate(answers: Record<string, Answer[]>, reveal = false): Promise<void> {
   const client = {
     endpoints: Object.keys(answers),
+    renderTurn: () => Promise.reject(new Error('unexpected')),
     renderCheck: () => Promise.reject(new Error('unexpected')),
     async renderValidate(_request: unknown, endpoint: string) {
       const answer = answers[endpoint]?.shift() ?? 'internal';
@@ -22,7 +23,11 @@ function validate(answers: Record<string, Answer[]>, reveal = false): Promise<vo
       });
     },
   };
-  return new Examination(client, new NodeClock(), { timeout: 1_000, reveal }).validate([put], {});
+  return new Examination(
+    client,
+    { clock: new NodeClock(), random: new NodeRandom() },
+    { timeout: 1_000, reveal },
+  ).validate([put], {});
 }
 
 test('silence and errors are no pass', async () => {

@@ -172,6 +172,7 @@ describe('Render', () => {
         resume: () => Promise.reject(new Error('not used')),
         accept: () => Promise.reject(new Error('not used')),
         refresh: async () => ({ revision: 0, beganAt: 0 }),
+        turn: async () => ({ isHeld: false, isWaiting: false }),
         validate: async () => [],
         retry: () => Promise.reject(new Error('not used')),
         host: () => Promise.reject(new Error('not used')),
