@@ -2,10 +2,10 @@
 import { messageOf } from '../lib/index.ts';
 import { writeStderr } from '../lib/log/index.ts';
 import { NodeClock } from '../lib/node/index.ts';
-import { commandRunner } from '../lib/subprocess/index.ts';
+import { commandRunner, spawnWithoutExeca } from '../lib/subprocess/index.ts';
 import { serveSandbox } from '../render/preview/index.ts';
 
-serveSandbox(commandRunner(new NodeClock())).catch((error: unknown) => {
+serveSandbox(commandRunner(new NodeClock(), spawnWithoutExeca)).catch((error: unknown) => {
   writeStderr(`${messageOf(error)}\n`);
   process.exitCode = 1;
 });

@@ -1,6 +1,5 @@
 /** Programs that have this process's standard streams, so that their output is that of the container or the terminal. */
 import { constants } from 'node:os';
-import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.ts';
 import { type Clock, withTimeout } from '../io/clock.ts';
 import { inheritedEnvironment } from './environment.ts';
@@ -8,7 +7,7 @@ import { killAfter, type ProcessSet, processGroup } from './process-group.ts';
 import { processTree } from './process-tree.ts';
 import { crlfScript } from './script.ts';
 import { argvOf } from './shell.ts';
-import { loadSpawn, type Spawn } from './spawn.ts';
+import { loadSpawn, type Spawn, type SpawnSettings } from './spawn.ts';
 import type { CommandSpec } from './types.ts';
 import { signalAtExit } from './watchdog.ts';
 
@@ -101,7 +100,7 @@ interface Started extends Omit<Child, 'terminate'> {
   readonly hasExited: () => boolean;
 }
 
-function start(spawn: Spawn, command: CommandSpec, options: Options): Started {
+function start(spawn: Spawn, command: CommandSpec, options: SpawnSettings): Started {
   const argv = argvOf(command);
   const notStarted = (cause: Promise<unknown>): Started => ({
     pid: undefined,

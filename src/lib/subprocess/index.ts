@@ -1,5 +1,5 @@
 /**
- * Runs the programs of users, all through execa (spawn.ts). A simple command that is given as text replaces its shell.
+ * Runs the programs of users, through execa (spawn.ts). A simple command that is given as text replaces its shell.
  *
  * - run.ts runs a command until it exits: a check, a reload or a hook. A run never rejects, keeps a bounded amount of
  *   output, and kills the command's whole process group at a timeout.
@@ -23,7 +23,7 @@ export { killProcessGroup } from './process-group.ts';
 export { commandRunner } from './run.ts';
 export { crlfScript } from './script.ts';
 export { dropPrivileges } from './setpriv.ts';
-export { loadSpawn } from './spawn.ts';
+export { loadSpawn, spawnWithoutExeca } from './spawn.ts';
 export {
   commandText,
   commandTitle,

@@ -5,7 +5,7 @@ import type { Exit } from './exit.ts';
 import { InputPipe, OutputPipe } from './pipe.ts';
 import { killProcessGroup } from './process-group.ts';
 import { crlfScript } from './script.ts';
-import { loadSpawn } from './spawn.ts';
+import { loadSpawn, type Spawn } from './spawn.ts';
 import type { CommandOptions, CommandSpec, RunCommand } from './types.ts';
 import { signalAtExit } from './watchdog.ts';
 
@@ -20,7 +20,7 @@ type StopReason = 'timeout' | 'cancelled';
  * started. The run ends when the child exits. By default, background processes keep running, also after confetd has exited, and
  * their output is discarded.
  */
-export function commandRunner(clock: Clock): RunCommand {
+export function commandRunner(clock: Clock, spawn?: Spawn): RunCommand {
   return async (spec, options) => {
     const start = clock.monotonicMs();
     const output = new TailBuffer(MAX_OUTPUT_BYTES);
@@ -28,7 +28,7 @@ export function commandRunner(clock: Clock): RunCommand {
       output.push(chunk);
       options.onOutput?.(chunk);
     };
-    const ended = await run(spec, options, onOutput, clock).catch((error: unknown) =>
+    const ended = await run(spec, options, onOutput, clock, spawn).catch((error: unknown) =>
       spawnFailure(spawnSpecOf(spec, undefined, options.context).argv, error),
     );
     const isMissing = ended.type === 'notFound' || (ended.type === 'exited' && ended.code === 127);
@@ -45,8 +45,9 @@ async function run(
   options: CommandOptions,
   onOutput: (chunk: Buffer) => void,
   clock: Clock,
+  given: Spawn | undefined,
 ): Promise<Exit> {
-  const spawn = await loadSpawn();
+  const spawn = given ?? (await loadSpawn());
   if (options.signal?.aborted === true) return { type: 'cancelled' };
   const { argv, env } = spawnSpecOf(spec, options.env, options.context);
   const pipe = new OutputPipe(onOutput);
@@ -63,9 +64,7 @@ async function run(
         ...(options.uid !== undefined && { uid: options.uid }),
         ...(options.gid !== undefined && { gid: options.gid }),
         // Any descriptor works, but the types know only those up to 9.
-        stdin: stdin as 0,
-        stdout: stdout as 1,
-        stderr: stderr as 1,
+        stdio: [stdin as 0, stdout as 1, stderr as 1],
       });
     const start = (stdout: number, stderr: number) => {
       if (input === undefined) return spawnWith('ignore', stdout, stderr);

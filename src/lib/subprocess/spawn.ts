@@ -1,4 +1,4 @@
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import type { Options } from 'execa';
 
 export interface Spawned {
@@ -8,13 +8,15 @@ export interface Spawned {
   readonly failure: () => Promise<unknown>;
 }
 
+export type SpawnSettings = Options & SpawnOptions;
+
 /** Starts a process with exactly the variables of `options.env`. Throws for invalid arguments. */
-export type Spawn = (argv: readonly string[], options: Options) => Spawned;
+export type Spawn = (argv: readonly string[], options: SpawnSettings) => Spawned;
 
 /** execa's timeouts and its cleanup signal only the child, so the callers do that for the process group instead. */
 const COMMON = { reject: false, extendEnv: false, cleanup: false, forceKillAfterDelay: false } as const;
 
-/** The one way to start a user's program. Loads execa on demand, because that takes 60 ms and many runs need no command. */
+/** Loads execa on demand, because that takes 60 ms and many runs need no command. */
 export async function loadSpawn(): Promise<Spawn> {
   const { execa } = await import('execa');
   return ([program = '', ...args], options) => {
@@ -22,3 +24,10 @@ export async function loadSpawn(): Promise<Spawn> {
     return { child: subprocess.nodeChildProcess, failure: async () => (await subprocess).cause };
   };
 }
+
+/** For a process that lives only for its commands, and would spend more time on loading execa than on them. */
+export const spawnWithoutExeca: Spawn = ([program = '', ...args], options) => {
+  const child = spawn(program, args, options);
+  const failure = new Promise((resolve) => child.on('error', resolve));
+  return { child, failure: () => failure };
+};

@@ -1,4 +1,5 @@
 import { basename, dirname, join } from 'node:path';
+import { StringDecoder } from 'node:string_decoder';
 import { maskCredentials } from '../../../lib/credentials/index.ts';
 import { helperCommand, helperVariables, systemCode } from '../../../lib/index.ts';
 import { describeExit } from '../../../lib/subprocess/index.ts';
@@ -44,40 +45,45 @@ export async function runInNamespaces(
   const job: HelperJob = { files: placed, commands, emulatesRoot };
   // The helper may run a command twice.
   const totalMs = commands.reduce((sum, { timeoutMs }) => sum + 2 * (timeoutMs + COMMAND_OVERHEAD_MS), 0);
-  const chunks: Buffer[] = [];
-  const { exit, output } = await deps.run(
-    [
-      'unshare',
-      ...(deps.files.isRoot ? [] : USER_NAMESPACE),
-      ...NAMESPACES,
-      '--',
-      ...helperCommand('sandbox-helper'),
-    ],
-    {
-      input: JSON.stringify(job),
-      env: helperVariables(),
-      onOutput: (chunk) => chunks.push(chunk),
-      timeoutMs: Math.min(SETUP_TIMEOUT_MS + totalMs, MAX_TIMEOUT_MS),
-      // The first process of a PID namespace ignores SIGTERM.
-      killGraceMs: 0,
-      signal,
-    },
-  );
-  const lines = Buffer.concat(chunks).toString('utf8').split('\n').slice(0, -1);
-  if (!lines.includes(READY) && !signal.aborted) {
-    // BusyBox's unshare lacks some of the options, and prints its help.
-    if (exit.type === 'notFound' || output.includes('BusyBox'))
-      return { unavailable: 'it needs unshare from util-linux' };
-    return { unavailable: output.trimEnd().split('\n').at(-1) || describeExit(exit) };
-  }
-  // Only the helper writes here, but Node.js may add warnings.
-  const results = lines
-    .filter((line) => line.startsWith('{'))
+  let isReady = false;
+  const answers: string[] = [];
+  const complete = Promise.withResolvers<undefined>();
+  const decoder = new StringDecoder();
+  let partial = '';
+  const onOutput = (chunk: Buffer): void => {
+    const lines = (partial + decoder.write(chunk)).split('\n');
+    partial = lines.pop() ?? '';
+    isReady ||= lines.includes(READY);
+    // Only the helper writes here, but Node.js may add warnings.
+    answers.push(...lines.filter((line) => line.startsWith('{')));
+    if (isReady && answers.length === commands.length) complete.resolve(undefined);
+  };
+  const namespaces = [...(deps.files.isRoot ? [] : USER_NAMESPACE), ...NAMESPACES];
+  const running = deps.run(['unshare', ...namespaces, '--', ...helperCommand('sandbox-helper')], {
+    input: JSON.stringify(job),
+    env: helperVariables(),
+    onOutput,
+    timeoutMs: Math.min(SETUP_TIMEOUT_MS + totalMs, MAX_TIMEOUT_MS),
+    // The first process of a PID namespace ignores SIGTERM.
+    killGraceMs: 0,
+    signal,
+  });
+  // After its last result, the helper exits by itself. Taking down the namespaces takes longer than most checks.
+  const ended = await Promise.race([complete.promise, running]);
+  const results = answers
     .map((line) => JSON.parse(line) as SandboxResult)
     // The helper doesn't know this process's credentials.
     .map((result) =>
       result.type === 'ran' ? { ...result, output: maskCredentials(result.output) } : result,
     );
+  if (ended === undefined) return { results };
+  const { exit, output } = ended;
+  if (!isReady && !signal.aborted) {
+    // BusyBox's unshare lacks some of the options, and prints its help.
+    if (exit.type === 'notFound' || output.includes('BusyBox'))
+      return { unavailable: 'it needs unshare from util-linux' };
+    return { unavailable: output.trimEnd().split('\n').at(-1) || describeExit(exit) };
+  }
   const reason = signal.aborted ? OUT_OF_TIME : `the sandbox has ended early: ${describeExit(exit)}`;
   return { results: commands.map((_command, index) => results[index] ?? { type: 'unfinished', reason }) };
 }
