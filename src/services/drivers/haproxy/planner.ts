@@ -41,6 +41,8 @@ export class UpdatePlanner {
    * change will probably need a reload too.
    */
   #lastFailed: ProcessInfo | undefined;
+  /** The last comparison of servers. A change is planned once for its prediction, and again when it is applied. */
+  #compared: { readonly inputs: readonly unknown[]; readonly servers: readonly BackendChange[] } | undefined;
 
   constructor(os: OperatingSystem, connector: Connector, draining: DrainingServers) {
     this.#os = os;
@@ -100,9 +102,16 @@ export class UpdatePlanner {
         throw new Error(
           `changes of servers without a reload weren't tested with HAProxy ${version.major}.${version.minor}`,
         );
-      servers = await runInSlices(serverChanges(configuration.after, backends.flat(), allowlist), () =>
-        os.clock.yield(),
-      );
+      const versions = [...oldSources.values(), ...configuration.after];
+      const inputs = [JSON.stringify(version), ...versions.flatMap(({ path, document }) => [path, document])];
+      const last = this.#compared;
+      servers =
+        last?.inputs.length === inputs.length && last.inputs.every((input, at) => input === inputs[at])
+          ? last.servers
+          : await runInSlices(serverChanges(configuration.after, backends.flat(), allowlist), () =>
+              os.clock.yield(),
+            );
+      this.#compared = { inputs, servers };
       // A reload is then what was asked for.
       const idle = sources.find(({ path }) => servers.every((change) => change.path !== path));
       if (idle !== undefined)

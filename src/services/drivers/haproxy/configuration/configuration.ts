@@ -52,6 +52,14 @@ interface Entry {
   readonly change: FileChange | undefined;
 }
 
+interface CachedFile {
+  /** Undefined if the content came from a change. */
+  readonly version: string | undefined;
+  readonly document: Document;
+  /** What that change has replaced. A change is read once for its prediction, and again when it is applied. */
+  readonly earlier?: Document | undefined;
+}
+
 /** Doesn't normalize, because `..` may follow a link. */
 export function joinPath(directory: string, name: string): string {
   return isAbsolute(name) || directory === '' ? name : `${directory.replace(/\/$/, '')}/${name}`;
@@ -88,9 +96,8 @@ async function listDirectory(directory: string, files: OsFiles): Promise<readonl
 /** Reads the configuration of one HAProxy, and keeps it, so that the next call parses only what has changed. */
 export class ConfigurationReader {
   readonly #os: Pick<OperatingSystem, 'files' | 'clock'>;
-  /** By name, the files of the last call. `version` is undefined if the content came from a change. */
-  #cache: ReadonlyMap<string, { readonly version: string | undefined; readonly document: Document }> =
-    new Map();
+  /** By name, the files of the last call. */
+  #cache: ReadonlyMap<string, CachedFile> = new Map();
 
   constructor(os: Pick<OperatingSystem, 'files' | 'clock'>) {
     this.#os = os;
@@ -102,17 +109,18 @@ export class ConfigurationReader {
     const problems: string[] = [];
     if (!invocation.isRunning) problems.push("confetd can't tell which files HAProxy reads");
     const entries = await this.#list(invocation, candidates, problems);
-    const cache = new Map<string, { version: string | undefined; document: Document }>();
+    const cache = new Map<string, CachedFile>();
     const before: ConfigurationFile[] = [];
     const after: ConfigurationFile[] = [];
     const addChanged = async (name: string, change: FileChange, isCertain: boolean): Promise<void> => {
-      let document = this.#cache.get(name)?.document;
+      let earlier: Document | undefined;
       for (const [list, content] of [[before, change.before] as const, [after, change.after] as const]) {
         if (content === undefined) continue;
-        document = await this.#parse(content, document);
+        const document = await this.#parse(name, content, earlier);
         if (!isCertain && !looksLikeConfiguration(document)) continue;
         list.push({ path: change.dest, name, document, change, isAssumed: !isCertain });
-        cache.set(name, { version: undefined, document });
+        cache.set(name, { version: undefined, document, earlier });
+        earlier = document;
       }
     };
 
@@ -208,10 +216,12 @@ export class ConfigurationReader {
     if (identity !== undefined && cached?.version === identity.version) return cached.document;
     const file = await this.#os.files.read(`${root}${name}`, Math.max(0, maxBytes));
     if (file === undefined) throw new Error('there is no such file');
-    return this.#parse(Buffer.from(file.text), cached?.document);
+    return this.#parse(name, Buffer.from(file.text));
   }
 
-  async #parse(content: Buffer, previous: Document | undefined): Promise<Document> {
+  async #parse(name: string, content: Buffer, similar?: Document): Promise<Document> {
+    const { document, earlier } = this.#cache.get(name) ?? {};
+    const previous = [document, earlier].find((one) => one?.content.equals(content)) ?? similar ?? document;
     return runInSlices(parseDocument(content, previous), () => this.#os.clock.yield());
   }
 }
