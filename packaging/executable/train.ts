@@ -63,11 +63,7 @@ export async function train(node: string, directory: string): Promise<void> {
     await confetd(`${ctl} put /web/b 3`);
     await confetd(`${ctl} get --prefix /web`);
     writeFileSync(join(cwd, 'keys.yaml'), 'web:\n  a: "4"\n');
-    for (const line of [
-      'status',
-      'why daemon/a.tmpl.out',
-      `apply keys.yaml --check=false --wait --timeout ${TIMEOUT}`,
-    ])
+    for (const line of ['status', 'why daemon/a.tmpl.out', `apply keys.yaml --wait --timeout ${TIMEOUT}`])
       await confetd(`${ctl} ${line}`);
     await confetd(`${onetime} --backend etcdv3 --node ${url}`);
     member.child.kill();

@@ -8,7 +8,7 @@
  *   and complete.ts the shell's completions.
  * - adapters/ implements the dependencies of other directories with this machine, or with the member in this process.
  * - threads/ has the worker threads. The main thread runs the member and serves requests, so work that could block it runs
- *   elsewhere: rendering and hooks, previews, snapshot export and bcrypt. Each has an entry point (thread.ts, listed in
+ *   elsewhere: rendering and hooks, snapshot export and bcrypt. Each has an entry point (thread.ts, listed in
  *   build.ts) and a handle for the main thread (client.ts).
  *
  * Start-up time matters, so each program imports a command's modules only after it has parsed the command line.

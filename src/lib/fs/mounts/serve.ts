@@ -4,7 +4,6 @@ import { type Log, logTo } from '../../io/log.ts';
 import { prctl } from '../../linux/libc.ts';
 import type { HelperMessage, PathOperation, Request, Response } from './protocol.ts';
 
-/** Shorter than the time after which the preview thread ends, so that this thread can still reap its helpers. */
 const IDLE_MS = 30_000;
 /** prctl(2) */
 const PR_SET_PDEATHSIG = 1;

@@ -61,9 +61,7 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
     signal: AbortSignal,
   ) {
     const snapshot = new Snapshot(os, referenceCache, signal);
-    for (const { dest } of files) await snapshot.addDestination(dest);
-    const contents = new Map(files.map(({ dest, after }) => [dest, after]));
-    const configuration = await readConfiguration(invocation.config, snapshot, contents);
+    const configuration = await readVersion(invocation.config, files, 'after', snapshot);
     snapshot.trimCache();
     return findReferences(configuration, invocation, snapshot);
   }
@@ -104,13 +102,7 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
     if (main !== undefined) instance.remember(main);
     const invocation = await instance.invocation(spec, main);
     const snapshot = new Snapshot(os, cache, signal);
-    for (const { dest } of files) await snapshot.addDestination(dest);
-    const read = (version: keyof Versions) =>
-      readConfiguration(
-        invocation.config,
-        snapshot,
-        new Map(files.map((file) => [file.dest, file[version]])),
-      );
+    const read = (version: keyof Versions) => readVersion(invocation.config, files, version, snapshot);
     const after = await read('after');
     const before = (await keepsDirectives(files, after, snapshot)) ? after : await read('before');
     const versions = { before, after };
