@@ -15,6 +15,7 @@ import type { Dice } from './dice.ts';
 import type { Host } from './host.ts';
 import { get } from './http.ts';
 import { judgeAgreement } from './judge/agreement.ts';
+import { OBSTACLES } from './judge/codes.ts';
 import { Harms } from './judge/harms.ts';
 import type { WaitQuestion } from './judge/question.ts';
 import { judgeStatus } from './judge/status.ts';
@@ -22,7 +23,7 @@ import { judgeWait } from './judge/wait.ts';
 import type { RunRecord } from './record.ts';
 import type { Service } from './services.ts';
 import { serversIn, type Target } from './targets.ts';
-import { Evidence, isNginxValid, observe } from './truth.ts';
+import { conditionsOf, Evidence, isNginxValid, observe } from './truth.ts';
 
 /** A bound for what hangs. */
 const WAIT_TIMEOUT = '--timeout=90s';
@@ -48,8 +49,8 @@ export class Operator {
     this.#logged = host.daemon.process.stderr.length;
   }
 
-  /** Runs `put --wait`, or `del --wait` if there is no value. `isForced` adds `--check=false`. */
-  set(
+  /** Runs `put --wait`, or `del --wait` if there is no value. A change that is refused is repeated with `--check=false`. */
+  async set(
     target: Target,
     name: string,
     value: string | undefined,
@@ -57,7 +58,8 @@ export class Operator {
   ): Promise<WaitAnswer> {
     const { store } = this.host;
     const key = `/${target.name}/${name}`;
-    const isChange = store.get(key) !== value;
+    const earlier = store.get(key);
+    const wasSound = !conditionsOf(this.host, target).some((one) => OBSTACLES.includes(one));
     if (value === undefined) store.delete(key);
     else store.set(key, value);
     const args = [
@@ -67,7 +69,12 @@ export class Operator {
     ];
     const removesLastServer = name.startsWith('servers/') && serversIn(this.host.keysOf(target)).length === 0;
     const isStrict = this.dice.chance(STRICT_CHANCE);
-    return this.#wait(args, { target, key: name, isChange, isDrain, isStrict, isForced, removesLastServer });
+    const question = { target, key: name, isChange: earlier !== value, isDrain, isStrict, isForced };
+    const answer = await this.#wait(args, { ...question, removesLastServer, wasSound });
+    if (answer.isStored || isForced) return answer;
+    this.record.count('refusals');
+    if (store.get(key) !== earlier) throw new Error(`${key} has changed, although the command was refused`);
+    return await this.set(target, name, value, { isDrain, isForced: true });
   }
 
   /** Gives the key `text` a value that no key has had. */

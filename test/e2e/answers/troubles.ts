@@ -113,12 +113,8 @@ export const TROUBLES: readonly Trouble[] = [
     victims: (host) => [host.pool, host.lb],
     async begin(operator, target) {
       const servers = [...operator.host.keysOf(target)].filter(([key]) => key.startsWith('servers/'));
-      for (const [key] of servers) {
-        const { isStored } = await operator.set(target, key, undefined, {
-          isDrain: operator.dice.chance(0.3),
-        });
-        if (!isStored) await operator.set(target, key, undefined, { isForced: true });
-      }
+      for (const [key] of servers)
+        await operator.set(target, key, undefined, { isDrain: operator.dice.chance(0.3) });
       return async () => {
         for (const [key, address] of servers.slice(-1)) await operator.set(target, key, address);
       };

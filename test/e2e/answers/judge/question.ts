@@ -13,6 +13,8 @@ export interface WaitQuestion {
   /** Whether the command has `--check=false`. */
   readonly isForced?: boolean;
   readonly removesLastServer?: boolean;
+  /** Whether nothing kept the target's earlier keys from being applied. */
+  readonly wasSound?: boolean;
 }
 
 export const covers = (question: WaitQuestion, target: Target): boolean =>

@@ -20,16 +20,32 @@ export function* judgeWait(
   yield* (answer.succeeded ? judgeSuccess : judgeFailure)(question, answer, evidence, harms);
 }
 
-/** Only the removal of a last server is refused, and always if nothing else is wrong with its file. */
+/** A change is refused only for a fault of its own that can be foreseen, and always if nothing else is wrong with its file. */
 function* judgeStoring(
-  { target, removesLastServer, isChange, isForced }: WaitQuestion,
+  { target, key, removesLastServer, wasSound, isChange, isStrict, isForced }: WaitQuestion,
   { isStored }: WaitAnswer,
   evidence: Evidence,
 ): Generator<Verdict> {
-  if (target === undefined || !removesLastServer || isForced) {
+  if (target === undefined || isForced) {
     if (!isStored) yield wrong('false alarm', 'the command is refused');
-  } else if (isStored && isChange && !evidence.possibly(target, 'not included', ...HOLDS))
+    return;
+  }
+  // The first observation has the proposed keys.
+  const isBadValue = key === 'limit' && evidence.has(target, 'before', 'bad value');
+  const isTakenPort = key === 'port' && evidence.has(target, 'before', 'port taken');
+  if (!isStored) {
+    const overwritesEdit = isStrict && evidence.possibly(target, 'edited');
+    if (!removesLastServer && !overwritesEdit && !(isChange && (isBadValue || isTakenPort)))
+      yield wrong('false alarm', 'the command is refused');
+    return;
+  }
+  if (!isChange || evidence.possibly(target, 'not included', 'paused', 'unloadable')) return;
+  if (removesLastServer && !evidence.possibly(target, ...HOLDS))
     yield wrong('false success', `the removal of the last server of ${target.name} is stored`);
+  if (wasSound && isBadValue)
+    yield wrong('false success', `a value that fails the check of ${target.name} is stored`);
+  if (wasSound && isTakenPort && !evidence.possibly(target, ...HOLDS))
+    yield wrong('false success', `a port of ${target.name} that is taken is stored`);
 }
 
 function* judgeSuccess(
