@@ -20,6 +20,7 @@ const PLANTED_ALWAYS = [
   'repair edits when asked for the status',
   'call a running service stopped',
   "ignore every file's problem in a wait for all files",
+  'refuse no change',
 ];
 const BUGS = NIGHTLY ? PLANTED_BUGS.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;

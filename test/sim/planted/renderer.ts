@@ -335,6 +335,42 @@ function ignoreMissingKeys(name: string, kind: 'vanished' | 'edited'): PlantedBu
   };
 }
 
+const refuseNothing: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'refuse no change',
+  plant: () => wrap(Renderer.prototype, 'refusals', () => async () => []),
+};
+
+/** The halves of a change that only work together are each refused. */
+const refuseEachKeyAlone: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'look for refusals key by key',
+  plant: () =>
+    wrap(
+      Renderer.prototype,
+      'refusals',
+      (refusals) =>
+        async function (this: Renderer, request, ...rest) {
+          const each = request.keys.map((key) => refusals.call(this, { ...request, keys: [key] }, ...rest));
+          return (await Promise.all(each)).flat();
+        },
+    ),
+};
+
+const describeFirstKeyOnly: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'describe only the first key of a change',
+  plant: () =>
+    wrap(
+      Renderer.prototype,
+      'describeChange',
+      (describeChange) =>
+        function (this: Renderer, request, ...rest) {
+          return describeChange.call(this, { ...request, keys: request.keys.slice(0, 1) }, ...rest);
+        },
+    ),
+};
+
 export const RENDERER_BUGS: readonly PlantedBug[] = [
   skipJournal,
   endJournalEarly,
@@ -358,6 +394,9 @@ export const RENDERER_BUGS: readonly PlantedBug[] = [
   repeatRejectedContent,
   trustFoundFile,
   waitForAllFiles,
+  refuseNothing,
+  refuseEachKeyAlone,
+  describeFirstKeyOnly,
   ignoreMissingKeys('empty a file whose keys are lost', 'vanished'),
   ignoreMissingKeys('apply an edit that loses a list', 'edited'),
 ];

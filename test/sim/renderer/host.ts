@@ -20,6 +20,7 @@ import { templateEngine } from './content.ts';
 import type { Dice } from './dice.ts';
 import { MAX_RETRY_MS, SimulatedFiles } from './files.ts';
 import { Process } from './process.ts';
+import { simulatedSandbox } from './sandbox.ts';
 import { checked, servicesOf } from './services.ts';
 import { SimulatedSlots } from './slots.ts';
 import type { World } from './world.ts';
@@ -157,6 +158,7 @@ export class Host {
       templates: TEMPLATES,
       stateDirectory: STATE_DIRECTORY,
       intervalMs: this.intervalMs,
+      sandbox: simulatedSandbox(this.#world, process),
       onEvent: (event) => {
         checks.status.onEvent(event);
         if (event.type === 'hook') hooks?.onChange(session, event.name);

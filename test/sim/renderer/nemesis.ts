@@ -110,6 +110,8 @@ export class Nemesis {
 
   #put(values: Readonly<Record<string, string | undefined>>): void {
     const { keys, host, checks, onError } = this.#world;
+    // The change doesn't wait for the answer, because the faults are timed to hit it.
+    if (host.daemon !== undefined) checks.predictions.askAmidFaults(host.daemon, values).catch(onError);
     const revision = keys.put(values);
     if (host.daemon !== undefined && this.#dice.chance(0.5))
       checks.waits.wait(host.daemon, revision).catch(onError);

@@ -8,6 +8,7 @@ import { Causes } from './check/causes.ts';
 import type { Exemption, Exemptions } from './check/exemptions.ts';
 import { FileCheck } from './check/file-check.ts';
 import { INVARIANTS, type Invariant } from './check/invariants.ts';
+import { PredictionCheck } from './check/prediction-check.ts';
 import { ProblemCheck } from './check/problem-check.ts';
 import { RateCheck } from './check/rate-check.ts';
 import { RejectionCheck } from './check/rejection-check.ts';
@@ -70,6 +71,7 @@ export class World {
     problems: new ProblemCheck(this),
     status: new StatusCheck(this),
     waits: new WaitCheck(this),
+    predictions: new PredictionCheck(this),
     rejections: new RejectionCheck(this),
     rates: new RateCheck(this),
   };

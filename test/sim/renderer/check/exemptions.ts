@@ -29,6 +29,8 @@ type Limit =
   | 'a problem needs an operator'
   | 'a true warning says that the file may not be loaded'
   | "a service that can't be looked up is unverified"
+  // "Checks before the write" in states.md.
+  | 'a file that fails without the change refuses no wait'
   // "Retries" in reloads.md.
   | 'a timeout says nothing about the content'
   // "Keys that may have been lost" and "Gaps" in conf.d.md.
@@ -56,6 +58,8 @@ type Ambiguity =
   | 'a pause holds up the reload'
   | 'nothing shows that the content is at fault'
   | 'an earlier result or another file reports the second instance'
+  | 'a retry or a resync may run meanwhile'
+  | 'a file that was behind may catch up with any change'
   | 'a key was deleted before the hook read it'
   | 'an operator has skipped a change';
 

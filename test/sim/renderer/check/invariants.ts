@@ -32,6 +32,12 @@ export const INVARIANTS = [
   'an unrelated file delays no wait',
   'a health check lists or counts each file that is not up to date',
 
+  'a prediction changes nothing',
+  'a file gets its predicted content',
+  'a refused change fails its wait for that reason',
+  'a change that newly breaks a file is refused',
+  'a check fails if a file that reads the change does',
+
   'retries slow down',
   'a shutdown leaves nothing',
 

@@ -2,7 +2,7 @@ import { basename, dirname, extname } from 'node:path';
 import { sleep } from '../../../../src/lib/io/clock.ts';
 import type { ResourceStatus } from '../../../../src/proto/generated/render.ts';
 import { stateName } from '../../../../src/proto/render-status.ts';
-import { fitTogether, hasDefect, keyOf, parse, startupSettingOf } from '../content.ts';
+import { fitTogether, hasDefect, keyOf, parse, SHARED_KEY, startupSettingOf } from '../content.ts';
 import type { Dice } from '../dice.ts';
 import { type Daemon, STATE_DIRECTORY } from '../host.ts';
 import type { ManagedFile } from '../managed-file.ts';
@@ -19,6 +19,7 @@ const CHANGE_MS = 55_000;
 const POLL_MS = 7_000;
 /** The interval of the scans between two resyncs. */
 const SCAN_MS = 60_000;
+const BAD_CHANGES = 3;
 /** The reasons that, by design, last until an operator acts or something changes. */
 const NEED_OPERATOR: readonly string[] = [
   'ServiceRejected',
@@ -50,6 +51,7 @@ export class LivenessCheck {
       if (role === 'crt') await this.#renewCertificate(program);
       if (role === 'main') await this.#addNeededFile(program);
     }
+    await this.#makeBadChanges();
     await this.#obstructOneFile();
     await this.#removeLeftover();
     await this.#stallService();
@@ -197,6 +199,42 @@ export class LivenessCheck {
     await this.#change(invariant, { [main]: `needs:${id}`, [key]: `has:${id}` });
     this.#world.check(invariant, failures() === before, `${service} has failed at first`);
     await this.#change('a change is applied', { [main]: String(id) });
+  }
+
+  /** Changes that may each break a file, or repair one, are predicted and then stored anyway. They are undone together. */
+  async #makeBadChanges(): Promise<void> {
+    const { keys, checks, destinations, clock } = this.#world;
+    const dice = this.#dice;
+    const { revision } = keys;
+    const first = dice.pick(destinations);
+    const related = destinations.filter(({ program }) => program === first.program);
+    const changed = new Set<string>();
+    for (let count = 0; count < BAD_CHANGES; count++) {
+      const id = keys.revision + 1;
+      const value = dice.pick([
+        undefined,
+        `${id}`,
+        `${id}!check`,
+        `${id}!verify`,
+        `${id}!port`,
+        `needs:${id}`,
+      ]);
+      const values = {
+        [dice.pick(related).key]: value,
+        ...dice.pick([{}, {}, { [SHARED_KEY]: `${id}` }, { [dice.pick(related).key]: `has:${id}` }]),
+      };
+      for (const key of Object.keys(values)) changed.add(key);
+      const daemon = await this.#daemon();
+      const prediction = await checks.predictions.ask(daemon, values);
+      checks.rates.onStimulus();
+      const response = await checks.waits.wait(daemon, keys.put(values), ['keys']);
+      // A wait may end at its first failure, before the other files are applied.
+      while (daemon.session.renderer.status().resources.some(({ status }) => stateName(status) === 'pending'))
+        await sleep(clock, 1_000);
+      checks.predictions.compare(prediction, response);
+    }
+    const undone = Object.fromEntries([...changed].map((key) => [key, keys.value(key, revision)]));
+    await this.#change('a change is applied', undone);
   }
 
   /** One file can't be applied, and another one of the same program changes. Only a `[[group]]` relates files. */
@@ -548,10 +586,15 @@ export class LivenessCheck {
   }
 
   async #change(invariant: Invariant, values: Readonly<Record<string, string | undefined>>): Promise<void> {
-    const { keys, checks, onError } = this.#world;
+    const { keys, checks } = this.#world;
+    const daemon = await this.#daemon();
+    const prediction = await checks.predictions.ask(daemon, values);
     checks.rates.onStimulus();
-    checks.waits.wait(await this.#daemon(), keys.put(values)).catch(onError);
-    await this.#converge(invariant, CHANGE_MS);
+    const [response] = await Promise.all([
+      checks.waits.wait(daemon, keys.put(values)),
+      this.#converge(invariant, CHANGE_MS),
+    ]);
+    checks.predictions.compare(prediction, response);
   }
 
   /** Waits until each file is up to date and loaded, or excused. Returns those that are only excused. */

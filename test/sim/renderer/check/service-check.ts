@@ -58,6 +58,7 @@ export class ServiceCheck {
       configuration: configuration && {
         ...NO_FINDINGS,
         checkContext: (...args) => call('checkContext', () => configuration.checkContext(...args)),
+        predict: (...args) => call('predict', () => configuration.predict(...args)),
         findUses: (...args) => call('findUses', () => configuration.findUses(...args)),
         readWarnings: (...args) => configuration.readWarnings(...args),
       },
