@@ -82,6 +82,7 @@ export {
   RemoteEtcdError,
 } from './etcd-errors.ts';
 export { FailoverOrder } from './failover-order.ts';
+export { firstIndex } from './first-index.ts';
 export { groupBy, groupsOf } from './group-by.ts';
 export { Histogram } from './histogram.ts';
 export { isWithin } from './is-within.ts';

@@ -1,3 +1,4 @@
+import { firstIndex } from '../../lib/index.ts';
 import type { Clock, Timer } from '../../lib/io/index.ts';
 import type { Wait } from '../confdir/index.ts';
 
@@ -109,15 +110,10 @@ export class TimerQueue<Task> {
 
   /** The index of an entry, or where to insert it. */
   #indexOf({ atMs, order }: Entry<Task>): number {
-    let low = 0;
-    let high = this.#sorted.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const other = this.#sorted[middle] as Entry<Task>;
-      if (other.atMs < atMs || (other.atMs === atMs && other.order < order)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstIndex(
+      this.#sorted,
+      (other) => other.atMs > atMs || (other.atMs === atMs && other.order >= order),
+    );
   }
 
   #arm(): void {

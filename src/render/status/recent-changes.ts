@@ -1,4 +1,5 @@
 import { cleanKey, textPrefix } from '../../backends/index.ts';
+import { firstIndex } from '../../lib/index.ts';
 import type { AwaitedChange, KeysChanged, Mark, Range } from '../desired/index.ts';
 
 /** Bounds on the entries that are remembered, and on the sum of their keys and marks. */
@@ -98,13 +99,7 @@ function subtreeTest(names: ReadonlySet<string>): (subtree: string) => boolean {
   let sorted: readonly string[] | undefined;
   const hasPrefix = (prefix: string): boolean => {
     sorted ??= [...names].sort();
-    let [low, high] = [0, sorted.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((sorted[middle] as string) < prefix) low = middle + 1;
-      else high = middle;
-    }
-    return sorted[low]?.startsWith(prefix) ?? false;
+    return sorted[firstIndex(sorted, (name) => name >= prefix)]?.startsWith(prefix) ?? false;
   };
   return (subtree) => names.has(subtree) || hasPrefix(textPrefix(subtree) ?? `${subtree}/`);
 }

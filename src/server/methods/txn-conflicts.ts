@@ -1,6 +1,7 @@
 import {
   type ByteString,
   etcdError,
+  firstIndex,
   INFINITY,
   type Interval,
   intervalOf,
@@ -71,8 +72,8 @@ function checkDeletions(deletions: readonly Deletion[], ownerOfPut: ReadonlyMap<
   /** For the position of a checked key: a later position before which all keys are checked too. */
   const checkedUntil = new Uint32Array(keys.length);
   for (const { start, end, owner } of deletions.toSorted((a, b) => a.owner - b.owner)) {
-    const to = countBelow(keys, end);
-    for (let at = countBelow(keys, start); at < to;) {
+    const to = firstIndex(keys, (key) => key >= end);
+    for (let at = firstIndex(keys, (key) => key >= start); at < to;) {
       const next = checkedUntil[at] as number;
       if (next === 0 && owner < (ownerOfPut.get(keys[at] as ByteString) as number))
         throw etcdError('duplicateKey');
@@ -80,15 +81,4 @@ function checkDeletions(deletions: readonly Deletion[], ownerOfPut: ReadonlyMap<
       at = Math.max(next, at + 1);
     }
   }
-}
-
-function countBelow(sorted: readonly ByteString[], key: ByteString): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] as ByteString) < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -1,5 +1,6 @@
 // Tells from the sockets of an old worker which of its clients wait for a server: see docs/decisions/0033-draining.md.
 
+import { firstIndex } from '../../lib/index.ts';
 import type { Traffic } from '../os/operating-system.ts';
 
 /** A worker passes data on within this time. */
@@ -60,13 +61,6 @@ function pair({ connections, atMs }: Reading, replacedAtMs: number | undefined) 
 /** Returns a function that says whether one of the times is in a range. */
 function timeline(timesMs: readonly number[]): (fromMs: number, toMs: number) => boolean {
   const sorted = Float64Array.from(timesMs).sort();
-  return (fromMs, toMs) => {
-    let [low, high] = [0, sorted.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((sorted[middle] ?? fromMs) < fromMs) low = middle + 1;
-      else high = middle;
-    }
-    return (sorted[low] ?? Number.POSITIVE_INFINITY) <= toMs;
-  };
+  return (fromMs, toMs) =>
+    (sorted[firstIndex(sorted, (atMs) => atMs >= fromMs)] ?? Number.POSITIVE_INFINITY) <= toMs;
 }
