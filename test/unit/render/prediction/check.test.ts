@@ -361,6 +361,38 @@ test('a stored change that the daemon has yet to apply takes part in the check',
   ]);
 });
 
+test.each([
+  ['a file that reports edits', { ...WEB, onDrift: 'report' }, '3'],
+  [
+    'the file of an item that is deleted',
+    {
+      ...WEB,
+      dest: '/out/{{name}}',
+      forEach: { glob: '/web/*', root: '/web', subtrees: ['/web/{{name}}'], prune: true },
+    },
+    null,
+  ],
+] as const)(
+  "the daemon's own write to %s is no edit while it is being reloaded",
+  async (_, declared, value) => {
+    const { refused, rig, start } = setUp([declared], { keys: { '/web/a': '1', '/web/b': '1' } });
+    rig.template('web', 'web */web/*');
+    await start();
+    const [reloading, reloaded] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
+    rig.onRun = (command) => {
+      if (command !== 'reload') return 0;
+      reloading.resolve();
+      return reloaded.promise;
+    };
+    const applied = rig.put({ '/web/a': '2' });
+    await reloading.promise;
+    const codes = await refused({ '/web/a': value }, { strict: true });
+    reloaded.resolve(0);
+    await applied;
+    expect(codes).toEqual([]);
+  },
+);
+
 test('a prediction ends with its request', async () => {
   const gone = new AbortController();
   const { rig, seen, start } = setUp([WEB]);
