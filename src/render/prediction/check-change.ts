@@ -8,7 +8,15 @@
 import { withDeadline, withTimeout } from '../../lib/io/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import { discard, type ManagedFile, sharingGroups, unredacted } from '../desired/index.ts';
-import { findOtherHalves, type PreviewFile, problemOf, without } from '../preview/index.ts';
+import {
+  findOtherHalves,
+  hostSandbox,
+  type PreviewFile,
+  problemOf,
+  readOnly,
+  type Sandbox,
+  without,
+} from '../preview/index.ts';
 import { changesetOf, groupKeyOf } from '../reconcile/index.ts';
 import { isPending } from './concerned.ts';
 import type { PredictedFile, Scenario } from './predicted-file.ts';
@@ -20,16 +28,17 @@ const TIME_LIMITS_MS = { check: 60_000, wait: 10_000 };
 /** How often a failed check is tried while the daemon replaces other files, and how long that is awaited in between. */
 const MAX_ATTEMPTS = 3;
 const RECONCILE_WAIT_MS = 2_000;
+const MAX_LOGGED_KEYS = 20;
+const MAX_LOGGED_KEY_LENGTH = 256;
 
 type Verdicts = Map<string, Verdict>;
 type Examine = (batch: readonly PreviewFile[]) => Promise<Verdicts>;
 
-/** Returns a verdict for each file that the change would replace or remove. `beforeCommands` is called at most once. */
+/** Returns a verdict for each file that the change would replace or remove. */
 export async function checkChange(
   files: readonly PredictedFile[],
   scenario: Scenario,
   context: Context,
-  beforeCommands: () => void,
 ): Promise<Verdicts> {
   const { daemon, request, signal } = context;
   const { clock, controller } = daemon;
@@ -37,11 +46,7 @@ export async function checkChange(
   if (changed.length === 0) return new Map();
   const related = await findRelated(changed, context);
   const limitMs = TIME_LIMITS_MS[request.purpose === 'wait' ? 'wait' : 'check'];
-  let hasBegun = false;
-  const logOnce = (): void => {
-    if (!hasBegun) beforeCommands();
-    hasBegun = true;
-  };
+  const sandbox = loggingSandbox(context);
 
   return await withDeadline(clock, limitMs, signal, async (timeLimit) => {
     const run: Examine = (batch) => {
@@ -55,7 +60,7 @@ export async function checkChange(
         skipsMissingPrograms: daemon.options.skipsUnavailable,
         revision: scenario.before.keys.revision,
       };
-      return examine(proposal, context, timeLimit, logOnce);
+      return examine(proposal, sandbox, context, timeLimit);
     };
     const keys = new Set(changed.map(({ after }) => groupKeyOf(after.resource)));
     const dests = new Set(changed.map(({ after }) => after.resource.dest));
@@ -99,6 +104,19 @@ export async function checkChange(
       await withTimeout(clock, RECONCILE_WAIT_MS, Promise.all(ends));
     }
   });
+}
+
+/** No history records the proposed keys, so their names are logged before the first command. The values may be secret. */
+function loggingSandbox({ daemon, request: { keys, requester }, sandbox }: Context): Sandbox {
+  const run = sandbox ?? hostSandbox({ ...daemon, files: readOnly(daemon.files) }, { emulatesRoot: false });
+  const names = keys.slice(0, MAX_LOGGED_KEYS).map(({ key }) => key.slice(0, MAX_LOGGED_KEY_LENGTH));
+  let isLogged = false;
+  return (...job) => {
+    if (!isLogged)
+      daemon.log.info({ ...requester, keys: names, count: keys.length }, 'checking proposed keys');
+    isLogged = true;
+    return run(...job);
+  };
 }
 
 /** Only a change that doesn't pass alone pays for the renders of `findLagging`. */

@@ -1,6 +1,7 @@
 // Selects the files that a change concerns, by the same index that marks them dirty once it is stored.
 
-import { type Mirror, SubtreeSet } from '../../backends/index.ts';
+import { inSubtree, type Mirror, textPrefix } from '../../backends/index.ts';
+import { firstIndex } from '../../lib/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import type { DaemonParts } from '../daemon/index.ts';
 import { type Definition, decidingSubtrees, type ManagedFile, skippedItem } from '../desired/index.ts';
@@ -24,7 +25,7 @@ export interface Concerned {
 export async function findConcerned(
   keys: Mirror,
   names: ReadonlySet<string>,
-  { controller, definitions, expansion, loader }: DaemonParts,
+  { clock, controller, definitions, expansion, loader }: DaemonParts,
 ): Promise<Concerned> {
   const found = new Map<string, ConcernedFile>();
   // A file gets an edit only when its group is idle, so its own definition may be an earlier one.
@@ -57,6 +58,7 @@ export async function findConcerned(
   const items = await expansion.tryChange(keys, names);
   for (const dest of items?.removed ?? []) found.delete(dest);
   for (const resource of items?.resources ?? []) {
+    await clock.yield();
     const definition = await definitions.of(resource);
     const current = controller.files.get(resource.dest);
     const isNew = current === undefined || current.resource.absent;
@@ -98,11 +100,15 @@ export function isPending({ pendingRevision }: ManagedFile): boolean {
 /** Returns a function that selects the names which a resource can see. Thousands of items may come with one change. */
 export function namesBySubtree(names: Iterable<string>): (resource: Resource) => readonly string[] {
   const sorted = [...names].sort();
-  const bySubtree = new Map<string, readonly string[]>();
-  const within = (subtree: string): readonly string[] =>
-    bySubtree.getOrInsertComputed(subtree, () => {
-      const [set, start] = [new SubtreeSet([subtree]), subtree.replace(/\/+$/, '')];
-      return sorted.filter((name) => name.startsWith(start) && set.containing(name).length > 0);
-    });
-  return (resource) => [...new Set(decidingSubtrees(resource).flatMap(within))];
+  const within = (subtree: string): readonly string[] => {
+    const start = textPrefix(subtree) ?? subtree;
+    const from = firstIndex(sorted, (name) => name >= start);
+    const to = firstIndex(sorted, (name) => name > start && !name.startsWith(start));
+    return sorted.slice(from, to).filter((name) => inSubtree(subtree, name));
+  };
+  const known = new Map<string, readonly string[]>();
+  return (resource) => {
+    const subtrees = decidingSubtrees(resource);
+    return known.getOrInsertComputed(subtrees.join('\0'), () => [...new Set(subtrees.flatMap(within))]);
+  };
 }

@@ -14,8 +14,6 @@ import type { Verdict } from './verdicts.ts';
 
 /** How many files are rendered together. A wait ends after the first of these slices that has a refusal. */
 const SLICE = 16;
-const MAX_LOGGED_KEYS = 20;
-const MAX_LOGGED_KEY_LENGTH = 256;
 
 export interface ForeseenFile extends PredictedFile {
   /** The caller may not read all of its keys. */
@@ -73,20 +71,8 @@ export async function foresee(context: Context): Promise<Prediction> {
   }
   const files = withoutUnrelatedProblems(predicted);
 
-  const logKeys = (): void => {
-    // No history records these keys, so this entry precedes the commands. The values may be secret.
-    const logged = request.keys
-      .slice(0, MAX_LOGGED_KEYS)
-      .map(({ key }) => key.slice(0, MAX_LOGGED_KEY_LENGTH));
-    daemon.log.info(
-      { ...request.requester, keys: logged, count: request.keys.length },
-      'checking proposed keys',
-    );
-  };
   const verdicts =
-    request.purpose === 'preview' || isRefused
-      ? undefined
-      : await checkChange(files, scenario, context, logKeys);
+    request.purpose === 'preview' || isRefused ? undefined : await checkChange(files, scenario, context);
   context.signal.throwIfAborted();
   return {
     revision: before.revision,

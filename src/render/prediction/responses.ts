@@ -10,10 +10,10 @@ import {
 } from '../../proto/generated/render.ts';
 import { encodeReason } from '../status/index.ts';
 import { foresee, refuses } from './foresee.ts';
-import { describeFile, listFiles } from './listing.ts';
+import { describeFile, type ListedFile, listFiles } from './listing.ts';
 import { compareRevisions } from './past.ts';
 import { gradeOf, type PredictedProblem } from './problem.ts';
-import { type Context, findHidden } from './request.ts';
+import type { Context } from './request.ts';
 import { findUnreadKeys } from './unread-keys.ts';
 
 const MAX_ERRORS = 50;
@@ -57,30 +57,24 @@ export async function describeChange(context: Context): Promise<RenderPreviewRes
   const { request } = context;
   const prediction = await foresee(context);
   const { revision, files, hidden, problems } = prediction;
-  const described = files.flatMap((file) => {
+  const shown: ListedFile[] = [];
+  const unseen: ListedFile[] = [];
+  for (const file of files) {
+    // Each file costs a diff.
+    await context.daemon.clock.yield();
     const listed = describeFile(file, context);
-    return listed === undefined ? [] : { ...listed, isHidden: file.isHidden };
-  });
-  const shown = described.filter(({ isHidden }) => !isHidden);
-  const { failing, ...unread } = findUnreadKeys(prediction, context);
-  const omitted = new Set([
-    ...(
-      await findHidden(
-        failing.map(({ resource }) => resource),
-        request,
-      )
-    ).map(({ dest }) => dest),
-    ...shown.map(({ file }) => file.dest),
-  ]);
+    if (listed !== undefined) (file.isHidden ? unseen : shown).push(listed);
+  }
+  const { failing, ...unread } = await findUnreadKeys(prediction, context);
   const mentioned = failing.flatMap(({ resource: { dest, subtrees }, reason, renderer }) => {
-    if (omitted.has(dest) || reason === undefined) return [];
+    if (reason === undefined || shown.some(({ file }) => file.dest === dest)) return [];
     const problem = encodeReason(reason, { dest });
     const file = { dest, subtrees: [...subtrees], problem, diffIsPrivate: renderer.inputs.isPrivate };
     return { file: PreviewedFile.fromPartial({ ...file, effect: Effect.UNCHANGED, diff: '' }), findings: [] };
   });
   const findings = new Set<Finding>([
     ...problems.flatMap((problem) => gradeOf(problem, 'check') ?? []),
-    ...described.flatMap((listed) => listed.findings),
+    ...[...shown, ...unseen].flatMap((listed) => listed.findings),
     ...(hidden.length > 0 ? (['unchecked'] as const) : []),
   ]);
   const isFailure = (finding: Finding) => fails(finding, 'check');
@@ -90,7 +84,7 @@ export async function describeChange(context: Context): Promise<RenderPreviewRes
     revision,
     errors: problems.slice(0, MAX_ERRORS).map(({ message }) => message),
     hidden: hidden.length,
-    hiddenFailures: described.filter((one) => one.isHidden && one.findings.some(isFailure)).length,
+    hiddenFailures: unseen.filter((one) => one.findings.some(isFailure)).length,
     findings: [...findings],
     isGraded: true,
     hooks: [],

@@ -4,24 +4,30 @@ import { combinedSubtrees, inSubtrees } from '../../backends/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import { type ManagedFile, mayContain, nearMisses, readSetOf, soughtPaths } from '../desired/index.ts';
 import type { Prediction } from './foresee.ts';
-import type { Context } from './request.ts';
+import { type Context, findHidden } from './request.ts';
 
 const MAX_FAILING = 3;
 
 export interface UnreadKeys {
   readonly unreadKeys: string[];
   readonly nearMisses: string[];
-  /** A few files whose failure may hide that they use one of these keys. */
+  /** A few files that the caller may see, and whose failure may hide that they use one of these keys. */
   readonly failing: readonly ManagedFile[];
 }
 
-export function findUnreadKeys({ written, files, hidden }: Prediction, { daemon }: Context): UnreadKeys {
+export async function findUnreadKeys(
+  { written, files, hidden }: Prediction,
+  { daemon, request }: Context,
+): Promise<UnreadKeys> {
   const unread = new Set(written);
   for (const { after, names, readsChange } of files) {
+    if (unread.size === 0) break;
+    await daemon.clock.yield();
     const { resource, uses, failure } = after;
     if (resource.item !== undefined) unread.delete(resource.prefix + resource.item.key);
     // A file that can't be rendered may read all of its `keys`.
-    for (const name of names) if (failure ? readsChange : uses?.reads(name)) unread.delete(name);
+    for (const name of names)
+      if (unread.has(name) && (failure ? readsChange : uses?.reads(name))) unread.delete(name);
   }
   const ofHidden = combinedSubtrees(hidden);
   const unreadKeys = [...unread].filter((name) => !inSubtrees(ofHidden, name));
@@ -40,5 +46,12 @@ export function findUnreadKeys({ written, files, hidden }: Prediction, { daemon 
     ({ resource, reason }) =>
       reason?.code === 'TemplateFailed' && unreadKeys.some((name) => mayContain(resource, name)),
   );
-  return { unreadKeys, nearMisses: nearMisses(unreadKeys, paths()), failing: failing.slice(0, MAX_FAILING) };
+  const unseen = new Set(
+    await findHidden(
+      failing.map(({ resource }) => resource),
+      request,
+    ),
+  );
+  const shown = failing.filter(({ resource }) => !unseen.has(resource)).slice(0, MAX_FAILING);
+  return { unreadKeys, nearMisses: nearMisses(unreadKeys, paths()), failing: shown };
 }

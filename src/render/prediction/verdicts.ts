@@ -11,11 +11,11 @@ import {
   checkFiles,
   checkKeyPairs,
   describeCheck,
-  hostSandbox,
   type ProposedFile,
   publicDests,
   readOnly,
   redactors,
+  type Sandbox,
 } from '../preview/index.ts';
 import { type CheckResult, distinctWarnings, isDeferrable } from '../reconcile/index.ts';
 import { type PredictedProblem, problemFor } from './problem.ts';
@@ -36,30 +36,23 @@ export function hasFailed(verdict: Verdict | undefined): boolean {
 }
 
 /**
- * Returns a verdict for each checked file. `proposal.previous` are the files on disk. A wait does without the commands
- * that `timeLimit` cuts short. `beforeCommands` is called if any will run.
+ * Returns a verdict for each file. `proposal.previous` are the files on disk. A wait does without the commands
+ * that `timeLimit` cuts short.
  */
 export async function examine(
   proposal: CheckRequest,
+  sandbox: Sandbox,
   context: Context,
   timeLimit: AbortSignal,
-  beforeCommands: () => void,
 ): Promise<Map<string, Verdict>> {
   const { daemon, request } = context;
   const { syncOnly } = daemon.options;
-  const checked = proposal.files.filter(proposal.isChecked);
-  const { found, withoutCheck } = await askServices(syncOnly ? [] : checked, proposal, context);
+  const { found, withoutCheck } = await askServices(syncOnly ? [] : proposal.files, proposal, context);
   const isForWait = request.purpose === 'wait';
-  const isChecked = (file: ProposedFile): boolean =>
-    proposal.isChecked(file) && !(isForWait && withoutCheck.has(file));
+  const isChecked = (file: ProposedFile): boolean => !(isForWait && withoutCheck.has(file));
   const deps = { ...daemon, files: readOnly(daemon.files) };
   let checks: ReadonlyMap<string, CheckResult> = new Map();
   if (!syncOnly && !request.runsNoCommands && !request.allowsInvalid) {
-    const inSandbox = context.sandbox ?? hostSandbox(deps, { emulatesRoot: false });
-    const sandbox: typeof inSandbox = (...run) => {
-      beforeCommands();
-      return inSandbox(...run);
-    };
     // Telling new warnings from old ones takes a second run.
     const ignoresWarnings = isForWait && !request.strict;
     const ran = await checkFiles(
@@ -71,7 +64,7 @@ export async function examine(
     else if (!timeLimit.aborted) checks = ran;
   }
   return new Map(
-    checked.map((file) => {
+    proposal.files.map((file) => {
       const { dest, checkCmd, verifyCmd } = file.resource;
       const check = syncOnly && (checkCmd ?? verifyCmd) !== undefined ? SYNC_ONLY : checks.get(dest);
       const isOfCertificate = isPem(file.content);
