@@ -56,7 +56,7 @@ layers:
   fleet/:
     - index.ts
     - daemon/ permissions.ts
-    - hooks/ list-syncs/ registration/ rollout/
+    - hooks/ list-syncs/ registration/ rollout/ turns/
     - requests/
     - hosts/ queue/
     - leases/ records/

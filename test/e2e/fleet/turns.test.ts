@@ -5,16 +5,15 @@ import { Cluster } from '../../support/cluster.ts';
 import { confetctl } from '../../support/confetctl.ts';
 import { Daemon, directoryWith, eventually } from '../../support/daemon.ts';
 
-/** A configuration whose check fails without a server. */
-const site = () =>
+/** A configuration whose check, by default, fails without a server. */
+const site = (check = 'check_cmd = "grep -q server {{.src}}"') =>
   directoryWith({
     'templates/web.tmpl': '{{range gets "/web/*/*"}}{{if ne .Value "off"}}server {{.Value}}\n{{end}}{{end}}',
-    'conf.d/web.toml':
-      '[template]\nsrc = "web.tmpl"\ndest = "web.conf"\nkeys = ["/web"]\nmin_entries = 0\ncheck_cmd = "grep -q server {{.src}}"\n',
+    'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "web.conf"\nkeys = ["/web"]\nmin_entries = 0\n${check}\n`,
   });
 
-async function oneMember(): Promise<readonly string[]> {
-  const directory = site();
+async function oneMember(check?: string): Promise<readonly string[]> {
+  const directory = site(check);
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   onTestFinished(async () => {
     await daemon.kill();
@@ -113,3 +112,13 @@ test('a checked deletion proceeds in a full store', async () => {
   });
   expect(await ctl('del --check /web/0/server')).toMatchObject({ exitCode: 0 });
 });
+
+test('a daemon that stays silent is no pass, however short --timeout is', async () => {
+  const ctl = runnerFor(await oneMember('check_cmd = "! grep -q slow {{.src}} || sleep 60"\ntimeout = "1m"'));
+  expect(await ctl('put --wait /web/0/server on')).toMatchObject({ exitCode: 0 });
+  expect(await ctl('put --wait --timeout 1s /web/0/server slow')).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringMatching(/nothing was stored: .*did not respond within 15s.*--check=false/s),
+  });
+  expect((await ctl('get /web/0/server --print-value-only')).stdout).toBe('on\n');
+}, 60_000);

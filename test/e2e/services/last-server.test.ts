@@ -73,6 +73,13 @@ describe.each([NGINX, HAPROXY])('the last server of $name', (kind) => {
   const it = test.skipIf(!peers(kind.name));
   const emptied = /(upstream|backend) web is in use, and has no server left/;
 
+  it('survives two drains at the same time', async () => {
+    const { ctl } = await start(kind);
+    expect(await ctl('put', '--wait', '/web/b', '127.0.0.1:10')).toMatchObject({ code: 0 });
+    const runs = await Promise.all(['/web/a', '/web/b'].map((key) => ctl('del', '--drain', key)));
+    expect(runs.filter(({ code }) => code !== 0)).toMatchObject([{ stderr: expect.stringMatching(emptied) }]);
+  });
+
   it('is removed only with --check=false, and the wait then fails while it is gone', async () => {
     const { directory, ctl, text } = await start(kind);
     for (const words of [

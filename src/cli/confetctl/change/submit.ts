@@ -64,7 +64,8 @@ export async function submitChange<Reviewed extends Proposal>(
 ): Promise<void> {
   const message = changeMessage(invocation, flags.message);
   const client = await invocation.client();
-  if (flags.wait || flags.drain !== '' || flags.check) invocation.retryFor(flags.timeout);
+  const timeout = timeoutOf(flags, origins);
+  if (flags.wait || flags.drain !== '' || flags.check) invocation.retryFor(timeout);
 
   // Can the hosts be asked afterwards, and would the change last?
   let wait: WaitForChange | undefined;
@@ -77,7 +78,12 @@ export async function submitChange<Reviewed extends Proposal>(
     if (change.defaultJson !== undefined) await report('', change.defaultJson);
 
     const validated = wait && change.validated;
-    const { proposal, turn } = await examine(invocation, report, flags, { ...change, validated });
+    const { proposal, turn } = await examine(
+      invocation,
+      report,
+      { ...flags, timeout },
+      { ...change, validated },
+    );
     if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
 
     const {
@@ -149,6 +155,10 @@ async function examine<Reviewed extends Proposal>(
   return { proposal, turn };
 }
 
+function timeoutOf({ drain, timeout }: WaitFlags, origins: WaitOrigins): number {
+  return drain !== '' && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : timeout;
+}
+
 function nothingWasStored(error: unknown): never {
   throw new ExitError(exitCodeOf(error), `nothing was stored: ${messageOf(error)}`);
 }
@@ -195,11 +205,12 @@ async function checkDeletions(
 /** Chooses between a drain, a wait for one daemon and a wait for all hosts. Fails if the hosts can't be asked. */
 export async function prepareWait(
   invocation: Invocation,
-  { drain, hosts, local, timeout: givenMs, list, check = false, strict }: WaitFlags,
+  flags: WaitFlags,
   origins: WaitOrigins,
   readPrevious: ReadPrevious,
 ): Promise<WaitForChange> {
-  const timeoutMs = drain !== '' && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : givenMs;
+  const { drain, hosts, local, list, check = false, strict } = flags;
+  const timeoutMs = timeoutOf(flags, origins);
   const strictness = { check, strict };
   const plainWait = () => preparePlainWait(invocation, { hosts, local }, timeoutMs, strictness);
   if (drain === '') return await plainWait();
