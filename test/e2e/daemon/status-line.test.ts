@@ -78,13 +78,13 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const at = ['--endpoints', daemon.endpoint];
-    const put = spawnOnTerminal(CONFETCTL, [...at, 'put', '--wait', '/progress/a', '1']);
+    const put = spawnOnTerminal(CONFETCTL, [...at, 'put', '--wait', '--check=false', '/progress/a', '1']);
     expect((await put.exited).code).toBe(0);
     expect(put.stdout).toMatch(/waiting for revision 2 to be rendered for [12] s: \S*a\.out/);
     expect(remaining(put.stdout)).toMatch(/^OK\n\S*a\.out {2}rev 2 /m);
     expect(remaining(put.stdout)).not.toContain('waiting');
 
-    const interrupted = spawnOnTerminal(CONFETCTL, [...at, 'put', '--wait', '/progress/a', '2']);
+    const interrupted = spawnOnTerminal(CONFETCTL, [...at, 'put', '--wait', '--check=false', '/progress/a', '2']);
     await interrupted.printed('waiting for revision 3');
     process.kill(await pidOf(interrupted), 'SIGINT');
     await interrupted.exited;

@@ -69,7 +69,7 @@ test('the commands of the fleet show it and wait for it, although it stores no r
 test('a restricted user waits without further permission, and is never told that a hidden file is up to date', async () => {
   const { ctl, daemon } = await start();
   for (const line of [
-    'put --wait /web/a bad',
+    'put --wait --check=false /web/a bad',
     'user add root:secret',
     'user grant-role root root',
     'role add ci',

@@ -54,7 +54,7 @@ describe('a check_cmd without {{.src}}', () => {
     const { read, start } = project(NAMING);
     const daemon = await start();
     const put = async (value: string) => [
-      (await daemon.confetctl('put', '--wait', '/v', value)).code,
+      (await daemon.confetctl('put', '--wait', '--check=false', '/v', value)).code,
       read('a.out'),
     ];
     expect(await put('bad 1')).toEqual([0, 'bad 1']);
@@ -73,8 +73,8 @@ describe('a check_cmd without {{.src}}', () => {
   test('that fails without naming the file gets the new one only with retry', async () => {
     const { directory, read, start } = project('cat a.out >> seen; ! grep -q bad a.out');
     const daemon = await start();
-    await daemon.confetctl('put', '--wait', '/v', 'bad');
-    const { code, stderr } = await daemon.confetctl('put', '--wait', '/v', 'good');
+    await daemon.confetctl('put', '--wait', '--check=false', '/v', 'bad');
+    const { code, stderr } = await daemon.confetctl('put', '--wait', '--check=false', '/v', 'good');
     expect([code, stderr]).toEqual([1, expect.stringMatching(/confetctl retry/)]);
     expect(read('seen')).not.toContain('good');
     await daemon.confetctl('retry', join(directory, 'a.out'));

@@ -28,7 +28,7 @@ test("a host's own recipe takes effect at once, and its last valid version survi
   });
   let number = 2;
   await eventually(async () => {
-    const { stderr } = await daemon.confetctl('put', '--wait', '/app', `bad ${number++}`);
+    const { stderr } = await daemon.confetctl('put', '--wait', '--check=false', '/app', `bad ${number++}`);
     expect(stderr).toContain(checkFailed());
   });
   const kept = readFileSync(out, 'utf8');
@@ -40,7 +40,7 @@ test("a host's own recipe takes effect at once, and its last valid version survi
   });
   await daemon.stop();
   await daemon.restart();
-  const result = await daemon.confetctl('put', '--wait', '/app', 'bad');
+  const result = await daemon.confetctl('put', '--wait', '--check=false', '/app', 'bad');
   expect(result.stderr).toContain(checkFailed());
   expect(result.stderr).toContain(error);
   expect(readFileSync(out, 'utf8')).toBe(kept);

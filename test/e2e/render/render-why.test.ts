@@ -70,7 +70,7 @@ describe('confetctl why', () => {
     });
 
     // A failed file shows the reason and the change that caused it.
-    await daemon.confetctl('put', '--wait', '/prod/web/port', '99');
+    await daemon.confetctl('put', '--wait', '--check=false', '/prod/web/port', '99');
     const failed = (await daemon.confetctl('why', '--local', dest)).stdout;
     expect(failed).toContain(
       `${dest}: failed; it has revision 5, the keys are at 6\n  because     ${checkFailed('exit 1')}`,

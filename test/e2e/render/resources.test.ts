@@ -285,7 +285,7 @@ dest = "${directory}/b.out"
     expect(both()).toBe('1\n1\n');
     const accepted = await daemon.confetctl('put', '--wait', '/b', '2');
     expect(accepted.code).toBe(0);
-    await daemon.confetctl('put', '--wait', '/a', 'bad');
+    await daemon.confetctl('put', '--wait', '--check=false', '/a', 'bad');
     expect(both()).toBe('2\n2\n');
     expect(readFileSync(join(directory, 'reloads'), 'utf8')).toBe('1\n1\n2\n2\n');
     await daemon.stop();

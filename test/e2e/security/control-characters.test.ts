@@ -28,7 +28,7 @@ describe('control characters from a key, which a failing check prints', () => {
   let daemon: Daemon;
   beforeAll(async () => {
     daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
-    await daemon.confetctl('put', '--wait', '/a', VALUE);
+    await daemon.confetctl('put', '--wait', '--check=false', '/a', VALUE);
   });
   afterAll(() => daemon?.stop());
 

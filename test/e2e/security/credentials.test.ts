@@ -102,7 +102,7 @@ test.each([
   writeFiles(cwd, { broken: '' });
   let everything = '';
   for (const key of ['/a', '/b', '/c']) {
-    const answer = await asRoot('put', '--wait', key, 'x');
+    const answer = await asRoot('put', '--wait', '--check=false', key, 'x');
     expect(answer).toContain(`<inherited:${shown}>`);
     everything += answer;
   }

@@ -424,7 +424,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     await waitForFile(at('app/app.conf'), (content) => content === 'port=2\n');
     rmSync(at('app/app.conf'));
     link('app/app.conf', '../private/app.conf');
-    const put = await daemon.confetctl('put', '--wait', '/port', '3');
+    const put = await daemon.confetctl('put', '--wait', '--check=false', '/port', '3');
     expect(put.stdout + put.stderr).toContain("isn't followed");
     const why = await daemon.confetctl('why', '--local', at('app/app.conf'));
     expect(why.stdout).toContain("isn't followed");

@@ -70,7 +70,7 @@ describe.skipIf(peer('nginx') === undefined)('with nginx', () => {
     for (const name of ['a', 'b', 'c']) await nginx.put(`/sites/${name}/v`, '1');
     for (const name of ['b', 'c']) appendFileSync(nginx.path(`${name}.conf`), '\n');
     for (const name of ['b', 'b', 'c'])
-      expect((await nginx.ctl(`del --wait --prefix /sites/${name}/`)).code).toBe(1);
+      expect((await nginx.ctl(`del --wait --check=false --prefix /sites/${name}/`)).code).toBe(1);
     await nginx.daemon.stop();
     await nginx.daemon.restart();
     await nginx.until(async () => expect(await nginx.verdicts()).toEqual(PROBLEM));

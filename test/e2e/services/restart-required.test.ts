@@ -23,7 +23,7 @@ let daemon: Daemon;
 let service: Child;
 
 const path = (name: string): string => join(directory, name);
-const put = (text: string) => daemon.confetctl('put', '--wait', '/users', text);
+const put = (text: string) => daemon.confetctl('put', '--wait', '--check=false', '/users', text);
 
 async function startService(): Promise<void> {
   service = new Child('sh', [path('app.sh')]);

@@ -117,6 +117,8 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
     writeFiles(directory, { 'keys.json': JSON.stringify({ a: site('old.test') }) });
     const apply = () => confetctl('apply', '--wait', '--strict', '--prefix', '/', `${directory}/keys.json`);
     expect(await put('/a', site('old.test'), '--strict')).toMatchObject(warned);
+    expect((await confetctl('get', '/a')).stdout).toBe('');
+    expect(await put('/a', site('old.test'), '--strict', '--check=false')).toMatchObject(warned);
     expect(await put('/a', site('old.test'), '--strict')).toMatchObject(warned);
 
     await restart();

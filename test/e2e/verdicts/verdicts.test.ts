@@ -92,10 +92,10 @@ async function ask(host: Host, one: Case): Promise<readonly string[]> {
     one.beforeEachChange?.(host);
     return value?.(++changes);
   };
-  // Without this flag, an invalid value is refused before it is stored.
-  const force = value === undefined ? [] : ['--check=false'];
-  const drain = await both('drain', (flags) => host.drain([...force, ...flags], nextValue()));
-  const change = await both('change', (flags) => host.change(['--wait', ...force, ...flags], nextValue()));
+  // The columns are about the wait. Without this flag, a change that breaks the file is refused before it is stored.
+  const force = '--check=false';
+  const drain = await both('drain', (flags) => host.drain([force, ...flags], nextValue()));
+  const change = await both('change', (flags) => host.change(['--wait', force, ...flags], nextValue()));
   const wait = await both('wait', (flags) => host.confetctl('wait', ...flags));
   const awaitDrain = await both('wait', (flags) => host.awaitDrain(flags));
   if (!one.isNotInStatus)
