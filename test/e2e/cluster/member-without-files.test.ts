@@ -46,7 +46,15 @@ describe.skipIf(!peers('nginx'))('a stopped member without files', () => {
     });
 
     writeFiles(balancers.m2.directory, { hold: '' });
-    const put = spawnConfetctl([...endpoint, 'put', '--wait', '--check=false', '--timeout=1m', '/gated', 'bad']);
+    const put = spawnConfetctl([
+      ...endpoint,
+      'put',
+      '--wait',
+      '--check=false',
+      '--timeout=1m',
+      '/gated',
+      'bad',
+    ]);
     await eventually(() => expect(put.output).toMatch(/m1 +failed: \S+gated\nstill waiting/));
     rmSync(join(balancers.m2.directory, 'hold'));
     await eventually(() => expect(put.output).toContain("2 of 2 hosts haven't"));

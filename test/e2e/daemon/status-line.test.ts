@@ -84,7 +84,14 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     expect(remaining(put.stdout)).toMatch(/^OK\n\S*a\.out {2}rev 2 /m);
     expect(remaining(put.stdout)).not.toContain('waiting');
 
-    const interrupted = spawnOnTerminal(CONFETCTL, [...at, 'put', '--wait', '--check=false', '/progress/a', '2']);
+    const interrupted = spawnOnTerminal(CONFETCTL, [
+      ...at,
+      'put',
+      '--wait',
+      '--check=false',
+      '/progress/a',
+      '2',
+    ]);
     await interrupted.printed('waiting for revision 3');
     process.kill(await pidOf(interrupted), 'SIGINT');
     await interrupted.exited;

@@ -44,7 +44,9 @@ afterAll(() => daemon.stop());
 
 test('a hidden file that has failed fails the status, which says nothing else about it', async () => {
   expect(await ctl('--user al:pw status')).toMatch(/exit 0$/);
-  expect(await ctl('--user root:pw put --wait --check=false /tenants/secretco/up badup')).toMatch(/badup.*exit 1$/s);
+  expect(await ctl('--user root:pw put --wait --check=false /tenants/secretco/up badup')).toMatch(
+    /badup.*exit 1$/s,
+  );
   expect(await ctl('--user al:pw status')).toMatch(/1 file is not shown.*may\s+not\s+see.*exit 1$/s);
   for (const line of ['status', 'status -w json', 'status -w fields', 'why', 'why -w json'])
     expect(await ctl(`--user al:pw ${line}`)).not.toMatch(/secretco|badup|hiddenup|rollback/);

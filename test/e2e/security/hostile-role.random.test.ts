@@ -115,7 +115,9 @@ describe.skipIf(!peers('nginx')).each(eachStore())(`on $name, with the seed ${SE
     await balancer.start();
     expect(await as('root', `pause ${file('paused')}`)).toMatch(/exit 0$/);
     const pausedText = readFileSync(file('paused'), 'utf8');
-    expect(await as('root', `put --wait --check=false /db/password ${VALUE_SECRET}`)).toMatch(/check failed.*exit 1$/s);
+    expect(await as('root', `put --wait --check=false /db/password ${VALUE_SECRET}`)).toMatch(
+      /check failed.*exit 1$/s,
+    );
 
     const files = ['config', 'db', 'paused', 'jobs', 'checked'].map(file);
     const target = { endpoint, user: 'hostile', files, foreignKeys: ['/db/password', '/web/a'] };

@@ -31,7 +31,12 @@ test('no method shows a user the output of a command that also reads a file of o
     const { stdout, stderr } = await daemon.confetctl('--user', user, ...command.split(' '));
     return stdout + stderr;
   };
-  for (const command of ['put --wait /a/value bad', 'put --wait --check=false /a/value bad', 'status --local', `why --local ${cwd}/a.out -w json`]) {
+  for (const command of [
+    'put --wait /a/value bad',
+    'put --wait --check=false /a/value bad',
+    'status --local',
+    `why --local ${cwd}/a.out -w json`,
+  ]) {
     const shown = await as('ann:a', command);
     expect(shown).toMatch(/check failed:\s+\[redacted, because it may quote a file that is hidden/);
     expect(shown).not.toContain('hunter2');

@@ -33,7 +33,13 @@ command = 'echo $CONFETD_KEY "$ETCD_WATCH_VALUE" {{name}} {{.dest}} >> hook.log'
   });
   const daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
   for (const payload of PAYLOADS) {
-    const { code, stderr } = await daemon.confetctl('put', '--wait', '--check=false', `/sites/${payload}`, payload);
+    const { code, stderr } = await daemon.confetctl(
+      'put',
+      '--wait',
+      '--check=false',
+      `/sites/${payload}`,
+      payload,
+    );
     expect([code, stderr]).toEqual([
       1,
       expect.stringMatching(/^\S+ for_each skips the key .*MARKER.*: rename it/),

@@ -47,7 +47,8 @@ for (const kind of [NGINX, HAPROXY])
           ...resourceFiles(directory, 'crl.pem', '{{getv "/crl"}}', ['/crl'], `service = ${service}`),
         }),
       });
-      const put = (list: string) => daemon.confetctl('put', '--wait', '--check=false', '--strict', '--', '/crl', list);
+      const put = (list: string) =>
+        daemon.confetctl('put', '--wait', '--check=false', '--strict', '--', '/crl', list);
       expect(await put(ofOther + expired + valid)).toMatchObject({ code: 0 });
       expect(await isAdmitted(tlsPort)).toBe(true);
 

@@ -30,7 +30,8 @@ test.skipIf(peer('haproxy') === undefined)(
     onTestFinished(async () => {
       await daemon.stop();
     });
-    const put = (text: string) => daemon.confetctl('put', '--wait', '--check=false', '--strict', '/text', text);
+    const put = (text: string) =>
+      daemon.confetctl('put', '--wait', '--check=false', '--strict', '/text', text);
     expect(await put('2')).toMatchObject({ code: 0 });
 
     async function stop(): Promise<void> {

@@ -140,6 +140,7 @@ test.skipIf(CHROMIUM === undefined)(
     const cwd = scratch();
     writeFiles(cwd, {
       'conf.d/a.toml': '[template]\nsrc = "a.hbs"\ndest = "a.conf"\nkeys = ["/names"]\n',
+      'conf.d/hook.toml': '[[hook]]\nname = "notify"\nkeys = ["/names"]\ncommand = "true"\n',
       'templates/a.hbs': '{{#each (gets "/names/*")}}name {{value}};{{/each}}',
     });
     const daemon = await Daemon.start({ cwd, args: ['--demo', '--confdir', '.'] });
@@ -156,6 +157,7 @@ test.skipIf(CHROMIUM === undefined)(
 
     await valueField(page).fill('three');
     await page.getByRole('heading', { name: 'No file changes' }).waitFor();
+    await page.getByText('The hook notify will run.').waitFor();
     await button(page, 'Save').click();
     await page.locator('pre.value').filter({ hasText: 'three' }).waitFor();
     await daemon.stop();
