@@ -31,8 +31,10 @@ test('no method shows a user the output of a command that also reads a file of o
     const { stdout, stderr } = await daemon.confetctl('--user', user, ...command.split(' '));
     return stdout + stderr;
   };
+  const refusal = await as('ann:a', 'put --wait /a/value bad');
+  expect(refusal).toMatch(/nothing was stored.*check failed.*\[redacted: root on its host/s);
+  expect(refusal).not.toContain('hunter2');
   for (const command of [
-    'put --wait /a/value bad',
     'put --wait --check=false /a/value bad',
     'status --local',
     `why --local ${cwd}/a.out -w json`,

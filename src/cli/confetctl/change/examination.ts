@@ -4,7 +4,7 @@ import type { Client } from '../../../client/index.ts';
 import { isUnreachable } from '../../../fleet/index.ts';
 import { codeOf, lacksPermission, messageOf } from '../../../lib/index.ts';
 import { type Clock, type Random, sleep } from '../../../lib/io/index.ts';
-import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
+import { byteText, DISCARDED_TEXT, goQuote, notRevealable, printableLine } from '../../../lib/text/index.ts';
 import type {
   ProposedKey,
   RejectedValue,
@@ -13,6 +13,7 @@ import type {
 } from '../../../proto/generated/render.ts';
 import { TURN_SECRET_BYTES, Turn } from '../../../proto/index.ts';
 import { failure } from '../../exit-error.ts';
+import { shortenPath } from '../files/paths.ts';
 import { REVEAL_UNKNOWN } from './reveal.ts';
 
 /** Longer than a daemon takes to load and render edited templates. A short --timeout doesn't shorten it. */
@@ -95,7 +96,9 @@ export class Examination {
     const rejections = response?.rejections.filter(
       ({ isLastServer }) => isLastServer || !rules.allowsInvalid,
     );
-    if (rejections?.length) throw failure(describeRefusal(keys, rejections));
+    if (!rejections?.length) return;
+    const text = describeRefusal(keys, rejections);
+    throw failure(response?.mayReveal ? text : text.replaceAll(DISCARDED_TEXT, notRevealable('its host')));
   }
 
   /** Has the files rendered and checked. Returns the reason instead if the endpoint can't tell. */
@@ -177,7 +180,7 @@ function describeRefusal(keys: readonly ProposedKey[], all: readonly RejectedVal
     }),
   );
   const subject = puts.length === 1 && puts[0] ? goQuote(byteText(puts[0].key)) : 'a value';
-  let heading = `the change would break ${all[0]?.dest}`;
+  let heading = `the change would break ${shortenPath(all[0]?.dest ?? '')}`;
   if (rejections === invalid) heading = `${subject} would be invalid`;
   if (rejections === emptied) heading = 'the change would leave requests without a server';
   const details = [...lines].flatMap((text) => text.split('\n')).map((line) => `    ${line}`);

@@ -9,7 +9,7 @@ export const DRAIN_TIMEOUT_MS = 300_000;
 
 /** Flags of all commands that change keys. */
 export const WAIT_FLAGS = {
-  wait: flag.boolean('wait until all hosts have applied the change'),
+  wait: flag.boolean('check the change first, and wait until all hosts have applied it'),
   drain: flag.string(
     'like --wait without waiting for hooks, and then wait until no nginx or HAProxy uses the servers that the keys held before; to name the servers, write --drain=HOST:PORT,…',
     { bare: PREVIOUS },
