@@ -192,12 +192,13 @@ async function markOldFailures(
     const [file, verdict] = [old[index], verdicts.get(after.resource.dest)];
     if (file === undefined || verdict === undefined) continue;
     const known = baseline.get(file.resource.dest);
-    const wasFailing = problemOf(file) !== undefined || hasFailed(known);
-    // Whatever else is wrong with a file, the change must not take its last server.
-    const isOld = (code: string): boolean =>
-      code === 'LastServerRemoved'
-        ? known?.problems.some(({ reason }) => reason.code === code) === true
-        : wasFailing;
+    const isOld = (code: string): boolean => {
+      const isKnown = known?.problems.some(({ reason }) => reason.code === code) === true;
+      // Whatever else is wrong with a file, the change must not take its last server.
+      if (code === 'LastServerRemoved') return isKnown;
+      // A conflict is found without the check, so a check that already fails is no excuse for it.
+      return problemOf(file) !== undefined || (code === 'ServiceConflict' ? isKnown : hasFailed(known));
+    };
     const problems = verdict.problems.map((problem) => ({ ...problem, isOld: isOld(problem.reason.code) }));
     verdicts.set(after.resource.dest, { ...verdict, problems });
   }

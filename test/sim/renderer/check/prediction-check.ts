@@ -115,7 +115,10 @@ export class PredictionCheck {
     for (const refusal of refusals)
       world.check(
         'a refused change fails its wait for that reason',
-        problems.some((problem) => agrees(problem, refusal)),
+        // A group that another file blocks doesn't get as far as its checks.
+        problems.some(
+          (one) => agrees(one, refusal) || (one.dest === refusal.dest && one.code === 'GroupBlocked'),
+        ),
         detail,
       );
     for (const problem of foreseeable) {

@@ -8,7 +8,9 @@ import type { Resource } from '../../../../src/render/confdir/types.ts';
 import type { PredictionRequest } from '../../../../src/render/prediction/index.ts';
 import { DryRun } from '../../../../src/render/preview/dry-run.ts';
 import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.ts';
+import { NO_FINDINGS } from '../../../support/configuration-inspector.ts';
 import { type ManualSource, Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
+import { SPEC } from '../scenarios/support/simulated-service.ts';
 
 /** Each command fails, quoting all files, if its first file contains `bad`. Without `showsDisk`, the sandbox copies all files. */
 function setUp(
@@ -392,6 +394,22 @@ test.each([
     expect(codes).toEqual([]);
   },
 );
+
+test("a check that fails without the change doesn't excuse a taken port", async () => {
+  const { refused, rig, start } = setUp([{ ...WEB, checkCmd: 'sudo', reloadCmd: undefined, service: SPEC }]);
+  await start();
+  rig.service.configuration = {
+    ...NO_FINDINGS,
+    checkContext: () => Promise.reject(new Error('there is no check_user')),
+    predict: async (files) => ({
+      rejections: new Map(
+        files.flatMap(({ dest, after }) => (after?.includes('80') ? [[dest, 'in use']] : [])),
+      ),
+    }),
+  };
+  expect(await refused({ '/web/a': '2' })).toEqual([]);
+  expect(await refused({ '/web/a': '80' })).toEqual(['ServiceConflict']);
+});
 
 test('a prediction ends with its request', async () => {
   const gone = new AbortController();
