@@ -211,7 +211,7 @@ describe.skipIf(!peers('nginx'))('a site before the catch-all server of its addr
     await expect.poll(statusOfOtherNames).toBe(201);
 
     const warned = { code: 1, stderr: expect.stringContaining(`enabled/b: ${DISPLACED}`) };
-    expect(await put('/b', staging, '--strict')).toMatchObject(warned);
+    expect(await put('/b', staging, '--strict', '--check=false')).toMatchObject(warned);
     await expect.poll(statusOfOtherNames).toBe(202);
     // This site takes the requests from a named one.
     const quiet = { code: 0, stderr: '' };
