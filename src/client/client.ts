@@ -66,7 +66,7 @@ export interface ChangeMessage {
 
 /**
  * A client for etcd's v3 API and confetd's own Render service. Calls reject with a ConfetdError that has the server's
- * message. A read is retried on another endpoint if one is unavailable. A write is never sent twice: after
+ * message. A read is retried on another endpoint if one is unavailable. A write is never applied twice: after
  * `unavailable` or `deadline_exceeded`, it may or may not have been applied.
  */
 export class Client {
@@ -129,8 +129,11 @@ export class Client {
     return this.#change(KVService.deleteRange, DeleteRangeRequest.fromPartial(request));
   }
 
-  txn(request: Partial<TxnRequest>): Promise<TxnResponse> {
-    return this.#change(KVService.txn, { ...EMPTY_TXN, ...request });
+  /** A transaction that can only read is repeated like any read. */
+  txn({ compare = [], success = [], failure = [] }: Partial<TxnRequest>): Promise<TxnResponse> {
+    const reachable = compare.length === 0 ? success : [...success, ...failure];
+    const kind = reachable.every(({ request }) => request?.$case === 'requestRange') ? 'read' : 'write';
+    return this.#change(KVService.txn, { compare, success, failure }, kind);
   }
 
   compact(request: Partial<CompactionRequest>): Promise<CompactionResponse> {
@@ -245,44 +248,21 @@ export class Client {
   async renderWait(
     revision: number,
     timeoutMs: number,
-    {
-      keys = [],
-      since = 0,
-      includesEarlier = false,
-      skipsHooks = false,
-      awaitsServers = false,
-      ...others
-    }: Partial<Omit<RenderWaitRequest, 'revision' | 'timeoutMs' | 'reveal'>> = {},
+    fields: Partial<Omit<RenderWaitRequest, 'revision' | 'timeoutMs' | 'reveal'>> = {},
   ): Promise<RenderWaitResponse> {
-    const { RenderService } = await import('../proto/generated/render.ts');
-    const connection = await this.#pool.readyAt(this.#pool.current, this.requestTimeoutMs);
+    const { RenderService, RenderWaitRequest } = await import('../proto/generated/render.ts');
+    const request = RenderWaitRequest.fromPartial({ ...fields, revision, timeoutMs, reveal: true });
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
-    const options = { timeoutMs: timeoutMs + this.requestTimeoutMs };
-    return await connection.unary(
-      RenderService.wait,
-      {
-        revision,
-        timeoutMs,
-        keys,
-        since,
-        reveal: true,
-        includesEarlier,
-        skipsHooks,
-        awaitsServers,
-        ...others,
-      },
-      options,
-    );
+    const limitMs = timeoutMs + this.requestTimeoutMs;
+    return await this.#callEndpoint(this.#pool.current.text, RenderService.wait, request, limitMs);
   }
 
   /** Asks the daemon at the current endpoint for the newest revision of its source. It gets at least a request's time. */
   async renderRefresh(waitMs: number): Promise<RenderRefreshResponse> {
     const { RenderService } = await import('../proto/generated/render.ts');
-    const { requestTimeoutMs } = this.#pool.options;
-    const connection = await this.#pool.readyAt(this.#pool.current, requestTimeoutMs);
-    const timeoutMs = Math.ceil(Math.max(waitMs, requestTimeoutMs));
-    const options = { timeoutMs: timeoutMs + requestTimeoutMs };
-    return await connection.unary(RenderService.refresh, { timeoutMs }, options);
+    const timeoutMs = Math.ceil(Math.max(waitMs, this.requestTimeoutMs));
+    const limitMs = timeoutMs + this.requestTimeoutMs;
+    return await this.#callEndpoint(this.#pool.current.text, RenderService.refresh, { timeoutMs }, limitMs);
   }
 
   async renderTurn(
@@ -291,12 +271,8 @@ export class Client {
     timeoutMs?: number,
   ): Promise<RenderTurnResponse> {
     const { RenderService, RenderTurnRequest } = await import('../proto/generated/render.ts');
-    return await this.#callEndpoint(
-      endpoint,
-      RenderService.turn,
-      RenderTurnRequest.fromPartial(fields),
-      timeoutMs,
-    );
+    const request = RenderTurnRequest.fromPartial(fields);
+    return await this.#callEndpoint(endpoint, RenderService.turn, request, timeoutMs);
   }
 
   /** Asks the daemon at this endpoint why a change that waits must not be stored. */
@@ -340,9 +316,10 @@ export class Client {
   async #change<Request, Response extends { readonly header: ResponseHeader | undefined }>(
     method: Method<Request, Response>,
     request: Request,
+    kind: CallKind = 'write',
   ): Promise<Response> {
     const message = this.#message;
-    const response = await this.call(method, request, 'write', message && { message: message.text });
+    const response = await this.call(method, request, kind, message && { message: message.text });
     if (response.header?.messageKept !== true) await message?.onNotKept();
     return response;
   }
@@ -357,5 +334,3 @@ export class Client {
     return connection.unary(method, request, { timeoutMs });
   }
 }
-
-const EMPTY_TXN: TxnRequest = { compare: [], success: [], failure: [] };

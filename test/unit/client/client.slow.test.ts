@@ -7,12 +7,14 @@ import {
   KVService,
   PutResponse,
   RangeResponse,
+  TxnResponse,
 } from '../../../src/proto/generated/etcd_rpc.ts';
 import {
   RenderService,
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../../src/proto/generated/render.ts';
+import { modifiedAt, putOp, rangeOp } from '../../../src/proto/index.ts';
 import { closeLater, createClient, type FakeServer, header, KEY, serve, UNREACHABLE } from './servers.ts';
 
 interface Behavior {
@@ -46,7 +48,8 @@ async function kvServer(behavior: Behavior): Promise<FakeServer & { readonly cal
         put: (call: ServerUnaryCall<unknown, unknown>, callback: sendUnaryData<PutResponse>) =>
           respond(call, (revision) => PutResponse.fromPartial({ header: header(revision) }), callback),
         deleteRange: () => {},
-        txn: () => {},
+        txn: (call: ServerUnaryCall<unknown, unknown>, callback: sendUnaryData<TxnResponse>) =>
+          respond(call, (revision) => TxnResponse.fromPartial({ header: header(revision) }), callback),
         compact: () => {},
       },
     ],
@@ -86,6 +89,17 @@ describe('calls', () => {
     const [hung, good] = [await kvServer({ kv: () => 'hang' }), await kvServer({ kv: () => 9 })];
     const response = await createClient([hung.endpoint, good.endpoint], persistent).range({ key: KEY });
     expect(response.header?.revision).toBe(9);
+  });
+
+  test.each([
+    [{ compare: [modifiedAt(KEY, 0)], success: [rangeOp({ key: KEY })] }, 'fulfilled'],
+    [{ failure: [putOp({ key: KEY })] }, 'fulfilled'],
+    [{ compare: [modifiedAt(KEY, 0)], failure: [putOp({ key: KEY })] }, 'rejected'],
+    [{ success: [putOp({ key: KEY })] }, 'rejected'],
+  ])("a transaction is repeated only if it can't write: %#", async (request, status) => {
+    const bad = await kvServer({ kv: () => ({ ...unavailable, details: 'etcdserver: server stopped' }) });
+    const client = createClient([bad.endpoint, (await kvServer({ kv: () => 9 })).endpoint]);
+    expect(await Promise.allSettled([client.txn(request)])).toMatchObject([{ status }]);
   });
 
   test('an endpoint that nobody listens on is skipped, for writes too', async () => {

@@ -16,7 +16,7 @@ import { maxDisplayWidth, padToWidth } from '../../width.ts';
 import { askEndpoints } from '../files/endpoints.ts';
 import { commandAuthor } from '../invocation/author.ts';
 import { badArguments, type Invocation } from '../invocation/command.ts';
-import { printIgnored, reader } from './reports.ts';
+import { printIgnored } from './reports.ts';
 import { noAnswerText, prepareRequest, sendRequest } from './request.ts';
 
 const TIMEOUT_MS = 30_000;
@@ -77,7 +77,7 @@ async function throughEndpoints(invocation: Invocation, control: Control, local:
     ...(result.is === 'done' ? result.value : { state: result.is, text: messageOf(result.error) }),
   }));
   if (local || fleetClient === undefined) return { answers, others: [] };
-  const fleet = await readFleet(reader(fleetClient.withTimeout(LIST_TIMEOUT_MS))).catch(() => undefined);
+  const fleet = await readFleet(fleetClient.withTimeout(LIST_TIMEOUT_MS)).catch(() => undefined);
   const asked = new Set(answers.map(({ name }) => name));
   return { answers, others: fleet?.hosts.flatMap(({ name }) => (asked.has(name) ? [] : name)) };
 }

@@ -1,7 +1,6 @@
 import type { Client } from '../../../client/index.ts';
 import {
   type Fleet,
-  type FleetApi,
   fleetOfOne,
   type IgnoredRecord,
   type ReportedProblem,
@@ -9,7 +8,6 @@ import {
 } from '../../../fleet/index.ts';
 import { codeOf, lacksPermission, RESERVED_DIRECTORY } from '../../../lib/index.ts';
 import { type GoJson, plural, printableLine } from '../../../lib/text/index.ts';
-import { KVService } from '../../../proto/generated/etcd_rpc.ts';
 import { failure } from '../../exit-error.ts';
 import { snakeCaseExcept } from '../../output/json-line.ts';
 import { stepsJson } from '../files/json.ts';
@@ -17,11 +15,6 @@ import type { Invocation } from '../invocation/command.ts';
 import { hostAt } from './endpoint.ts';
 
 const MAX_IGNORED = 5;
-
-/** Sends transactions that only read, and so may be repeated at another endpoint. */
-export function reader(client: Client): Pick<FleetApi, 'txn'> {
-  return { txn: (request) => client.call(KVService.txn, request, 'read') };
-}
 
 /** Reads the summary of every host. That of a single member without other hosts comes from the member itself. */
 export async function readHosts(client: Client): Promise<Fleet> {
@@ -41,7 +34,7 @@ export function reportsDenied(): Error {
 }
 
 export function readStoredHosts(client: Client): Promise<Fleet> {
-  return readFleet(reader(client)).catch((error: unknown) => {
+  return readFleet(client).catch((error: unknown) => {
     if (codeOf(error) !== 'data_loss') throw error;
     throw failure(
       'the CORRUPT alarm is raised, so the files of all members are blocked, and no host can report: replace the member that confetctl alarm list names, then run confetctl alarm disarm',

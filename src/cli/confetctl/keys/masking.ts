@@ -5,7 +5,6 @@ import type { Client } from '../../../client/index.ts';
 import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.ts';
 import { codeOf } from '../../../lib/index.ts';
 import { byteText, hasPrivateKey, isSecretName } from '../../../lib/text/index.ts';
-import { reader } from '../hosts/reports.ts';
 
 export const MASK = '(sensitive)';
 
@@ -23,8 +22,8 @@ export function masking(subtrees: readonly string[]): IsMasked {
 /** Undefined if the user may not read the hosts' reports. */
 export async function readHostResources(client: Client): Promise<readonly HostWithResources[] | undefined> {
   try {
-    const fleet = await readFleet(reader(client));
-    const resources = await readResources(reader(client), fleet);
+    const fleet = await readFleet(client);
+    const resources = await readResources(client, fleet);
     return fleet.hosts.map((host) => ({ host, resources: resources.of(host) }));
   } catch (error) {
     return undefinedFor('permission_denied')(error);

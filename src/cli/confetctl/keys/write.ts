@@ -141,21 +141,22 @@ export async function write(
 ): Promise<readonly number[]> {
   const revisions: number[] = [];
   let count = 0;
-  const stopped = (reason: string) => {
+  const stopped = (error: unknown) => {
     const [first] = revisions;
-    if (first === undefined) return failure(reason);
+    // The code of the error tells whether the write may still arrive.
+    if (first === undefined) return error;
     return failure(
-      `${reason}\n${plural(count, 'key')} had been written, from revision ${first} on\n${undo(first)}`,
+      `${messageOf(error)}\n${plural(count, 'key')} had been written, from revision ${first} on\n${undo(first)}`,
     );
   };
   const send = async ({ request }: Transaction): Promise<number> => {
     const { succeeded, header } = await client.txn(request).catch((error: unknown) => {
-      throw stopped(messageOf(explainLimit(error)));
+      throw stopped(explainLimit(error));
     });
     if (!succeeded)
       throw count === 0
         ? new Conflict(EXIT.error, CHANGED_MEANWHILE)
-        : stopped('keys were changed meanwhile: run the command again');
+        : stopped(failure('keys were changed meanwhile: run the command again'));
     return header?.revision ?? 0;
   };
   await mapConcurrently(preconditions, CONCURRENT_READS, send);

@@ -8,7 +8,7 @@ import {
 } from '../../../fleet/index.ts';
 import type { Strictness } from '../../../grading/index.ts';
 import { byteText } from '../../../lib/text/index.ts';
-import { reader, readHosts } from '../hosts/reports.ts';
+import { readHosts } from '../hosts/reports.ts';
 import {
   type KnownFleet,
   noAnswerText,
@@ -123,7 +123,7 @@ async function readLateHosts(
   if (names.size === 0) return new Map();
   const fleet = await readHosts(client);
   const hosts = fleet.hosts.filter(({ name }) => names.has(name));
-  const details = await readDetails(reader(client), { ...fleet, hosts }, DETAILS_LIMIT);
+  const details = await readDetails(client, { ...fleet, hosts }, DETAILS_LIMIT);
   return new Map(hosts.map((host) => [host.name, { summary: host.summary, details: details.of(host) }]));
 }
 

@@ -26,7 +26,7 @@ import type { RenderStatusResponse } from '../../../../../proto/generated/render
 import { downMembers } from '../../../../../proto/index.ts';
 import { failure } from '../../../../exit-error.ts';
 import { askEndpoints, printSections, type Section, showEndpoints } from '../../../files/endpoints.ts';
-import { NO_HOSTS, printIgnored, reader, readHosts, reportsDenied } from '../../../hosts/reports.ts';
+import { NO_HOSTS, printIgnored, readHosts, reportsDenied } from '../../../hosts/reports.ts';
 import { findScope, findStore } from '../../../hosts/scope.ts';
 import type { Invocation } from '../../../invocation/command.ts';
 import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.ts';
@@ -274,8 +274,8 @@ async function readRecords(
   const named = fleet.hosts.filter(({ name }) => args.includes(name));
   const needsResources = args.length > named.length || variantsOf(fleet.hosts, 'digest').length > 1;
   const [details, resources] = await Promise.all([
-    readDetails(reader(client), { ...fleet, hosts: [...named, ...bySeverity(fleet.hosts)] }, limit),
-    needsResources ? readResources(reader(client), fleet) : undefined,
+    readDetails(client, { ...fleet, hosts: [...named, ...bySeverity(fleet.hosts)] }, limit),
+    needsResources ? readResources(client, fleet) : undefined,
   ]);
   const hosts = fleet.hosts.map((host) => ({
     host,
