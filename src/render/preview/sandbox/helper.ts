@@ -1,4 +1,4 @@
-import { text } from 'node:stream/consumers';
+import { readFileSync } from 'node:fs';
 import type { RunCommand } from '../../../lib/subprocess/index.ts';
 import { runForFiles } from '../../../services/index.ts';
 import { limitCapabilities, setAmbientCapabilities } from './linux.ts';
@@ -38,7 +38,7 @@ const HEARTBEAT_MS = 500;
 export async function serveSandbox(run: RunCommand): Promise<void> {
   if (process.pid !== 1)
     throw new Error('this program only runs in the namespaces that confetd creates for it');
-  const { files, commands, emulatesRoot } = JSON.parse(await text(process.stdin)) as HelperJob;
+  const { files, commands, emulatesRoot } = JSON.parse(readFileSync(0, 'utf8')) as HelperJob;
   const isRoot = process.geteuid?.() === 0;
   new ThrowawayRoot(isRoot).enter(files);
   if (isRoot) limitCapabilities(new Set(Object.values(CAPABILITIES)));
