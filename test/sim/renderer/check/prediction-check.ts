@@ -111,6 +111,13 @@ export class PredictionCheck {
     const agrees = (one: Problem, other: Problem): boolean =>
       (FORESEEABLE[one.code] ?? one.code) === (FORESEEABLE[other.code] ?? other.code) &&
       world.file(one.dest).program === world.file(other.dest).program;
+    // In a blocked group, the daemon doesn't get to see that an earlier value fails the check.
+    const isBlockedAndInvalid = ({ dest, code }: Problem, { program }: ManagedFile): boolean => {
+      if (code !== 'GroupBlocked') return false;
+      const blocked = world.file(dest);
+      const earlier = world.keys.value(blocked.key, description.revision);
+      return blocked.program === program && program?.verifies([earlier]) === false;
+    };
 
     for (const refusal of refusals)
       world.check(
@@ -124,7 +131,9 @@ export class PredictionCheck {
     for (const problem of foreseeable) {
       const file = world.file(problem.dest);
       // The same check may fail without the change, for another file that is checked together with this one.
-      const isOld = foreseeable.some((other) => agrees(other, problem) && behind.has(world.file(other.dest)));
+      const isOld =
+        foreseeable.some((other) => agrees(other, problem) && behind.has(world.file(other.dest))) ||
+        problems.some((other) => isBlockedAndInvalid(other, file));
       world.check('a change that newly breaks a file is refused', refusals.length > 0, detail, {
         'a file that fails without the change refuses no wait': isOld,
       });
