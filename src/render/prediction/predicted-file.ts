@@ -147,8 +147,13 @@ function judgeReason(
   if (reason.code === 'TemplateFailed' && trial.refused.length > 0) {
     // The file's own error is about its first refused value, which may be somebody else's.
     const detail = findOwnRefusal(old?.trial, trial, written, isSensitive);
-    if (detail !== undefined)
-      return { reason: { ...reason, detail }, ofReason: [{ reason, message: detail, quotesNothing: true }] };
+    if (detail !== undefined) {
+      const key = written.find((name) => written.length === 1 || detail.includes(name)) ?? '';
+      return {
+        reason: { ...reason, detail },
+        ofReason: [{ reason, message: detail, key, quotesNothing: true }],
+      };
+    }
     if (old?.content === undefined) return { reason, ofReason: [] };
   }
   // The keys of a new item may arrive one by one.

@@ -5,7 +5,7 @@ import { describeReason, type Reason, type Warning } from '../model/index.ts';
 export interface PredictedProblem extends Graded {
   readonly reason: { readonly code: string; readonly isExpected?: boolean | undefined };
   readonly message: string;
-  /** The key whose value lacks its type. */
+  /** The key whose value lacks its type, or would be read as syntax. */
   readonly key?: string;
   /** The message quotes no file and no output of a command. */
   readonly quotesNothing?: boolean;

@@ -5,15 +5,16 @@ import { Cluster } from '../../support/cluster.ts';
 import { confetctl } from '../../support/confetctl.ts';
 import { Daemon, directoryWith, eventually } from '../../support/daemon.ts';
 
-/** A configuration whose check, by default, fails without a server. */
-const site = (check = 'check_cmd = "grep -q server {{.src}}"') =>
+/** A configuration whose check fails without a server. */
+const site = (suffix = '') =>
   directoryWith({
-    'templates/web.tmpl': '{{range gets "/web/*/*"}}{{if ne .Value "off"}}server {{.Value}}\n{{end}}{{end}}',
-    'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "web.conf"\nkeys = ["/web"]\nmin_entries = 0\n${check}\n`,
+    'templates/web.tmpl': `{{range gets "/web/*/*"}}{{if ne .Value "off"}}server {{.Value}}\n{{end}}{{end}}${suffix}`,
+    'conf.d/web.toml':
+      '[template]\nsrc = "web.tmpl"\ndest = "web.conf"\nkeys = ["/web"]\nmin_entries = 0\nrender_timeout = "1m"\ncheck_cmd = "grep -q server {{.src}}"\n',
   });
 
-async function oneMember(check?: string): Promise<readonly string[]> {
-  const directory = site(check);
+async function oneMember(suffix?: string): Promise<readonly string[]> {
+  const directory = site(suffix);
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   onTestFinished(async () => {
     await daemon.kill();
@@ -114,7 +115,8 @@ test('a checked deletion proceeds in a full store', async () => {
 });
 
 test('a daemon that stays silent is no pass, however short --timeout is', async () => {
-  const ctl = runnerFor(await oneMember('check_cmd = "! grep -q slow {{.src}} || sleep 60"\ntimeout = "1m"'));
+  const endless = '{{range seq 1 1000}}'.repeat(4) + '{{end}}'.repeat(4);
+  const ctl = runnerFor(await oneMember(`{{if eq (getv "/web/0/server" "") "slow"}}${endless}{{end}}`));
   expect(await ctl('put --wait /web/0/server on')).toMatchObject({ exitCode: 0 });
   expect(await ctl('put --wait --timeout 1s /web/0/server slow')).toMatchObject({
     exitCode: 1,
