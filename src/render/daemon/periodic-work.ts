@@ -53,10 +53,8 @@ export class PeriodicWork {
   }
 
   get running(): readonly Promise<unknown>[] {
-    const repeating = [...this.#parts.controller.serviceGroups].flatMap(({ observer }) => [
-      ...observer.repeating,
-    ]);
-    return [...this.#running.values(), ...repeating];
+    const looks = [...this.#parts.controller.serviceGroups].flatMap(({ observer }) => [...observer.running]);
+    return [...this.#running.values(), ...looks];
   }
 
   start(): void {

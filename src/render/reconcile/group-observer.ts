@@ -48,8 +48,8 @@ type OnReleased = (files: readonly ManagedFile[]) => void;
  */
 export class GroupObserver {
   readonly rechecks: Rechecks;
-  /** The repetitions of checks and probes that are running. They may outlast their looks, but end when confetd stops. */
-  readonly repeating = new Set<Promise<unknown>>();
+  /** The checks, probes and readings of the configuration that are running. They may outlast their looks, but not a shutdown. */
+  readonly running = new Set<Promise<unknown>>();
   readonly #parts: GroupParts;
   readonly #group: Group;
   readonly #askService = coalesced(async () => {
@@ -57,7 +57,9 @@ export class GroupObserver {
     await this.#saveUnprovenBackends();
   });
   readonly #askAboutBackends = coalesced(() => this.#parts.service.lookAtBackends());
-  readonly #readInclusion = collecting((files: readonly ManagedFile[]) => this.#recordInclusion(files));
+  readonly #readInclusion = collecting((files: readonly ManagedFile[]) =>
+    this.#track(this.#recordInclusion(files)),
+  );
   readonly #askAboutRestart = coalesced(() => this.#restart());
   /** The generation (see `Loaded`) in which a poll has last scanned all files. Until it ends, nothing new is loaded. */
   #scannedGeneration: string | undefined;
@@ -141,8 +143,12 @@ export class GroupObserver {
       this.#check(sinceMs, onReleased),
       this.rechecks.repeatProbes(skipsProbes ? [] : probed, sinceMs),
     ]);
-    this.repeating.add(ended);
-    await ended.finally(() => this.repeating.delete(ended));
+    await this.#track(ended);
+  }
+
+  async #track(work: Promise<unknown>): Promise<void> {
+    this.running.add(work);
+    await work.finally(() => this.running.delete(work));
   }
 
   /** Stale while the files in place fail it. */
