@@ -1,5 +1,5 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
-import { assert, MAX_NAME_LENGTH, RESERVED_DIRECTORY } from '../lib/index.ts';
+import { assert, MAX_NAME_LENGTH, RESERVED_DIRECTORY, TEMPLATES_DIRECTORY } from '../lib/index.ts';
 import { compareBytes, hasSurrogates } from '../lib/text/index.ts';
 import type { ChangeBatch, LayerKeys, Pair, Snapshot, Subtree } from './source.ts';
 import { cleanKey, inSubtrees, keyOfChange } from './subtree.ts';
@@ -21,6 +21,8 @@ export interface Children {
  */
 export class Mirror {
   #pairs = buildTree([]);
+  /** Stored templates. Only `get` and `templates` find them, so they are in no list and no count. */
+  #templates = buildTree([]);
   /**
    * For each name that an unclean key such as `/a//b` or `/a/` maps to, the pairs of all keys with that name. The lists
    * never change, because clones share them.
@@ -145,7 +147,11 @@ export class Mirror {
   }
 
   get(name: string): Pair | undefined {
-    return this.#pairs.get(name);
+    return (name.startsWith(TEMPLATES_DIRECTORY) ? this.#templates : this.#pairs).get(name);
+  }
+
+  templates(prefix: string): Pair[] {
+    return this.#templates.getRange(prefix, successor(prefix) ?? prefix).map(([, pair]) => pair);
   }
 
   /** The revision since which a key has had its value, as far as this mirror has seen. */
@@ -182,7 +188,7 @@ export class Mirror {
   }
 
   storedPairs(subtrees: readonly Subtree[]): readonly Pair[] {
-    return this.withPrefix('')
+    return [...this.withPrefix(''), ...this.#templates.values()]
       .filter(({ key }) => inSubtrees(subtrees, key))
       .flatMap((pair) => this.#aliases.get(pair.key) ?? pair);
   }
@@ -245,6 +251,7 @@ export class Mirror {
   clone(): Mirror {
     const copy = new Mirror();
     copy.#pairs = this.#pairs.clone();
+    copy.#templates = this.#templates.clone();
     copy.#aliases = this.#aliases.clone();
     copy.#directories = this.#directories.clone();
     copy.#valueRevisions = this.#valueRevisions;
@@ -273,7 +280,7 @@ export class Mirror {
     let sorted = true;
     let last = '';
     for (const pair of pairs) {
-      if (cleanKey(pair.key) !== pair.key) {
+      if (cleanKey(pair.key) !== pair.key || pair.key.startsWith(TEMPLATES_DIRECTORY)) {
         unclean.push(pair);
         continue;
       }
@@ -285,6 +292,7 @@ export class Mirror {
     }
     this.#pairs = sorted ? bulkLoad(names, clean, NODE_SIZE, compare) : buildTree(clean);
     this.#aliases = bulkLoad<string, readonly Pair[]>([], [], NODE_SIZE, compare);
+    this.#templates = buildTree([]);
     for (const pair of unclean) this.#set(pair.key, pair);
   }
 
@@ -295,6 +303,13 @@ export class Mirror {
   #set(key: string, pair: Pair | undefined): string | undefined {
     const name = cleanKey(key);
     if (isHiddenKey(name)) return undefined;
+    if (name.startsWith(TEMPLATES_DIRECTORY)) {
+      // Another spelling, such as `_templates/a`, isn't covered by the permissions for templates.
+      if (name !== key) return undefined;
+      if (pair === undefined) return this.#templates.delete(name) ? name : undefined;
+      this.#templates.set(name, pair);
+      return name;
+    }
     if (name !== key || this.#aliases.has(name)) return this.#setAlias(name, key, pair);
     if (pair === undefined) return this.#pairs.delete(name) ? name : undefined;
     if (this.get(name)?.value === pair.value) this.#valueRevisions.set(pair, this.valueRevision(name) ?? 0);

@@ -93,6 +93,9 @@ export const CONFD_FLAGS = {
       { default: `${CONFETD_DIRECTORY}/confd.toml` },
     ),
     prefix: flag.string('replaces the prefix of every resource; see --prefix-mode'),
+    'template-set': flag.string(
+      'take the templates from the keys below /_templates/NAME/ instead of CONFDIR/templates; see confetctl apply',
+    ),
     'prefix-mode': flag.string(
       "replace: --prefix replaces the prefix of every resource; join: --prefix is put before the resource's prefix; join is the default if the backend is the first argument",
       { default: 'replace', oneOf: PREFIX_MODES },

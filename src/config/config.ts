@@ -205,6 +205,7 @@ const SELECTIONS: Readonly<Record<string, KeyMatching>> = { file: 'text', consul
 export function confdirOptions(flags: DaemonFlags): LoadOptions {
   return {
     prefix: flags.prefix || undefined,
+    templateSet: flags['template-set'] || undefined,
     prefixMode: PREFIX_MODES.find((mode) => mode === flags['prefix-mode']) ?? 'replace',
     selection: SELECTIONS[backendNames(flags)] ?? 'paths',
     secrets: flags.reveal ? 'none' : usesBackend(flags, 'vault') ? 'all' : undefined,

@@ -93,6 +93,7 @@ export {
   RESERVED,
   RESERVED_DIRECTORY,
   SHARED_KEYS_HEADER,
+  TEMPLATES_DIRECTORY,
   USER_HEADER,
   withoutReserved,
 } from './keyspace.ts';

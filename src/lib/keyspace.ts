@@ -2,6 +2,8 @@ import { type ByteString, FROM_KEY_END, type KeyRange, prefixEnd } from './bytes
 
 /** The keys with this prefix are reserved for confetd. Templates and hooks don't see them. */
 export const RESERVED_DIRECTORY = '/_confetd/';
+/** Has a directory for each set of stored templates. These keys are no data: no template or hook sees them. */
+export const TEMPLATES_DIRECTORY = '/_templates/';
 
 /** Ends a sentence such as "this is shown only to …". */
 export const REPORTS_PERMISSION = `a user who may read the hosts' reports, which root can allow with: confetctl role grant-permission ROLE read ${RESERVED_DIRECTORY} --prefix`;

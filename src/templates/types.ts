@@ -135,6 +135,8 @@ export interface Dependencies {
   /** `keys` and `directories` include the prefix; `patterns` are globs that match keys without it. */
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;
+  /** See {@link Template.sourceKeys}. */
+  readonly sources?: ReadonlySet<string>;
   readonly patterns: Iterable<string>;
   readonly lists: Iterable<ListLookup>;
   /** The keys, with the prefix, that were read and whose values differ from their text in a YAML file. */
@@ -245,6 +247,8 @@ export interface Template {
   readonly files: readonly string[];
   /** The template and the files that it includes by a literal name. A computed name adds a whole directory to `files`. */
   readonly namedFiles?: readonly string[] | undefined;
+  /** Set for a stored template: the keys, and directories of keys, that it was compiled from or has looked for. */
+  readonly sourceKeys?: readonly string[];
   readonly keyPaths?: readonly KeyPath[];
   readonly names?: TagNames;
   /**

@@ -119,6 +119,7 @@ export class RunningCommand {
     };
     return {
       program: 'confetctl',
+      listTemplates: async () => [],
       clock: this.#clock,
       random: new NodeRandom(),
       dns: nodeDns,

@@ -126,7 +126,8 @@ export async function runRender(
   for (const warning of commandLine.warnings) log.warn({}, warning);
   const hostDeps = { ...renderDeps(clock, log), env };
   const loadConfdir = async () => {
-    const configuration = await load(flags.confdir, confdirOptions(flags));
+    const options = { ...confdirOptions(flags), ...(mock.length > 0 && { templateSet: undefined }) };
+    const configuration = await load(flags.confdir, options);
     if (!needsResources || args.length > 0) return configuration;
     const alternative =
       '; to render standard input with environment variables, run: confetd render env --template -';

@@ -138,7 +138,10 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   const result = await validateConfdir({
     deps,
     confdir,
-    loadOptions: confdirOptions(flags),
+    loadOptions: {
+      ...confdirOptions(flags),
+      ...(!commandFlags['check-backend'] && { templateSet: undefined }),
+    },
     resourceFile: commandFlags.resource || undefined,
     checksDests: commandFlags['check-dest'],
     checkBackend: commandFlags['check-backend'] ? checkBackend : undefined,

@@ -28,7 +28,7 @@ export interface ConfigDirectory {
 export function configDirectory(confdir: string, options: LoadOptions, clock: Clock): ConfigDirectory {
   return {
     resourceDirectory: resolve(confdir, 'conf.d'),
-    digest: () => configDigest(confdir, clock),
+    digest: () => configDigest(confdir, clock, options.templateSet),
     watch: (listeners) => watchConfdir(confdir, { clock, ...listeners }),
     parseCopies: (copies) => parseSavedCopies(copies, confdir, options),
     async read(previous, templateErrors) {

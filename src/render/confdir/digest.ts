@@ -22,10 +22,11 @@ const MAX_FILE_BYTES = 16 << 20;
  * same digest, whatever their paths, times and modes. Hidden files and backups don't count, and one that can't be read counts by its
  * name. Never rejects.
  */
-export async function configDigest(confdir: string, clock: Clock): Promise<string> {
-  const hash = createHash('sha256');
+export async function configDigest(confdir: string, clock: Clock, templateSet = ''): Promise<string> {
+  const hash = createHash('sha256').update(templateSet);
   let sliceStartMs = clock.monotonicMs();
   for (const [part, counts] of Object.entries(PARTS)) {
+    if (part === 'templates' && templateSet !== '') continue;
     const { files } = await findFiles(join(confdir, part), counts).catch(() => ({ files: [] }));
     for (const path of files) {
       const content = readCurrentBytes(join(confdir, part, path), MAX_FILE_BYTES);
@@ -43,11 +44,15 @@ export async function configDigest(confdir: string, clock: Clock): Promise<strin
  * Like {@link configDigest}, for a directory that a user has named.
  * @throws `usage` if it has no conf.d that can be read.
  */
-export async function requireConfigDigest(confdir: string, clock: Clock): Promise<string> {
+export async function requireConfigDigest(
+  confdir: string,
+  clock: Clock,
+  templateSet?: string,
+): Promise<string> {
   await readdir(join(confdir, 'conf.d')).catch((cause: unknown) => {
     throw new ConfetdError('usage', `expected a directory with a conf.d that can be read: ${confdir}`, {
       cause,
     });
   });
-  return await configDigest(confdir, clock);
+  return await configDigest(confdir, clock, templateSet);
 }

@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { givenEnvironment, messageOf, systemCode } from '../../lib/index.ts';
+import { givenEnvironment, messageOf, systemCode, TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import type { Log } from '../../lib/io/index.ts';
 import type { ExecSettings } from '../../services/index.ts';
 import { findTomlFiles, readConfigFile, TOML_EXTENSION } from './directory.ts';
@@ -30,6 +30,8 @@ import {
 const SLICE = 32;
 
 export interface LoadOptions {
+  /** Value of `--template-set`. */
+  readonly templateSet?: string | undefined;
   /** Value of `--prefix`, which replaces the prefix of every resource. */
   readonly prefix?: string | undefined;
   /** What `prefix` does to a resource's own prefix; `replace`, as in confd, if undefined. */
@@ -197,6 +199,7 @@ export function optionsContext(options: LoadOptions) {
     prefixMode: options.prefixMode ?? 'replace',
     selection: options.selection ?? 'paths',
     secrets: options.secrets,
+    templateRoot: options.templateSet && TEMPLATES_DIRECTORY + options.templateSet,
     defaults: options.defaults ?? BUILT_IN_DEFAULTS,
   };
 }

@@ -19,6 +19,7 @@ export interface FileContext extends KeysContext, ReloadContext {
   readonly name: string;
   /** Absolute path of the templates directory. */
   readonly templates: string;
+  readonly templateRoot?: string | undefined;
 
   readonly secrets?: Secrets | undefined;
 }
@@ -54,7 +55,9 @@ export function readResource(
   const src = readExpanded(fields, FILE.src, env);
   const srcPath = src === undefined ? undefined : sourcePath(fields, src, context.templates);
   const { dest, destPath, written } = group?.destination ?? readDestination(fields, context);
-  const { prefix, subtrees } = readSubtrees(fields, context, src);
+  const { templateRoot } = context;
+  const { prefix, subtrees: keys } = readSubtrees(fields, context, src);
+  const subtrees = templateRoot ? [...keys, templateRoot] : keys;
   const forEach = readForEach(fields, { prefix, subtrees }, dest, env);
   const stageDir = readExpanded(fields, FILE.stageDir, env);
   const outputFormat = FILE.outputFormat.read(fields);
@@ -76,6 +79,7 @@ export function readResource(
     name,
     position: fields.position,
     prefix,
+    ...(templateRoot && { templateRoot }),
     subtrees: forEach === undefined ? subtrees : watchedSubtrees(forEach),
     mode: FILE.mode.read(fields),
     ...secrecyOf(FILE.sensitive.read(fields), context),

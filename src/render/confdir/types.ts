@@ -19,6 +19,8 @@ export interface Resource extends Values<typeof PLAIN_FILE>, ReloadSettings {
   /** Path of the template as written, relative to templates/. */
   readonly src: string;
   readonly srcPath: string;
+  /** Set if its templates are the keys in this directory, which is then among the `subtrees`. */
+  readonly templateRoot?: string;
   /** Where its partials and includes are, if it isn't in CONFDIR/templates; by default next to it. */
   readonly includeDirectory?: string;
   /** Set if the template isn't in CONFDIR/templates, beside which the helpers otherwise are. */

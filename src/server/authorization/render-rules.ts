@@ -1,4 +1,10 @@
-import { etcdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.ts';
+import {
+  etcdError,
+  FROM_KEY_END,
+  isLoopback,
+  TEMPLATES_DIRECTORY,
+  utf8ToByteString,
+} from '../../lib/index.ts';
 import type { AuthRules, Caller, KeyAccess, Principal } from '../../store/auth/index.ts';
 import { UNIX_CLIENT } from '../connection/unix-socket.ts';
 
@@ -39,7 +45,8 @@ export function userRules(
     allows({ user }, subtrees, access) {
       if (!authRules.isEnabled || authRules.isRoot(user)) return true;
       // Only root may access a file whose template reads no keys.
-      return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
+      const data = subtrees.filter((subtree) => !subtree.startsWith(TEMPLATES_DIRECTORY));
+      return data.length > 0 && data.every((subtree) => allowsSubtree(user, subtree, access));
     },
     mayWrite,
     async authorizeCheck(principal, keys) {

@@ -2,6 +2,7 @@
 
 import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.ts';
 import { type Finding, findingsOfCheck, type Strictness } from '../../../grading/index.ts';
+import { TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
 import { humanBytes } from '../../../lib/text/index.ts';
 import type { ProposedKey, RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import { colorsOf } from '../../output/colors.ts';
@@ -110,6 +111,8 @@ async function check(
   const keys = changes.map(({ key, value }) => ({ key, value }));
   const response = await checkFiles(keys).finally(() => progress.done());
   if (typeof response === 'string') return { type: 'unavailable', reason: response };
-  const unreadKeys = response.unreadKeys.filter((name) => !mayReadElsewhere(hosts, response.host, name));
+  const unreadKeys = response.unreadKeys.filter(
+    (name) => !name.startsWith(TEMPLATES_DIRECTORY) && !mayReadElsewhere(hosts, response.host, name),
+  );
   return { type: 'checked', response: { ...response, unreadKeys } };
 }

@@ -127,7 +127,9 @@ export interface CliDeps {
   /** The host on which `service try` looks for a service. */
   operatingSystem(): Promise<OperatingSystem>;
   /** The digest that a host reports if it has this configuration directory. Rejects if it has no conf.d. */
-  configDigest(confdir: string): Promise<string>;
+  configDigest(confdir: string, templateSet?: string): Promise<string>;
+  /** The files that count for that digest, relative to the directory. */
+  listTemplates(directory: string): Promise<readonly string[]>;
   /**
    * Runs a command on this process's terminal with additional environment variables, and waits for it to exit. Never
    * rejects. With `ignore`, its standard input is /dev/null.

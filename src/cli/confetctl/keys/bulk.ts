@@ -7,6 +7,7 @@ import {
   lacksPermission,
   messageOf,
   prefixEnd,
+  TEMPLATES_DIRECTORY,
   toBytes,
   utf8ToByteString,
   withoutReserved,
@@ -42,6 +43,19 @@ export function rangesUnder(prefix: string): readonly RangeSelector[] {
   return (path === directory ? [below] : [{ key: path, end: '' }, below])
     .flatMap(withoutReserved)
     .map(({ key, end }) => ({ key: toBytes(key), rangeEnd: toBytes(end) }));
+}
+
+/** Like {@link rangesUnder}, but also without the stored templates. */
+export function dataRangesUnder(prefix: string): readonly RangeSelector[] {
+  const [start, end] = [toBytes(TEMPLATES_DIRECTORY), toBytes(prefixEnd(TEMPLATES_DIRECTORY))];
+  return rangesUnder(prefix).flatMap((range) =>
+    range.key.compare(start) < 0 && (range.rangeEnd.compare(end) >= 0 || range.rangeEnd[0] === 0)
+      ? [
+          { ...range, rangeEnd: start },
+          { ...range, key: end },
+        ]
+      : range,
+  );
 }
 
 /** Explains `permission_denied` for {@link rangesUnder}: roles usually cover `/app/` only. Returns other errors as they are. */

@@ -1,7 +1,7 @@
 // The change that a command waits for, and which of its keys nothing reads.
 
 import { cleanKey, inSubtrees } from '../../../backends/index.ts';
-import { prefixEnd, toByteString } from '../../../lib/index.ts';
+import { prefixEnd, TEMPLATES_DIRECTORY, toByteString } from '../../../lib/index.ts';
 import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.ts';
@@ -123,7 +123,8 @@ export function describeUnread(
   warnings: readonly { readonly dest: string; readonly mayRead?: boolean | undefined }[],
 ): Unread | undefined {
   const failed = warnings.flatMap(({ dest, mayRead }) => (mayRead ? dest : []));
-  const written = new Set(namesOf(change.written));
+  // A set of templates may have some that only other hosts use.
+  const written = new Set(namesOf(change.written).filter((name) => !name.startsWith(TEMPLATES_DIRECTORY)));
   // The daemon names no keys if the change has a range, or too many of them.
   if (unread && unreadKeys.length === 0) {
     if (change.since === undefined) return { label: 'warning', text: 'no key was changed' };

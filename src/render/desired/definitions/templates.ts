@@ -8,6 +8,7 @@ import { BUILT_IN_DEFAULTS, QUIET_PERIOD_MS, type TemplateSpec, templateId } fro
 import type { DesiredDeps } from '../deps.ts';
 import { type HelperDeps, HelperDirectory } from './helper-directory.ts';
 import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.ts';
+import { StoredTemplate } from './stored-template.ts';
 
 /** The template to render, and the error in its newest version, if there is one. */
 export interface Usable {
@@ -52,6 +53,7 @@ export class Templates {
   readonly #attempted = new Map<string, ReadonlyMap<string, string>>();
   /** The texts of the last valid versions, saved so that a restart can fall back to them too. */
   readonly #copies = new Map<string, Copy>();
+  readonly #stored = new Map<string, { template: StoredTemplate; helpers: Helpers | undefined }>();
   #helperDirectory: HelperDirectory | undefined;
 
   constructor(directory: string | undefined, deps: TemplateDeps) {
@@ -110,6 +112,8 @@ export class Templates {
 
   /** Like {@link compile}, but falls back to the last valid version of a template that has an error. */
   async usable(spec: TemplateSpec): Promise<Usable> {
+    if (spec.templateRoot !== undefined)
+      return { template: await this.#storedTemplate(spec, spec.templateRoot) };
     const id = templateId(spec);
     const before = await this.#versionsByFile(this.#kept.get(id)?.template.files ?? [spec.srcPath]);
     const { template, ...failure } = await this.compile(spec);
@@ -166,8 +170,22 @@ export class Templates {
 
   /** Forgets the templates that no resource uses. */
   keepOnly(ids: ReadonlySet<string>): void {
-    for (const known of [this.#kept, this.#attempted, this.#copies])
+    for (const known of [this.#kept, this.#attempted, this.#copies, this.#stored])
       for (const id of known.keys()) if (!ids.has(id)) known.delete(id);
+  }
+
+  async #storedTemplate(spec: TemplateSpec, root: string): Promise<StoredTemplate> {
+    const helpers = await this.helpers(spec);
+    const known = this.#stored.get(templateId(spec));
+    if (known !== undefined && known.helpers === helpers) return known.template;
+    const path = join(root, spec.src ?? '');
+    const template = new StoredTemplate(root, path, async (disk) => {
+      const engine = await this.#deps.engine(extname(path), disk);
+      if (engine === undefined) throw new ConfetdError('template', `${path}: no such template language`);
+      return compileWith(helpers, engine, path, root, { delimiters: spec.delimiters });
+    });
+    this.#stored.set(templateId(spec), { template, helpers });
+    return template;
   }
 
   async #fromCopy(spec: TemplateSpec): Promise<Template | undefined> {

@@ -14,7 +14,9 @@ export function readSetOf(prefix: string, lookups: Dependencies): ReadSet {
   // A directory counts as read if the template has tested that it exists, but not if it was only passed on the way to
   // one of its entries. Otherwise reading `/web/port` would count as reading all of `/web`.
   const tested = [...lookups.foundDirectories].filter((name) => !lookups.records.has(name));
-  const trees = [...new Set([...lookups.directories, ...lookups.trees, ...tested])];
+  const trees = [
+    ...new Set([...lookups.directories, ...lookups.trees, ...tested, ...(lookups.sources ?? [])]),
+  ];
   const escaped = prefix.replace(/[\\*?[]/g, '\\$&');
   const patterns = [...lookups.patterns].map((pattern) => escaped + pattern);
   if (keys.length + trees.length + patterns.length <= MAX_LOOKUPS) return { keys, trees, patterns };

@@ -14,17 +14,17 @@ const MAX_LOOKUPS = 256;
 export function selectorOf({ prefix, subtrees }: Visible, lookups: Dependencies | undefined): Selector {
   const visible = selectorOfSubtrees(subtrees);
   if (lookups === undefined) return visible;
-  const { keys, directories, trees, markers } = lookups;
+  const { keys, directories, trees, markers, sources = [] } = lookups;
   const patterns = [...lookups.patterns];
   if (keys.size + markers.size + directories.size + patterns.length > MAX_LOOKUPS) return visible;
   const searched = intersect(visible, [
-    ...[...directories, ...trees].map((directory) => `${directory}/`),
+    ...[...directories, ...trees, ...sources].map((directory) => `${directory}/`),
     ...patterns.map((pattern) => prefix + compileGlob(pattern).literal),
   ]);
   // The key that is named like the prefix is `/` to a pattern.
   const root = patterns.length > 0 ? [prefix] : [];
   return {
-    keys: [...keys, ...markers, ...directories, ...root, ...searched.keys],
+    keys: [...keys, ...markers, ...directories, ...root, ...searched.keys, ...sources],
     prefixes: searched.prefixes,
   };
 }

@@ -15,7 +15,7 @@ import {
   variableFor,
   variableOfKey,
 } from '../../../backends/index.ts';
-import { compileGlob, type Glob } from '../../../lib/index.ts';
+import { compileGlob, type Glob, TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
 import { isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.ts';
 import {
   canMatch,
@@ -88,6 +88,15 @@ export class MirrorView implements KeyView {
   /** What has been looked up so far. */
   get dependencies(): Dependencies {
     return this.#lookups;
+  }
+
+  /** Records the keys of a stored template. They are no data, so they don't count as `found`. */
+  onSources(names: readonly string[] = []): void {
+    for (const name of names) {
+      this.#lookups.sources.add(name);
+      for (const pair of [this.#mirror.get(name), ...this.#mirror.templates(`${name}/`)])
+        this.#lookups.newest = Math.max(this.#lookups.newest, pair?.modRevision ?? 0);
+    }
   }
 
   get(key: string): Pair | undefined {
@@ -418,7 +427,7 @@ export class MirrorView implements KeyView {
 
   /** `start` is what the template has looked up: see {@link mayFind}. */
   #isVisible(name: string, start = name): boolean {
-    return this.#whole || mayFind(this.#subtrees, start, name);
+    return !name.startsWith(TEMPLATES_DIRECTORY) && (this.#whole || mayFind(this.#subtrees, start, name));
   }
 
   #trimmed(pair: Pair): Pair {
@@ -441,6 +450,7 @@ function lettersOf(name: string): string {
 /** Everything that a render looked up, by the names in the mirror. */
 class RecordedLookups implements Dependencies {
   readonly keys = new Set<string>();
+  readonly sources = new Set<string>();
   /** By pattern. They match trimmed keys. */
   readonly globs = new Map<string, Glob>();
   readonly directories = new Set<string>();
@@ -536,6 +546,7 @@ class RecordedLookups implements Dependencies {
   }
 
   isAffectedBy(name: string): boolean {
+    if (name.startsWith(TEMPLATES_DIRECTORY)) return nearestAtOrAbove(this.sources, name) !== undefined;
     if (!this.#mayFind(name, name)) return false;
     if (this.keys.has(name) || this.markers.has(name)) return true;
     return this.#isListed(name) || nearestAtOrAbove(this.trees, name) !== undefined;

@@ -164,9 +164,14 @@ export function withUndos(outcome: SlotOutcome, managedFiles: GroupFiles): SlotO
 export function digestsOf(files: Iterable<ManagedFile>): Digests {
   const present = [...files].filter(({ resource }) => !resource.absent);
   return {
-    templates: unique(present.map(({ definition }) => definition.templateDigest)),
+    templates: unique(present.filter(isOnDisk).map(({ definition }) => definition.templateDigest)),
     definitions: unique(present.map((file) => settingsOf(file))).map(digestOf),
   };
+}
+
+/** To a rollout, a stored template is only a key: the revision identifies it. */
+function isOnDisk({ resource }: ManagedFile): boolean {
+  return resource.templateRoot === undefined;
 }
 
 /** Whether a file lacks a change because it hasn't had its turn. */
@@ -187,7 +192,8 @@ function editsOf(files: readonly ManagedFile[], managedFiles: GroupFiles): reado
     const { applied } = file.record.value;
     // An item that comes or goes is a change of keys.
     if (resource.absent || (comesOrGoes(file) && established.has(resource.item?.of ?? ''))) continue;
-    if (applied?.template !== definition.templateDigest) templates.push(definition.templateDigest);
+    if (isOnDisk(file) && applied?.template !== definition.templateDigest)
+      templates.push(definition.templateDigest);
     if (applied === undefined || settingsOf(file, applied) !== settingsOf(file))
       settings.push(settingsOf(file));
   }
@@ -249,7 +255,7 @@ function previousContent(
   const behind = [...managedFiles].filter((file) => dirtyFrom.has(file) || isWaiting(file));
   return {
     revision: behind.reduce((oldest, file) => Math.min(oldest, matchedRevision(file)), keys.revision),
-    templates: unique(versions.map(({ template }) => template)),
+    templates: [...managedFiles].some(isOnDisk) ? unique(versions.map(({ template }) => template)) : [],
     definitions: unique(settings).map(digestOf),
   };
 }

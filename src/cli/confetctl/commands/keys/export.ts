@@ -1,7 +1,7 @@
 import { byteText, plural } from '../../../../lib/text/index.ts';
 import { textOrJson } from '../../../output/printer.ts';
 import { badArguments, command } from '../../invocation/command.ts';
-import { explainPrefixDenial, rangesUnder, readPages } from '../../keys/bulk.ts';
+import { dataRangesUnder, explainPrefixDenial, readPages } from '../../keys/bulk.ts';
 import { printKeysFile } from '../../keys/keys-file.ts';
 
 export const exportKeys = command({
@@ -17,7 +17,7 @@ export const exportKeys = command({
     const client = await invocation.client();
     const keys = new Map<string, string>();
     let leased = 0;
-    await readPages(client, rangesUnder(prefix), {}, ({ pairs }) => {
+    await readPages(client, dataRangesUnder(prefix), {}, ({ pairs }) => {
       for (const { key, value, lease } of pairs) {
         if (lease === 0n) keys.set(byteText(key), byteText(value));
         else leased++;

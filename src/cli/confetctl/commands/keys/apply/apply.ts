@@ -43,7 +43,11 @@ export const apply = command({
     invocation.retryFor(flags.timeout);
     const makePlan = async () => {
       const listed = await planList(invocation, flags, file.keys);
-      return flags.prune ? listed : await replaceLists(client, file, listed, limitsOf(invocation, flags));
+      const keys = flags.prune
+        ? listed
+        : await replaceLists(client, file, listed, limitsOf(invocation, flags));
+      if (flags['template-set'] === '') return keys;
+      return await (await import('./templates.ts')).withTemplates(invocation, flags, keys);
     };
     const plan = await makePlan();
     rejectLeased(plan.changes, 'remove it from the file, or delete it first');

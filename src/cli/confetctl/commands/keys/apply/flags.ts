@@ -8,6 +8,8 @@ import { MAX_TXN_OPS_FLAG } from '../../../keys/bulk.ts';
 export const APPLY_FLAGS = {
   prefix: flag.string('refuse a file that has keys outside of this path'),
   prune: flag.boolean('delete the other keys under --prefix, except those that others have leased'),
+  'template-set': flag.string('also store CONFDIR/templates, for the hosts that have this --template-set'),
+  confdir: flag.string('with --template-set: the directory that has conf.d and templates', { default: '.' }),
   check: flag.boolean("--check also fails if a check can't run; --check=false skips the checks", {
     default: true,
   }),

@@ -4,7 +4,7 @@ import { plural } from '../../../../../lib/text/index.ts';
 import { progressBar } from '../../../../progress.ts';
 import { DISABLED, type Proposal, tooLargeToCheck } from '../../../change/review.ts';
 import type { Invocation } from '../../../invocation/command.ts';
-import { explainPrefixDenial, rangesUnder } from '../../../keys/bulk.ts';
+import { dataRangesUnder, explainPrefixDenial } from '../../../keys/bulk.ts';
 import { type KeyOwner, type Plan, planChanges } from '../../../keys/plan.ts';
 import {
   explainLimit,
@@ -29,7 +29,7 @@ export async function planList(
 ): Promise<Plan> {
   const limits = limitsOf(invocation, flags);
   const client = await invocation.client();
-  const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
+  const pruned = flags.prune ? dataRangesUnder(flags.prefix) : [];
   return await planChanges(client, desired, pruned, limits, owner).catch((error: unknown) => {
     throw flags.prune ? explainPrefixDenial(flags.prefix, error) : explainLimit(error);
   });

@@ -2,8 +2,6 @@ import { byteText, shellOperand, shellQuote } from '../../../../../lib/text/inde
 import { asLines } from '../../../../output/text.ts';
 import { type ConnectionSettings, connectionFlags } from '../../../invocation/suggestions.ts';
 
-const MAX_COMMANDS = 10;
-
 /**
  * Explains how to restore keys to a revision. A rollback restores a whole prefix, so there is one for each top-level
  * directory, with the longest prefix of its keys: `/` would include the reports of the hosts.
@@ -15,13 +13,9 @@ export function undoAdvice(
 ): string {
   // The advice is often read in the log of a CI job, so it also repeats what that job's environment has set.
   const program = ['confetctl', ...connectionFlags(connection).map(shellQuote)].join(' ');
-  const commands = commonPrefixes(keys.map(byteText)).map(
-    (prefix) => `${program} rollback --revision ${revision} ${shellOperand(prefix)}`,
-  );
-  const rest =
-    commands.length > MAX_COMMANDS ? [`and so on for ${commands.length - MAX_COMMANDS} more prefixes`] : [];
-  const lines = [...commands.slice(0, MAX_COMMANDS), ...rest].map((line) => `    ${line}`);
-  return asLines(['To undo the change, and any later one under the same prefix:', ...lines]).trimEnd();
+  const prefixes = commonPrefixes(keys.map(byteText)).map(shellOperand).join(' ');
+  const line = `    ${program} rollback --revision ${revision} ${prefixes}`;
+  return asLines(['To undo the change, and any later one under the same prefixes:', line]).trimEnd();
 }
 
 /** For each top-level directory, the deepest directory that has all of its keys, or else its only key. */
