@@ -15,10 +15,7 @@ export const WAIT_FLAGS = {
     { bare: PREVIOUS },
   ),
   ...HOST_FLAGS,
-  timeout: flag.seconds(
-    'maximum time to wait for other checked changes, and then with --wait; with --drain, the default is 5m',
-    30,
-  ),
+  timeout: flag.seconds('maximum time for each wait; with --drain, the default is 5m', 30),
   strict: flag.boolean(
     'turn most warnings into failures, such as a stopped service or a key that no file reads',
   ),
