@@ -176,7 +176,7 @@ const page = await build({
   platform: 'browser',
   tsconfig: 'src/ui/tsconfig.json',
   // The modules that the page shares with the daemon also have functions for Node.js, which the page doesn't use.
-  external: /^(?!@?preact|valibot|p-limit|yocto-queue)[^./]/,
+  external: /^(?!@?preact|diff$|valibot|p-limit|yocto-queue)[^./]/,
   treeshake: { moduleSideEffects: false },
   output: { dir: 'dist/ui', entryFileNames: '[name].js', minify: true },
 });

@@ -1,7 +1,7 @@
 import { computed, signal } from '@preact/signals';
 import { cleanKey, containsSubtree, inSubtrees } from '../backends/index.ts';
 import { sensitiveSubtrees } from '../fleet/index.ts';
-import { type ByteString, isInRange, RESERVED } from '../lib/index.ts';
+import { type ByteString, isInRange, RESERVED, TEMPLATES_DIRECTORY } from '../lib/index.ts';
 import { hasPrivateKey, isSecretName } from '../lib/text/index.ts';
 import { decodeUtf8 } from './api/bytes.ts';
 import { cluster, fleet, localStatus, session } from './state.ts';
@@ -38,7 +38,9 @@ export function setMasked(key: ByteString, masked: boolean): void {
 
 /** Whether a file whose template may read these subtrees may contain the value of a sensitive key. */
 export function overlapsSensitive(subtrees: readonly string[]): boolean {
-  return subtrees.some((subtree) =>
+  // All files of a host share its set of templates, which has no values.
+  const data = subtrees.filter((subtree) => !subtree.startsWith(TEMPLATES_DIRECTORY));
+  return data.some((subtree) =>
     sensitive.value.some(
       (sensitiveSubtree) =>
         subtree === '' ||

@@ -1,4 +1,6 @@
-import { displayOutput } from '../api/bytes.ts';
+import { createPatch } from 'diff';
+import type { ByteString } from '../../lib/index.ts';
+import { displayMultiline, displayOutput } from '../api/bytes.ts';
 
 /** A line of a diff. `tag` is its HTML element: `span` for context, and `hr` between hunks. */
 export interface DiffLine {
@@ -6,7 +8,7 @@ export interface DiffLine {
   readonly text: string;
 }
 
-/** The lengths of the common prefix and suffix of two texts, in characters or lines. */
+/** The lengths of the common prefix and suffix of two texts, in characters. */
 type CommonAffixes = readonly [start: number, end: number];
 
 /**
@@ -41,7 +43,7 @@ function commonWordAffixes(a: string, b: string): CommonAffixes {
   return [start, end];
 }
 
-function commonAffixes(a: string | readonly string[], b: string | readonly string[]): CommonAffixes {
+function commonAffixes(a: string, b: string): CommonAffixes {
   const shorter = Math.min(a.length, b.length);
   let start = 0;
   while (start < shorter && a[start] === b[start]) start++;
@@ -50,21 +52,28 @@ function commonAffixes(a: string | readonly string[], b: string | readonly strin
   return [start, end];
 }
 
-const CONTEXT_LINES = 3;
+/** The search for the smallest difference must not freeze the page. */
+const DIFF_OPTIONS = { context: 3, maxEditLength: 1_000 };
 
-/** Returns a single hunk that spans from the first to the last line in which two texts differ. */
-export function diffTexts(oldText: string | undefined, newText: string | undefined): readonly DiffLine[] {
-  const [oldLines, newLines] = [oldText?.split('\n') ?? [], newText?.split('\n') ?? []];
-  const [start, end] = commonAffixes(oldLines, newLines);
-  const after = newLines.length - end;
-  const toDiffLines = (tag: DiffLine['tag'], lines: readonly string[]) =>
-    lines.map((line) => ({ tag, text: line }));
-  return [
-    ...toDiffLines('span', newLines.slice(Math.max(0, start - CONTEXT_LINES), start)),
-    ...toDiffLines('del', oldLines.slice(start, oldLines.length - end)),
-    ...toDiffLines('ins', newLines.slice(start, after)),
-    ...toDiffLines('span', newLines.slice(after, after + CONTEXT_LINES)),
-  ];
+/** Compares two values by their lines. If they have little in common, all lines count as changed. */
+export function diffValues(
+  before: ByteString | undefined,
+  after: ByteString | undefined,
+): readonly DiffLine[] {
+  const [oldText, newText] = [terminatedText(before), terminatedText(after)];
+  const patch = createPatch('', oldText, newText, '', '', DIFF_OPTIONS);
+  if (patch !== undefined) return parseUnifiedDiff(patch);
+  const all = (tag: DiffLine['tag'], lines: string) =>
+    lines
+      .split('\n')
+      .slice(0, -1)
+      .map((text) => ({ tag, text }));
+  return [...all('del', oldText), ...all('ins', newText)];
+}
+
+/** With a line break after every value, one that a value gains or loses at its end shows as a line. */
+function terminatedText(value: ByteString | undefined): string {
+  return value === undefined ? '' : `${displayMultiline(value, value.length)}\n`;
 }
 
 const OPPOSITE = { ins: 'del', del: 'ins', span: 'span', hr: 'hr' } as const;

@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import { shellOperand, shellQuote } from '../../lib/text/index.ts';
 import { decodeUtf8, displayLine, displayOutput } from '../api/bytes.ts';
 import type { HistoryChange } from '../api/history.ts';
@@ -17,7 +18,7 @@ import { KeyLink } from './key-link.tsx';
 import { HistoricalDiff } from './keys/preview.tsx';
 import { UndoButton } from './keys/undo.tsx';
 import { Time } from './time.tsx';
-import { ValueChange } from './value-change.tsx';
+import { TemplateDiff, ValueChange } from './value-change.tsx';
 
 const INITIAL_ROWS = 10;
 const ROWS_PER_PAGE = 30;
@@ -136,6 +137,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
   );
   const directory = isTruncated ? (size?.directory ?? '') : commonDirectory(keys);
   const candidates = candidateFiles(keys, localStatus.value);
+  const hasDiff = candidates.length > 0 || keys.some((key) => key.startsWith(TEMPLATES_DIRECTORY));
   return (
     <>
       <tr>
@@ -173,7 +175,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
           <td class="meta">{revision.toLocaleString('en')}</td>
         )}
         <td>
-          {candidates.length > 0 && <Toggle isOpen={isOpen}>Diff</Toggle>}
+          {hasDiff && <Toggle isOpen={isOpen}>Diff</Toggle>}
           {children}
         </td>
       </tr>
@@ -197,7 +199,10 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
       {isOpen.value && (
         <tr class="open">
           <td colSpan={5}>
-            <HistoricalDiff changes={changes} />
+            {changes.map((change) => (
+              <TemplateDiff key={change.key} change={change} />
+            ))}
+            {candidates.length > 0 && <HistoricalDiff changes={changes} />}
           </td>
         </tr>
       )}

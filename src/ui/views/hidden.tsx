@@ -8,7 +8,7 @@ import { session } from '../state.ts';
 export function privateTextNote(): string {
   const { isAuthEnabled, access } = session.value ?? {};
   const remedy = !isAuthEnabled
-    ? `Sign in to see it, as ${REPORTS_PERMISSION}`
+    ? 'Sign in to see it, once the store has users: see docs/how-to/access.md.'
     : access?.allows('read', RESERVED.key, RESERVED.end)
       ? 'Only a user who may read all keys can see it.'
       : `It is only for ${REPORTS_PERMISSION}`;

@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
+import { Daemon, directoryWith, scratch, writeFiles } from '../../support/daemon.ts';
 import { peer } from '../../support/peers.ts';
 import {
   CHROMIUM,
@@ -436,3 +436,47 @@ test.skipIf(CHROMIUM === undefined)(
     await daemon.stop();
   },
 );
+
+test.skipIf(CHROMIUM === undefined)('the page shows, previews and undoes a stored template', async () => {
+  const cwd = directoryWith({
+    'conf.d/web.toml': '[template]\nsrc = "web.tmpl"\ndest = "web.conf"\nkeys = ["/web"]',
+  });
+  // Otherwise the file would be sensitive.
+  chmodSync(cwd, 0o755);
+  const daemon = await Daemon.start({ cwd, args: ['--demo', '--confdir', cwd, '--template-set=prod'] });
+  const [key, dest] = ['/_templates/prod/web.tmpl', `${cwd}/web.conf`];
+  const commit = async (word: string, port: string) => {
+    const keys = { [key]: `${word} {{getv "/web/${word}"}}\n`, [`/web/${word}`]: port };
+    const success = Object.entries(keys).map(([name, value]) => ({
+      request_put: { key: base64(name), value: base64(value) },
+    }));
+    await callGateway(daemon, 'kv/txn', { success });
+    await expect.poll(() => readFileSync(dest, 'utf8'), POLL_OPTIONS).toBe(`${word} ${port}\n`);
+  };
+  await commit('port', '80');
+  await commit('listen', '81');
+  await using opened = await openPage(await linkOf(daemon));
+  const { page } = opened;
+  const added = (text: string) => page.locator('ins').filter({ hasText: text });
+
+  await button(page, 'Diff').first().click();
+  await added('listen {{getv').waitFor();
+  await added('listen 81').waitFor();
+  await expectAccessible(page, 'template-diff');
+  await button(page, 'Undo…').first().click();
+  await added('port {{getv').waitFor();
+  await added('port 80').waitFor();
+  await button(page, 'Undo').click();
+  await expect.poll(() => readFileSync(dest, 'utf8'), POLL_OPTIONS).toBe('port 80\n');
+  expect((await daemon.confetctl('get', '/web/listen')).stdout).toBe('');
+
+  await page.getByRole('link', { name: 'web.conf' }).first().click();
+  await page.getByRole('link', { name: key }).first().click();
+  await page.getByRole('heading', { name: 'History' }).waitFor();
+  await button(page, 'Diff').first().click();
+  await added('port {{getv').waitFor();
+  await button(page, 'Edit').click();
+  await valueField(page).fill('bind {{getv "/web/port"}}\n');
+  await added('bind 80').waitFor();
+  await daemon.stop();
+});

@@ -1,4 +1,5 @@
 import type { ComponentChild } from 'preact';
+import { TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
 import { authorText } from '../../../lib/text/index.ts';
 import { displayLine, encodeUtf8 } from '../../api/bytes.ts';
 import { toNumber } from '../../api/gateway.ts';
@@ -65,7 +66,11 @@ export function FileDependencies({ details }: { readonly details: FileDetails })
         {templates.map((template, index) => (
           <li key={template}>
             <span>{index === 0 ? 'Template' : 'Included'}</span>
-            <code>{template}</code>
+            {template.startsWith(TEMPLATES_DIRECTORY) ? (
+              <KeyLink name={encodeUtf8(template)} />
+            ) : (
+              <code>{template}</code>
+            )}
           </li>
         ))}
         <li>

@@ -1,8 +1,8 @@
 import type { ByteString } from '../../../lib/index.ts';
-import { decodeUtf8, displayMultiline, encodeUtf8 } from '../../api/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../api/bytes.ts';
 import type { KeyValue } from '../../api/kv.ts';
 import { isMasked } from '../../masking.ts';
-import { diffTexts } from '../../model/diff.ts';
+import { diffValues } from '../../model/diff.ts';
 import { formatJson, isJsonDocument } from '../../model/json.ts';
 import { withLineEnding } from '../../model/line-endings.ts';
 import { MAX_TXN_KEYS } from '../../model/transactions.ts';
@@ -103,7 +103,7 @@ export function KeyEditor(props: KeyEditorProps) {
       {validationError === undefined &&
         !isMasked(name, base?.value, value) &&
         `${base?.value}${value}`.includes('\n') && (
-          <Diff label="The change" lines={diffTexts(displayValue(base?.value), displayValue(value))} />
+          <Diff label="The change" lines={diffValues(base?.value, value)} />
         )}
       {validationError !== undefined || pendingCount > 0 ? (
         <>
@@ -162,7 +162,3 @@ function JsonTools({ text, stored = '', replace }: JsonToolsProps) {
 
 /** Larger than any stored value that the editor accepts. */
 const MAX_BYTES = 100_000;
-
-function displayValue(value: ByteString | undefined): string | undefined {
-  return value === undefined ? undefined : displayMultiline(value, MAX_BYTES);
-}

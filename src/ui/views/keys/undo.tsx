@@ -1,5 +1,5 @@
 import { signal, useSignal } from '@preact/signals';
-import type { ByteString } from '../../../lib/index.ts';
+import { type ByteString, TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
 import { mayEdit } from '../../api/access.ts';
 import { displayLine } from '../../api/bytes.ts';
 import { formatList } from '../../model/text.ts';
@@ -11,6 +11,7 @@ import { loadRollback, loadUndo, type Undoable } from '../../undoable.ts';
 import { useAsync } from '../hooks.ts';
 import { ShortValue } from '../masked.tsx';
 import { Time } from '../time.tsx';
+import { TemplateDiff } from '../value-change.tsx';
 import { LeaseChange } from './lease-change.tsx';
 import { Modal } from './modal.tsx';
 import { SaveForm } from './save.tsx';
@@ -161,14 +162,21 @@ function UndoForm({ changes, ended, kept, label, close }: UndoFormProps) {
       <ul class="key-list" tabIndex={0}>
         {changes.map(({ key, previous, lease }, index) => (
           <li key={key}>
-            <code>{displayLine(key)}</code>{' '}
-            {previous === undefined ? 'will be deleted' : 'will be restored to '}
-            {previous !== undefined && <ShortValue name={key} value={previous} />}
+            <code>{displayLine(key)}</code> {previous === undefined ? 'will be deleted' : 'will be restored'}
+            {previous !== undefined && !key.startsWith(TEMPLATES_DIRECTORY) && (
+              <>
+                {' '}
+                to <ShortValue name={key} value={previous} />
+              </>
+            )}
             <LeaseChange lease={lease} base={writes.value[index]?.base} />
             {isModified[index] && <b class="failed"> although it has been modified since</b>}
           </li>
         ))}
       </ul>
+      {writes.value.map(({ key, value, base }) => (
+        <TemplateDiff key={key} change={{ key, value, previous: base?.value }} />
+      ))}
       {skipped}
       {message.value !== '' && <TypedText />}
       <SaveForm

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diffTexts, invertDiff, parseUnifiedDiff } from '../../../../src/ui/model/diff.ts';
+import { diffValues, invertDiff, parseUnifiedDiff } from '../../../../src/ui/model/diff.ts';
 
 test('a unified diff becomes lines, with a rule between distant changes', () => {
   const diff = `--- a/x
@@ -43,7 +43,7 @@ test('inverting the diff that restores a file gives the diff of the manual edit'
 
 test('a change of a long value shows only the lines that differ, and a few around them', () => {
   const shown = (old: string | undefined, text: string) =>
-    diffTexts(old, text).map((line) => `${line.tag} ${line.text}`);
+    diffValues(old, text).map((line) => `${line.tag} ${line.text}`);
   const lines = (middle: string) => `1\n2\n3\n4\n${middle}\n6`;
   expect(shown(lines('a'), lines('b\nc'))).toEqual([
     'span 2',
@@ -56,4 +56,8 @@ test('a change of a long value shows only the lines that differ, and a few aroun
   ]);
   expect(shown(undefined, 'new')).toEqual(['ins new']);
   expect(shown('a\na', 'a')).toEqual(['span a', 'del a']);
+  const same = 'same\n'.repeat(50);
+  const changed = shown(`a\n${same}b`, `c\n${same}d`).filter((line) => line !== 'span same');
+  expect(changed).toEqual(['del a', 'ins c', 'hr ', 'del b', 'ins d']);
+  expect(shown('a\n'.repeat(999), 'b\n'.repeat(999))).toHaveLength(2_000);
 });
