@@ -94,7 +94,7 @@ export const CONFD_FLAGS = {
     ),
     prefix: flag.string('replaces the prefix of every resource; see --prefix-mode'),
     'template-set': flag.string(
-      'take the templates from the keys below /_templates/NAME/ instead of CONFDIR/templates; see confetctl apply',
+      'take the templates from the keys below /_templates/NAME/ instead of CONFDIR/templates; whoever may write these keys, as any role for / may, can then act as root on this host, even by a dry run',
     ),
     'prefix-mode': flag.string(
       "replace: --prefix replaces the prefix of every resource; join: --prefix is put before the resource's prefix; join is the default if the backend is the first argument",

@@ -125,6 +125,7 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   }
   rejectNegativeDurations(flags);
   checkDependentFlags(flags);
+  checkTemplateSet(flags);
   checkReportedVersion(flags['reported-version']);
   rejectUnsupportedFlags(flags);
   warnings.push(
@@ -271,6 +272,19 @@ function rejectNegativeDurations(flags: DaemonFlags): void {
 function checkReportedVersion(version: string): void {
   if (/^\d+\.\d+\.\d+$/.test(version)) return;
   throw new ConfetdError('usage', `--reported-version is three numbers, such as 3.4.23, not "${version}"`);
+}
+
+function checkTemplateSet(flags: DaemonFlags): void {
+  const name = flags['template-set'];
+  if (name === '') return;
+  if (!/^\w[\w.-]*$/.test(name))
+    throw new ConfetdError('usage', `--template-set is a name such as prod, not ${JSON.stringify(name)}`);
+  // The backend `etcd` may read the v2 API, which has no transactions.
+  if (!usesBackend(flags, 'embedded') && !usesBackend(flags, 'etcdv3'))
+    throw new ConfetdError(
+      'usage',
+      `--template-set needs a store that changes templates and keys in one revision, which --backend ${backendNames(flags)} doesn't promise: remove the flag, or use --backend etcdv3 or the built-in store`,
+    );
 }
 
 /** Rejects flags that have no effect without another flag. */

@@ -1,6 +1,14 @@
 import { once } from 'node:events';
 import type { ClientOptions, UserCredentials } from '../../client/index.ts';
-import { type Backoff, backoffMs, ConfetdError, codeOf, etcdMessage, messageOf } from '../../lib/index.ts';
+import {
+  type Backoff,
+  backoffMs,
+  ConfetdError,
+  codeOf,
+  etcdMessage,
+  messageOf,
+  TEMPLATES_DIRECTORY,
+} from '../../lib/index.ts';
 import { sleep, unlessAborted } from '../../lib/io/index.ts';
 import { bytesOf } from '../../lib/text/index.ts';
 import {
@@ -392,5 +400,8 @@ function describeAccess(subtrees: readonly Subtree[]): string {
   const named = others.slice(0, MAX_NAMED_SUBTREES);
   if (others.length > named.length) named.push(`${others.length - named.length} more`);
   const more = named.length === 0 ? '' : `, and the same for ${named.join(', ')}`;
-  return `the keys of its templates: confetctl role grant-permission ROLE read ${range}${more}`;
+  const set = subtrees.some((one) => one.startsWith(TEMPLATES_DIRECTORY))
+    ? ', and to its --template-set'
+    : '';
+  return `the keys of its templates${set}: confetctl role grant-permission ROLE read ${range}${more}`;
 }

@@ -1,6 +1,7 @@
 import { closeSync, writeFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { type Config, sourceSpec } from '../../config/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
 import type { RendererClient } from '../threads/renderer/client.ts';
 import { monitorClientCertificates } from './client-certificates.ts';
 import { CommandSignals } from './command-signals.ts';
@@ -96,9 +97,15 @@ async function waitUntilCaughtUp(
 async function serveClients(
   server: DaemonServer,
   renderer: RendererClient | undefined,
-  { log, progress }: DaemonContext,
+  { flags, log, progress }: DaemonContext,
 ): Promise<LoadGrpcHandler> {
   const loadHandler = await server.serve(renderer);
+  const open = server.exposure.openClientPorts();
+  if (renderer !== undefined && flags['template-set'] !== '' && open.length > 0)
+    throw new ConfetdError(
+      'config',
+      `--template-set: whoever reaches ${open.join(' or ')} could store a template, which amounts to root on this host: first require certificates (confetctl certs init), or start without the flag and add users (docs/how-to/access.md)`,
+    );
   for (const warning of [...server.exposure.warnings(), ...server.conflicts()]) log.warn({}, warning);
   progress.serving(server.member, renderer && sourceSpec(server.rendererFlags));
   return loadHandler;

@@ -16,8 +16,8 @@ export interface RenderRules {
   mayWrite(principal: Principal, keys: readonly Buffer[]): boolean;
   /** Rejects unless the caller may have the services' checks run on its own values of these keys. */
   authorizeCheck(principal: Principal, keys: readonly Buffer[], caller: Caller): Promise<void>;
-  /** False if the caller may be anyone who reaches the port. */
-  isUser(principal: Principal): boolean;
+  /** Whether the caller has proved who it is, by a login or, in a store without users, by a client certificate. */
+  isUser(principal: Principal, caller: Caller): boolean;
 }
 
 /** Derives the permissions for files from those for keys. `hasVersions` tells whether a range has, or had, a key. */
@@ -44,15 +44,16 @@ export function userRules(
   return {
     allows({ user }, subtrees, access) {
       if (!authRules.isEnabled || authRules.isRoot(user)) return true;
+      // The rights to a file follow from its data alone, wherever its template is kept.
+      const data = subtrees.filter((subtree) => !isTemplateSet(subtree));
       // Only root may access a file whose template reads no keys.
-      const data = subtrees.filter((subtree) => !subtree.startsWith(TEMPLATES_DIRECTORY));
       return data.length > 0 && data.every((subtree) => allowsSubtree(user, subtree, access));
     },
     mayWrite,
     async authorizeCheck(principal, keys) {
       if (!mayWrite(principal, keys)) throw etcdError('permissionDenied');
     },
-    isUser: () => authRules.isEnabled,
+    isUser: (_principal, caller) => authRules.isEnabled || caller.hasOwnCertificate === true,
   };
 }
 
@@ -69,6 +70,11 @@ function subtreeRanges(subtree: string, access: KeyAccess['access']): readonly K
     { key, end: '', access },
     { key: `${key}/`, end: `${key}0`, access },
   ];
+}
+
+/** Whether a subtree is the directory of a set, which `--template-set` adds to those of each file, and no key in it. */
+function isTemplateSet(subtree: string): boolean {
+  return subtree.startsWith(TEMPLATES_DIRECTORY) && !subtree.includes('/', TEMPLATES_DIRECTORY.length);
 }
 
 /** Whether the caller has connected from a loopback address, or through a Unix socket. */

@@ -7,7 +7,7 @@ import { isRootOrOwnAccount, type RenderRules } from './render-rules.ts';
 export interface Viewer {
   /** Whether the caller may read all keys of these subtrees; '' is every key. */
   mayRead(subtrees: readonly string[]): boolean;
-  /** False if the caller may be anyone who reaches the port. */
+  /** The caller has logged in or, in a store without users, has a client certificate. */
   readonly isUser: boolean;
   /** The caller is root or the daemon's account on this host, and may read all keys. */
   readonly isOperator: boolean;
@@ -93,7 +93,7 @@ export async function viewerOf(
   };
   return {
     mayRead,
-    isUser: authorizer.isUser(principal),
+    isUser: authorizer.isUser(principal, caller),
     isOperator: mayRead(WHOLE_HOST.subtrees) && (await isRootOrOwnAccount(caller)),
     hasPageToken: isPageToken(pageToken, caller.pageToken),
     asksForSecrets: false,

@@ -1,5 +1,6 @@
 import { Socket } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
+import { TLSSocket } from 'node:tls';
 import { MESSAGE_HEADER, USER_HEADER } from '../../lib/index.ts';
 import type { Caller, Credentials } from '../../store/auth/index.ts';
 import {
@@ -85,6 +86,11 @@ export class GrpcCaller implements Caller {
     const { headers } = this.#stream;
     const isDirect = headers.get('via') === undefined && headers.get('grpcgateway-accept') === undefined;
     return isDirect ? name : '';
+  }
+
+  get hasOwnCertificate(): boolean {
+    const { socket } = this.#stream;
+    return socket instanceof TLSSocket && socket.authorized && !this.#isForwarded;
   }
 
   onDisconnect(onCancel: () => void): void {

@@ -47,6 +47,13 @@ export class Exposure {
     this.#ports.push({ service, address: formatServerAddress(bound), encrypted: isTlsUrl(url) });
   }
 
+  /** The member's client ports through which anybody may write keys, whatever --insecure-listen says. */
+  openClientPorts(): readonly string[] {
+    return this.#ports.flatMap((port) =>
+      port.service === 'clients' && !this.#authenticates(port) ? port.address : [],
+    );
+  }
+
   /** Returns a warning, with a remedy, for each group of unprotected ports; none with --insecure-listen. */
   readonly warnings = (): string[] => {
     if (this.#options.insecureListen) return [];

@@ -5,6 +5,7 @@ import {
   groupsOf,
   MAX_NAME_LENGTH,
   REPORTS_PERMISSION,
+  TEMPLATES_DIRECTORY,
 } from '../../lib/index.ts';
 import { accountName } from '../../lib/linux/index.ts';
 import { byteText } from '../../lib/text/index.ts';
@@ -74,6 +75,14 @@ export function renderMethods(
     const subtrees = dest === undefined ? [] : await fileSubtrees(render, dest);
     if (!authorizer.allows(principal, subtrees, 'write')) throw etcdError('permissionDenied');
     return dest;
+  };
+
+  /** Rejects unless the principal may have files rendered from its own values of these keys. */
+  const authorizeProposal = async (principal: Principal, keys: readonly Buffer[], caller: Caller) => {
+    if (!authorizer.mayWrite(principal, keys)) throw etcdError('permissionDenied');
+    // Like a check, a template runs with the daemon's privileges.
+    if (keys.some((key) => byteText(key).startsWith(TEMPLATES_DIRECTORY)))
+      await authorizer.authorizeCheck(principal, keys, caller);
   };
 
   /** The same rule as `authorizedDest`, so that the web page offers no control that would be denied. */
@@ -252,7 +261,7 @@ export function renderMethods(
       run: async (request, principal, caller) => {
         const keys = request.keys.length > 0 ? request.keys : [request];
         const names = keys.map(({ key }) => key);
-        if (!authorizer.mayWrite(principal, names)) throw etcdError('permissionDenied');
+        await authorizeProposal(principal, names, caller);
         const viewer = await identify(principal, caller);
         const mayReveal = viewer.isOperator;
         if (request.reveal && !mayReveal) throw new ConfetdError('permission_denied', REVEAL_DENIED);
@@ -281,9 +290,16 @@ export function renderMethods(
       permission: 'user',
       check: checkPreview,
       run: async (request, principal, caller) => {
-        const names = request.keys.map(({ key }) => byteText(key));
+        const names = request.keys.map(({ key }) => key);
         const isPast = request.revision > 0;
-        if (!authorizer.allows(principal, names, isPast ? 'read' : 'write'))
+        if (!isPast) await authorizeProposal(principal, names, caller);
+        else if (
+          !authorizer.allows(
+            principal,
+            names.map((key) => byteText(key)),
+            'read',
+          )
+        )
           throw etcdError('permissionDenied');
         const viewer = await identify(principal, caller);
         // Templates may also read files and variables of this host, and proposed keys may choose them.

@@ -80,7 +80,7 @@ export function proxyRenderAuthorizer(deps: ProxyAuthorizerDeps): RenderAuthoriz
     allows: (principal, subtrees, access) => rulesOf(principal).allows(principal, subtrees, access),
     mayWrite: (principal, keys) => rulesOf(principal).mayWrite(principal, keys),
     authorizeCheck: (principal, keys, caller) => rulesOf(principal).authorizeCheck(principal, keys, caller),
-    isUser: (principal) => rulesOf(principal).isUser(principal),
+    isUser: (principal, caller) => rulesOf(principal).isUser(principal, caller),
   };
 }
 

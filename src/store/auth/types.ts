@@ -39,6 +39,8 @@ export interface Caller {
   readonly address: string;
   /** The common name in the certificate, which the listener has verified; empty if there is none. */
   readonly certificate: string;
+  /** Whether a gRPC client has a verified certificate, and the request isn't one that it forwards for somebody else. */
+  readonly hasOwnCertificate?: boolean;
   readonly credentials: Credentials;
   /**
    * Set for a caller that `--admin-group` allows only while authentication is enabled. It is the error message with

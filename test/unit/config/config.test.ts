@@ -153,3 +153,12 @@ test('an empty --listen-peer-urls means none, also in the environment', () => {
   expect(read(['--listen-peer-urls=']).flags['listen-peer-urls']).toEqual([]);
   expect(read([], { ETCD_LISTEN_PEER_URLS: '' }).flags['listen-peer-urls']).toEqual([]);
 });
+
+test('--template-set needs a plain name, and a store with atomic revisions', () => {
+  for (const backends of [[], ['--backend=etcdv3'], ['--backend=env', '--backend=embedded']])
+    expect(read([...backends, '--template-set=prod-1.a']).flags['template-set']).toBe('prod-1.a');
+  for (const backend of ['env', 'consul', 'redis', 'etcd'])
+    expect(() => read([`--backend=${backend}`, '--template-set=prod'])).toThrow('use --backend etcdv3');
+  for (const name of ['a/b', '..', '/', '{{name}}'])
+    expect(() => read([`--template-set=${name}`])).toThrow('such as prod');
+});

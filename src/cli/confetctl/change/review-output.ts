@@ -142,7 +142,7 @@ function describeFile({
   const difference = sensitive
     ? '(no diff is shown: the file is sensitive, by its secrets, its setting, its mode, its directory or its backend)'
     : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
-      ? `(no diff is shown: that requires root on the host of the file, or ${diffIsForeign ? 'a user who may read all keys' : REPORTS_PERMISSION})`
+      ? `(no diff is shown: that requires root on the host of the file, or a client certificate in a store without users. In a store with users, it is shown to ${diffIsForeign ? 'a user who may read all keys' : REPORTS_PERMISSION})`
       : (diff ?? '(too large for a diff, or not text)');
   const remarks = [
     problem?.message ?? '',

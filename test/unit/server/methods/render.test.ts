@@ -338,6 +338,22 @@ describe('in a cluster with users', () => {
     expect(() => methods.preview(preview(...Array(129).fill('/a')), as('root'))).toThrow('at most 128 keys');
   });
 
+  test('only a user who may write a template may propose it, even beside a key of their own', async () => {
+    member.authRules.set('author', ['/_templates/prod/']);
+    const keysOf = (...names: readonly string[]) =>
+      names.map((name) => ({ key: Buffer.from(name), value: Buffer.from('x') }));
+    const template = { keys: keysOf('/_templates/prod/a'), reveal: false, revision: 0 };
+    const mixed = { ...template, keys: keysOf('/web/a', '/_templates/prod/a') };
+    const empty = { key: Buffer.alloc(0), value: Buffer.alloc(0) };
+    for (const request of [template, mixed]) {
+      await expect(methods.preview(request, as('web'))).rejects.toThrow(DENIED);
+      await expect(methods.check(request, as('web'))).rejects.toThrow(DENIED);
+      await expect(methods.validate({ ...empty, ...request }, as('web'))).rejects.toThrow(DENIED);
+    }
+    for (const revision of [0, 7])
+      expect(await methods.preview({ ...template, revision }, as('author'))).toMatchObject({ files: [] });
+  });
+
   test('no call passes an oversized key to the renderer', async () => {
     const key = Buffer.from(`/web${'/a'.repeat(1_000)}`);
     const proposal = { keys: [{ key, value: undefined }], reveal: false, revision: 0 };
@@ -409,6 +425,21 @@ describe('in a cluster with users', () => {
     await expect(preview(request, ANONYMOUS_CALLER)).rejects.toThrow('it requires users');
     const { files } = await preview({ ...request, revision: 7 }, ANONYMOUS_CALLER);
     expect(files).toMatchObject(Array(4).fill({ diff: '', diffIsPrivate: true }));
+  });
+
+  test('without users, a client with its own certificate sees diffs, but only where it may read the keys', async () => {
+    const open = new FakeMember();
+    const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], reveal: false, revision: 7 };
+    const diffs = async (methods: RenderMethods, caller: Partial<Caller>) =>
+      (await methods.preview(request, { ...ANONYMOUS_CALLER, ...caller })).files.map(({ diff }) => diff);
+    const ofMember = renderMethods(
+      render,
+      memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open),
+    );
+    expect(await diffs(ofMember, { hasOwnCertificate: true })).toEqual(Array(4).fill('+1'));
+    expect(await diffs(ofMember, { certificate: 'proxy' })).toEqual(Array(4).fill(''));
+    const renderOnly = renderMethods(render, localRenderAuthorizer(false));
+    expect(await diffs(renderOnly, { hasOwnCertificate: true })).toEqual(Array(4).fill(''));
   });
 
   test('the token of --demo allows a preview without users, and nothing else', async () => {
@@ -608,4 +639,20 @@ test("without a member, a wait has checks run only for root and the daemon's acc
     (await validate(request, { ...ANONYMOUS_CALLER, address: '127.0.0.1', account: async () => uid }))
       .rejections[0]?.code;
   expect([await codeFor(0), await codeFor(61_001)]).toEqual(['CheckFailed', 'TemplateFailed']);
+});
+
+test("without a member, only root and the daemon's account may propose a template", async () => {
+  const { validate, preview } = renderMethods(render, localRenderAuthorizer(false), 'right');
+  const proposed = { key: Buffer.from('/_templates/prod/a'), value: Buffer.from('x') };
+  const request = { ...proposed, keys: [proposed], reveal: false, revision: 0 };
+  const from = (uid: number): Caller => ({
+    ...ANONYMOUS_CALLER,
+    address: '127.0.0.1',
+    pageToken: 'right',
+    account: async () => uid,
+  });
+  for (const call of [validate, preview]) {
+    await expect(call(request, from(61_001))).rejects.toThrow(ROOT_ONLY);
+    await expect(call(request, from(0))).resolves.toBeDefined();
+  }
 });

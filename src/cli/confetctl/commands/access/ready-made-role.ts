@@ -4,7 +4,7 @@ import {
   OBSOLETE_PREFIXES,
   registerPermissions,
 } from '../../../../fleet/index.ts';
-import { isRemoteEtcdError, RESERVED_DIRECTORY } from '../../../../lib/index.ts';
+import { isRemoteEtcdError, RESERVED_DIRECTORY, TEMPLATES_DIRECTORY } from '../../../../lib/index.ts';
 import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.ts';
 import { AuthService } from '../../../../proto/generated/etcd_rpc.ts';
 import { fieldLine } from '../../../output/fields.ts';
@@ -29,6 +29,11 @@ export async function addReadyMadeRole(
   if (paths.includes('/'))
     await invocation.deps.stderr(
       `warning: / includes ${RESERVED_DIRECTORY}, so this role can also control hosts and report in their names\n`,
+    );
+  const withTemplates = paths.find((path) => path === '/' || `${path}/`.startsWith(TEMPLATES_DIRECTORY));
+  if (withTemplates !== undefined)
+    await invocation.deps.stderr(
+      `warning: with ${withTemplates}, this role can store and preview templates, which amounts to root on the hosts that use them with --template-set\n`,
     );
   const created = await invocation.call(AuthService.roleAdd, { name }, 'write').catch((error: unknown) => {
     if (!isRemoteEtcdError(error, 'roleExists')) throw error;
