@@ -83,6 +83,7 @@ export {
   cleanKey,
   combinedSubtrees,
   containsSubtree,
+  dataSubtrees,
   inKeyRanges,
   inSubtree,
   inSubtrees,

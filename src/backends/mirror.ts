@@ -150,8 +150,11 @@ export class Mirror {
     return (name.startsWith(TEMPLATES_DIRECTORY) ? this.#templates : this.#pairs).get(name);
   }
 
-  templates(prefix: string): Pair[] {
-    return this.#templates.getRange(prefix, successor(prefix) ?? prefix).map(([, pair]) => pair);
+  /** Returns the stored templates at or below a path. */
+  templates(path: string): readonly Pair[] {
+    const below = this.#templates.getRange(`${path}/`, path + AFTER_SLASH).map(([, pair]) => pair);
+    const own = this.#templates.get(path);
+    return own === undefined ? below : [own, ...below];
   }
 
   /** The revision since which a key has had its value, as far as this mirror has seen. */
@@ -304,8 +307,9 @@ export class Mirror {
     const name = cleanKey(key);
     if (isHiddenKey(name)) return undefined;
     if (name.startsWith(TEMPLATES_DIRECTORY)) {
-      // Another spelling, such as `_templates/a`, isn't covered by the permissions for templates.
-      if (name !== key) return undefined;
+      // Another spelling, such as `_templates/a/b`, isn't covered by the permissions for templates. A key that is named
+      // like a set is no template.
+      if (name !== key || !name.includes('/', TEMPLATES_DIRECTORY.length)) return undefined;
       if (pair === undefined) return this.#templates.delete(name) ? name : undefined;
       this.#templates.set(name, pair);
       return name;

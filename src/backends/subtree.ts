@@ -1,4 +1,4 @@
-import { ALL_KEYS, assert, type KeyRange, utf8ToByteString } from '../lib/index.ts';
+import { ALL_KEYS, assert, type KeyRange, TEMPLATES_DIRECTORY, utf8ToByteString } from '../lib/index.ts';
 import type { KeyUpdate, Subtree } from './source.ts';
 
 /**
@@ -106,6 +106,11 @@ export function outermostSubtrees(subtrees: readonly Subtree[]): readonly Subtre
   return [...new Set(subtrees)]
     .filter((inner) => all.containing(inner).every((outer) => outer === inner))
     .sort();
+}
+
+/** Leaves out the set of stored templates, which a file depends on, but can't read. */
+export function dataSubtrees(subtrees: readonly Subtree[]): readonly Subtree[] {
+  return subtrees.filter((subtree) => !subtree.startsWith(TEMPLATES_DIRECTORY));
 }
 
 /** Returns the outermost subtrees of several resources or hooks. */

@@ -1,5 +1,6 @@
 // What several layers, lowest first, amount to: each key has the value of the highest layer that has it.
 
+import { TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import { ENVIRONMENT, isOnlyDirectory, listedVariable, overrides, variableFor } from '../env/names.ts';
 import { isHiddenKey } from '../mirror.ts';
 import type { KeyUpdate, LayerKeys, Pair, Subtree } from '../source.ts';
@@ -116,6 +117,8 @@ function highest(
   pairs: readonly (Pair | undefined)[] = layers.map((layer) => layer.get(key)),
 ): Pair | undefined {
   if (pairs.every((pair) => pair === undefined)) return undefined;
+  // Only the store has templates, and no variable overrides one.
+  if (key.startsWith(TEMPLATES_DIRECTORY)) return pairs.find((pair) => pair !== undefined);
   const candidates = layers.map((layer, index) => {
     const pair = pairs[index] ?? variableFor(layer, key);
     return pair && layer.origin === ENVIRONMENT && isOnlyDirectory(layers, key) ? undefined : pair;

@@ -1,6 +1,8 @@
+import { TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import { Mirror } from '../mirror.ts';
 import { type ProposedKey, updatesOf } from '../proposed-keys.ts';
 import type { ChangeBatch, KeyUpdate, Snapshot, SourcePosition, Subtree } from '../source.ts';
+import { cleanKey, keyOfChange } from '../subtree.ts';
 import { mergeChanges, mergeLayers } from './merge.ts';
 
 /**
@@ -39,13 +41,16 @@ export class LayerStack {
     const pairs =
       index === this.#storeIndex
         ? snapshot.pairs
-        : snapshot.pairs.map((pair) => ({ ...pair, modRevision: 0 }));
+        : snapshot.pairs.filter(({ key }) => isData(key)).map((pair) => ({ ...pair, modRevision: 0 }));
     this.#replace(index, new Mirror({ ...snapshot, pairs }));
   }
 
   /** Applies a batch of one layer, and returns its effect on the merged keys. */
   apply(index: number, batch: ChangeBatch): ChangeBatch {
-    const changes = index === this.#storeIndex ? batch.changes : batch.changes.map(withoutRevision);
+    const changes =
+      index === this.#storeIndex
+        ? batch.changes
+        : batch.changes.filter((change) => isData(keyOfChange(change))).map(withoutRevision);
     const before = this.#layers[index] ?? new Mirror();
     const layer = before.clone();
     layer.apply({ ...batch, changes });
@@ -60,7 +65,9 @@ export class LayerStack {
   }
 
   snapshot(): Snapshot {
-    return { ...this.position, pairs: mergeLayers(this.#layers, this.#subtrees), layers: this.#layers };
+    const templates = this.#layers[this.#storeIndex]?.templates(TEMPLATES_DIRECTORY.slice(0, -1)) ?? [];
+    const pairs = mergeLayers(this.#layers, this.#subtrees).concat(templates);
+    return { ...this.position, pairs, layers: this.#layers };
   }
 
   #replace(index: number, layer: Mirror): void {
@@ -87,6 +94,11 @@ export function withStoreChanges(
   const layers = mirror.layers.with(index, changed);
   const changes = mergeChanges(layers, index, store, batch.changes, ['']);
   return { keys, names: keys.apply({ ...batch, changes, layers }) };
+}
+
+/** The templates of a layer beside the store are ignored: it may have other writers, and has no common revision with it. */
+function isData(key: string): boolean {
+  return !cleanKey(key).startsWith(TEMPLATES_DIRECTORY);
 }
 
 /** Marks a change as one of a layer beside the store. */

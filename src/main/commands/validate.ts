@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import {
   combinedSubtrees,
@@ -135,12 +136,15 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     : undefined;
   for (const spec of [{ type: 'file', paths: commandFlags.mock } as const, backend])
     for (const backup of await backupsOf(spec)) note(skippedBackup(backup));
+  // Only the backend has stored templates, and a host that uses them needs none on its disk.
+  const readsDisk =
+    commandFlags.mock.length > 0 || (backend === undefined && existsSync(resolve(confdir, 'templates')));
   const result = await validateConfdir({
     deps,
     confdir,
     loadOptions: {
       ...confdirOptions(flags),
-      ...(!commandFlags['check-backend'] && { templateSet: undefined }),
+      ...(readsDisk && { templateSet: undefined }),
     },
     resourceFile: commandFlags.resource || undefined,
     checksDests: commandFlags['check-dest'],

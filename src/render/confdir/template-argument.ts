@@ -106,6 +106,7 @@ function resourceFor(
   const fields = new Fields({ src: 'in', dest: 'out' }, [], srcPath, new Positions(''), []);
   const defaults = readResource(fields, {
     ...optionsContext(options),
+    templateRoot: undefined,
     file: srcPath,
     name,
     templates: dirname(srcPath),

@@ -3,7 +3,7 @@
  * objection. They are listed in the order in which they apply.
  */
 
-import type { SourcePosition } from '../../backends/index.ts';
+import { dataSubtrees, type SourcePosition } from '../../backends/index.ts';
 import type { PauseOrigin } from '../../lib/text/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import { hasHistory } from '../key-loss/index.ts';
@@ -63,7 +63,9 @@ export interface CountInput {
 }
 
 export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Block<'TooFewKeys'> {
-  return count < minEntries ? { code: 'TooFewKeys', count, minimum: minEntries, keys: subtrees } : undefined;
+  return count < minEntries
+    ? { code: 'TooFewKeys', count, minimum: minEntries, keys: dataSubtrees(subtrees) }
+    : undefined;
 }
 
 /** Judges the rendered text by the settings of its resource. */

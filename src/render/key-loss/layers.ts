@@ -1,4 +1,5 @@
 import {
+  dataSubtrees,
   ENVIRONMENT,
   isWithin,
   type LayerKeys,
@@ -58,7 +59,7 @@ export function filteringOf(
   const layer = keys.layers.findLast(({ unfiltered }) => unfiltered !== undefined);
   if (layer === undefined) return undefined;
   const { origin, unfiltered = [] } = layer;
-  const isFiltered = !subtrees.every((subtree) => isWithin(unfiltered, subtree));
+  const isFiltered = !dataSubtrees(subtrees).every((subtree) => isWithin(unfiltered, subtree));
   return { origin, count: countKeys(layer, subtrees, Number.POSITIVE_INFINITY), isFiltered };
 }
 

@@ -5,6 +5,7 @@ import type { Resource } from '../confdir/index.ts';
 import { discard, unredacted } from '../desired/index.ts';
 import { DryRun, readOnly } from '../preview/index.ts';
 import { changesetOf } from '../reconcile/index.ts';
+import { findBrokenTemplates } from './broken-templates.ts';
 import { checkChange } from './check-change.ts';
 import { findConcerned, namesBySubtree } from './concerned.ts';
 import { type PredictedFile, predictFile, type Scenario } from './predicted-file.ts';
@@ -70,6 +71,8 @@ export async function foresee(context: Context): Promise<Prediction> {
     await daemon.clock.yield();
   }
   const files = withoutUnrelatedProblems(predicted);
+  const broken = await findBrokenTemplates(files, scenario, context);
+  isRefused ||= broken.some(isRefusal);
 
   const verdicts =
     request.purpose === 'preview' || isRefused ? undefined : await checkChange(files, scenario, context);
@@ -82,7 +85,7 @@ export async function foresee(context: Context): Promise<Prediction> {
       return { ...file, verdict, problems: [...file.problems, ...(verdict?.problems ?? [])] };
     }),
     hidden,
-    problems: concerned.problems,
+    problems: [...concerned.problems, ...broken],
   };
 }
 

@@ -1,6 +1,7 @@
 // Finds the keys of a change that no file would read, which are probably misspelled.
 
 import { combinedSubtrees, inSubtrees } from '../../backends/index.ts';
+import { TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import { type ManagedFile, mayContain, nearMisses, readSetOf, soughtPaths } from '../desired/index.ts';
 import type { Prediction } from './foresee.ts';
@@ -19,7 +20,7 @@ export async function findUnreadKeys(
   { written, files, hidden }: Prediction,
   { daemon, request }: Context,
 ): Promise<UnreadKeys> {
-  const unread = new Set(written);
+  const unread = new Set(written.filter((name) => !name.startsWith(TEMPLATES_DIRECTORY)));
   for (const { after, names, readsChange } of files) {
     if (unread.size === 0) break;
     await daemon.clock.yield();

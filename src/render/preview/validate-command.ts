@@ -5,13 +5,20 @@ import { basename, dirname, resolve } from 'node:path';
 import {
   cleanKey,
   combinedSubtrees,
+  dataSubtrees,
   denialOf,
   inSubtrees,
   type Snapshot,
   type Source,
 } from '../../backends/index.ts';
 import { type Finding, fails } from '../../grading/index.ts';
-import { ConfetdError, type ErrorPosition, groupsOf, messageOf } from '../../lib/index.ts';
+import {
+  ConfetdError,
+  type ErrorPosition,
+  groupsOf,
+  messageOf,
+  TEMPLATES_DIRECTORY,
+} from '../../lib/index.ts';
 import { writeStdout } from '../../lib/log/index.ts';
 import { commandText } from '../../lib/subprocess/index.ts';
 import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.ts';
@@ -225,9 +232,10 @@ export async function checkBackendKeys(
   for (const { position, prefix, subtrees } of resources) {
     const keys = await source.load(subtrees, signal);
     const denial = denialOf(keys, subtrees);
-    const message = `no keys found under ${subtrees.join(', ') || prefix || '/'}`;
+    const message = `no keys found under ${dataSubtrees(subtrees).join(', ') || prefix || '/'}`;
     if (denial !== undefined) problems.push({ severity: 'error', ...position, message: denial });
-    else if (keys.pairs.length === 0) problems.push({ severity: 'warning', ...position, message });
+    else if (keys.pairs.every(({ key }) => key.startsWith(TEMPLATES_DIRECTORY)))
+      problems.push({ severity: 'warning', ...position, message });
   }
   if (previewer === undefined || resources.length === 0) return problems;
   const losses = await previewer.findLosses(

@@ -41,7 +41,9 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   const failed = new Set<Resource>();
   /** For each file, the resources that include it. */
   const resourcesByFile = new Map<string, Resource[]>();
-  for (const resource of resources) {
+  // A stored template is compiled when it is rendered with the backend's keys.
+  const onDisk = resources.filter(({ templateRoot }) => templateRoot === undefined);
+  for (const resource of onDisk) {
     const { template, error, errorPosition } = await templates.compile(resource);
     if (error !== undefined) {
       failed.add(resource);
@@ -56,7 +58,10 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   if (all) {
     for (const { message, position = fileProblem(confdir, '') } of helpers?.errors ?? [])
       problems.push(problemAt(position, message));
-    const { paths, isTruncated } = await findTemplateFiles(directory, files);
+    const { paths, isTruncated } =
+      onDisk.length < resources.length
+        ? { paths: [], isTruncated: false }
+        : await findTemplateFiles(directory, files);
     if (isTruncated)
       problems.push(fileProblem(directory, 'contains more templates than can be checked', 'warning'));
     for (const path of paths) {

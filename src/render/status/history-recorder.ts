@@ -6,7 +6,7 @@ import {
   type Evaluation,
   endingOf,
   isForeign,
-  isRedefined,
+  isRedefinedOnHost,
   type ManagedFile,
   type Sensitivity,
   undoOf,
@@ -80,7 +80,7 @@ export class HistoryRecorder {
     if (hasFailed) history.totals.failures++;
     // After an edit of the template, a key that has also changed meanwhile is no likely cause.
     const first =
-      history.isEmpty && hasFailed && !isRedefined(file.definition, record.value.applied)
+      history.isEmpty && hasFailed && !isRedefinedOnHost(file.definition, record.value.applied)
         ? missedChange(resource, record.value, renderer.dependencies, keys())
         : undefined;
     // A change that arrives before the first reconcile must not be named as the cause of an earlier one's failure.
@@ -91,7 +91,7 @@ export class HistoryRecorder {
     const change = missed?.cause ?? cause;
     const undo = change && undoOf(missed ?? dirty ?? {}, keys());
     // An edited template needn't work with the earlier keys, so their rollback is advised only until they are written.
-    if (undo && history.undo.isFollowedBy(undo) && isRedefined(file.definition, record.value.applied))
+    if (undo && history.undo.isFollowedBy(undo) && isRedefinedOnHost(file.definition, record.value.applied))
       history.undo.clear();
     history.undo.record(endingOf(reason ?? file.reloadFailure), undo, written || change !== undefined);
     const tried =

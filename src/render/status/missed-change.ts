@@ -36,6 +36,8 @@ export function missedChange(
         missed.push(pair);
       return --left > 0;
     });
+  for (const name of dependencies?.sources ?? [])
+    missed.push(...mirror.templates(name).filter(({ modRevision }) => modRevision > since));
   if (missed.length === 0 || left <= 0) return undefined;
   const { key, modRevision: revision } = missed.reduce((a, b) => (b.modRevision < a.modRevision ? b : a));
   const pathsOf = (pairs: readonly Pair[]) => coveringPaths(pairs.map((pair) => pair.key));

@@ -1,4 +1,5 @@
-import { hasPrivateKey } from '../../lib/text/index.ts';
+import type { Mirror } from '../../backends/index.ts';
+import { bytesOf, hasPrivateKey } from '../../lib/text/index.ts';
 import {
   FileText,
   FileText_Omission as Omission,
@@ -18,6 +19,7 @@ export async function readFileTexts(
   file: ManagedFile,
   { sensitive }: Pick<RenderWhyResponse, 'sensitive'>,
   disk: Disk,
+  keys: Mirror,
 ): Promise<Pick<RenderWhyResponse, 'content' | 'templates'>> {
   const content = sensitive ? omit(file.dest, Omission.SENSITIVE) : await readContent(file, disk);
   // The secret of a sensitive file may be written in its template.
@@ -27,8 +29,12 @@ export async function readFileTexts(
   const templates: FileText[] = [];
   let remainingBytes = MAX_BYTES;
   for (const path of paths.slice(0, MAX_TEMPLATES)) {
-    const found = await read(path, disk);
-    const template = found ? truncate(path, found.content, remainingBytes) : omit(path, Omission.UNREADABLE);
+    const stored = keys.get(path);
+    const text =
+      file.resource.templateRoot === undefined
+        ? (await read(path, disk))?.content
+        : stored && bytesOf(stored.value);
+    const template = text ? truncate(path, text, remainingBytes) : omit(path, Omission.UNREADABLE);
     remainingBytes -= template.text.length;
     templates.push(template);
   }

@@ -125,6 +125,9 @@ async function lookUp(
     newest = newer(newest, found);
     budget.add(keys.list, name.length, () => found);
   }
+  for (const name of dependencies?.sources ?? [])
+    for (const { key, modRevision: revision } of snapshot.templates(name))
+      newest = newer(newest, { key, exists: true, revision });
   const patterns = [...(dependencies?.patterns ?? [])];
   const globs: GlobDependencies = { count: patterns.length, list: [] };
   for (const pattern of patterns) {

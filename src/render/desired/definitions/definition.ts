@@ -1,6 +1,8 @@
+import { dataSubtrees } from '../../../backends/index.ts';
 import type { Template } from '../../../templates/index.ts';
 import type { Resource } from '../../confdir/index.ts';
 import type { FileVersion } from '../../model/index.ts';
+import type { StoredTemplate } from './stored-template.ts';
 
 /** What a file is rendered from, apart from keys. */
 export interface Definition {
@@ -10,6 +12,8 @@ export interface Definition {
   readonly templateError: string | undefined;
   /** Identifies the texts of that version. */
   readonly templateDigest: string;
+  /** Set if `template` is one version of this. If it has a `templateError`, each render fails with that. */
+  readonly stored?: StoredTemplate;
 }
 
 /** Everything that a resource says, except for its position. */
@@ -19,7 +23,7 @@ export function fingerprint(resource: Resource): string {
 
 /** The settings that decide which keys a resource finds. */
 export function scopeOf({ src, prefix, subtrees }: Resource): string {
-  return JSON.stringify([src, prefix, subtrees]);
+  return JSON.stringify([src, prefix, dataSubtrees(subtrees)]);
 }
 
 /** Where the resource of a version has looked for keys. */
@@ -59,6 +63,12 @@ export function isRedefined(
   return (
     version !== undefined && (version.template !== templateDigest || version.scope !== scopeOf(resource))
   );
+}
+
+/** Like {@link isRedefined}, but only for edits that no rollback of keys undoes, as it does that of a stored template. */
+export function isRedefinedOnHost(definition: Definition, version: FileVersion | undefined): boolean {
+  if (definition.resource.templateRoot === undefined) return isRedefined(definition, version);
+  return version !== undefined && version.scope !== scopeOf(definition.resource);
 }
 
 /** Whether conf.d names another service than the one that a version was put in place for, if there was one. */

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { systemError } from '../../../lib/index.ts';
 import { bytesOf, byteText } from '../../../lib/text/index.ts';
 import type { TemplateDisk } from '../../../templates/index.ts';
@@ -5,6 +6,10 @@ import type { RenderFiles } from '../../disk/index.ts';
 
 /** The files that a template was compiled from, by absolute path: the template, its partials and includes. */
 export type TemplateTexts = ReadonlyMap<string, string>;
+
+export function digestOf(texts: TemplateTexts): string {
+  return hash('sha256', JSON.stringify([...texts.values()])).slice(0, 16);
+}
 
 /** A disk that contains only these texts. */
 export class TextDisk implements TemplateDisk {

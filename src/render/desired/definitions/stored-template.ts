@@ -1,16 +1,24 @@
-import { hash } from 'node:crypto';
-import type { Mirror } from '../../../backends/index.ts';
-import { ConfetdError } from '../../../lib/index.ts';
+import { inSubtrees, type Mirror, outermostSubtrees, type Pair } from '../../../backends/index.ts';
+import { ConfetdError, messageOf } from '../../../lib/index.ts';
 import type { Template, TemplateDisk } from '../../../templates/index.ts';
-import { TextDisk } from './saved-templates.ts';
+import type { RenderFiles } from '../../disk/index.ts';
+import { hasHistory } from '../../key-loss/index.ts';
+import { digestOf, readTexts, TextDisk } from './saved-templates.ts';
 
-/** A stored template at one revision. If it is missing or invalid, every render throws that error. */
-export interface StoredVersion {
-  readonly template: Template;
+/** A stored template at one revision. */
+interface StoredVersion {
+  readonly template: Template & { readonly sourceKeys: readonly string[] };
+  /** The same as for these texts on disk. */
   readonly digest: string;
+  /** Why it doesn't compile. Each render then fails with that, and so still depends on the template's keys. */
+  readonly error: string | undefined;
+  /** What the store had at and below the `sourceKeys`. */
+  readonly pairs: readonly Pair[];
 }
 
-/** A preview compares two versions, and a rollout may need the last good one. */
+type Compile = (disk: TemplateDisk) => Promise<Template>;
+
+/** The present one, a proposed one, and the last good one of a rollout. */
 const MAX_VERSIONS = 3;
 
 /**
@@ -18,67 +26,90 @@ const MAX_VERSIONS = 3;
  * file ever mixes two revisions. For the same reason, there is no last valid version to fall back to.
  */
 export class StoredTemplate implements Template {
-  readonly files: readonly string[] = [];
+  readonly files: readonly string[];
+  readonly namedFiles: readonly string[];
   readonly #root: string;
   readonly #path: string;
-  readonly #compile: (disk: TemplateDisk) => Promise<Template>;
+  readonly #helperFiles: Pick<RenderFiles, 'read'>;
+  readonly #compile: Compile;
+  /** The most recently used one first. */
   #versions: readonly StoredVersion[] = [];
-  /** All files of a reconcile have the same keys. */
-  readonly #byKeys = new WeakMap<Mirror, { revision: number; version: Promise<StoredVersion> }>();
+  #loading: Promise<StoredVersion> | undefined;
 
-  constructor(root: string, path: string, compile: (disk: TemplateDisk) => Promise<Template>) {
+  constructor(root: string, path: string, helperFiles: Pick<RenderFiles, 'read'>, compile: Compile) {
+    this.files = [path];
+    this.namedFiles = this.files;
     this.#root = root;
     this.#path = path;
+    this.#helperFiles = helperFiles;
     this.#compile = compile;
   }
 
   render(): never {
-    throw new ConfetdError('template', `${this.#path} hasn't been read from the store`);
+    throw new ConfetdError('internal', `${this.#path} hasn't been read from the store`);
   }
 
   /** Returns the same object as before if none of the template's keys has changed. Never rejects. */
-  at(keys: Mirror): Promise<StoredVersion> {
-    const known = this.#byKeys.get(keys);
-    if (known?.revision === keys.revision) return known.version;
-    const version = this.#load(keys);
-    this.#byKeys.set(keys, { revision: keys.revision, version });
+  async at(keys: Mirror): Promise<StoredVersion> {
+    // The items of a `for_each` ask at the same time, and only the first must compile.
+    while (this.#loading !== undefined) await this.#loading;
+    let version = this.#versions.find((one) => isVersionOf(keys, one));
+    if (version === undefined) {
+      this.#loading = this.#load(keys);
+      version = await this.#loading;
+      this.#loading = undefined;
+    }
+    this.#versions = [...new Set([version, ...this.#versions])].slice(0, MAX_VERSIONS);
     return version;
   }
 
   async #load(keys: Mirror): Promise<StoredVersion> {
-    const texts = new Map(keys.templates(`${this.#root}/`).map(({ key, value }) => [key, value]));
-    const digestOf = (names: readonly string[] = []): string => {
-      const read = [...texts].filter(([key]) => names.some((name) => `${key}/`.startsWith(`${name}/`)));
-      return hash('sha256', JSON.stringify(read)).slice(0, 16);
-    };
-    const same = this.#versions.find(({ template, digest }) => digestOf(template.sourceKeys) === digest);
-    if (same !== undefined) return same;
-
+    const texts = new Map(pairsAt(keys, [this.#root]).map(({ key, value }) => [key, value]));
     const disk = new TextDisk(texts);
     const opened = new Set([this.#path]);
-    const compile = async (source: TemplateDisk): Promise<Template> => {
-      if (texts.get(this.#path)) return await this.#compile(source);
-      const advice = 'store it with confetctl apply --template-set';
-      throw new ConfetdError('template', `the template ${this.#path} is missing or empty: ${advice}`);
-    };
-    const template = await compile({
-      list: (directory) => disk.list(directory),
-      open(path) {
-        opened.add(path);
-        return disk.open(path);
-      },
-    }).then(
-      (compiled): Template => ({ ...compiled, sourceKeys: [...new Set([...compiled.files, ...opened])] }),
-      (error: unknown): Template => ({
-        files: [...opened],
-        sourceKeys: [...opened],
-        render() {
-          throw error;
+    let template: Template;
+    let error: string | undefined;
+    try {
+      if (!texts.get(this.#path)) {
+        const advice = 'store it in the embedded store or etcd, with confetctl apply --template-set';
+        throw new ConfetdError('template', `the template ${this.#path} is missing or empty: ${advice}`);
+      }
+      template = await this.#compile({
+        list: (directory) => disk.list(directory),
+        open(path) {
+          opened.add(path);
+          return disk.open(path);
         },
-      }),
-    );
-    const version = { template, digest: digestOf(template.sourceKeys) };
-    this.#versions = [version, ...this.#versions].slice(0, MAX_VERSIONS);
-    return version;
+      });
+    } catch (thrown) {
+      error = messageOf(thrown);
+      const render = (): never => {
+        throw thrown;
+      };
+      template = { files: [...opened], namedFiles: this.namedFiles, render };
+    }
+    // The other files are helpers.
+    const stored = [...opened, ...template.files].filter((path) => inSubtrees([this.#root], path));
+    const known = new Map(stored.map((path) => [path, texts.get(path)]));
+    const digest = digestOf(await readTexts(template.files, this.#helperFiles, known));
+    const sourceKeys = outermostSubtrees(stored);
+    return { template: { ...template, sourceKeys }, digest, error, pairs: pairsAt(keys, sourceKeys) };
   }
+}
+
+/** Only a store has templates: another backend can't change them and the keys in one revision. */
+function pairsAt(keys: Mirror, paths: readonly string[]): readonly Pair[] {
+  return hasHistory(keys.origin) ? paths.flatMap((path) => keys.templates(path)) : [];
+}
+
+/**
+ * Revisions don't tell versions apart, because all proposed changes have the next one. Unchanged keys share their
+ * strings, so comparing those costs no more.
+ */
+function isVersionOf(keys: Mirror, { template, pairs }: StoredVersion): boolean {
+  const now = pairsAt(keys, template.sourceKeys);
+  return (
+    now.length === pairs.length &&
+    now.every(({ key, value }, index) => key === pairs[index]?.key && value === pairs[index].value)
+  );
 }

@@ -1,13 +1,18 @@
-import { hash } from 'node:crypto';
 import { dirname, extname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
-import type { CompileOptions, Helpers, Template, TemplateEngine } from '../../../templates/index.ts';
+import type {
+  CompileOptions,
+  Helpers,
+  Template,
+  TemplateDisk,
+  TemplateEngine,
+} from '../../../templates/index.ts';
 import { BUILT_IN_DEFAULTS, QUIET_PERIOD_MS, type TemplateSpec, templateId } from '../../confdir/index.ts';
 import type { DesiredDeps } from '../deps.ts';
 import { type HelperDeps, HelperDirectory } from './helper-directory.ts';
-import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.ts';
+import { digestOf, readTexts, type TemplateTexts, TextDisk } from './saved-templates.ts';
 import { StoredTemplate } from './stored-template.ts';
 
 /** The template to render, and the error in its newest version, if there is one. */
@@ -72,13 +77,7 @@ export class Templates {
         isDeepStrictEqual(versions, await this.#versions(template.files));
       if (kept !== undefined && kept.helpers === helpers && (await isCurrent(kept)))
         return { template: kept.template, digest: kept.digest };
-      const engine = await this.#deps.engine(extname(path));
-      if (engine === undefined) {
-        throw new ConfetdError(
-          'template',
-          `${path}: no template language here has the extension ${JSON.stringify(extname(path))}: name it *.hbs (Handlebars), or *.tmpl or any other name (Go templates)`,
-        );
-      }
+      const engine = await this.#engineFor(path);
       // The versions are read before the files, so a file that changes meanwhile is compiled again the next time.
       const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
@@ -179,13 +178,20 @@ export class Templates {
     const known = this.#stored.get(templateId(spec));
     if (known !== undefined && known.helpers === helpers) return known.template;
     const path = join(root, spec.src ?? '');
-    const template = new StoredTemplate(root, path, async (disk) => {
-      const engine = await this.#deps.engine(extname(path), disk);
-      if (engine === undefined) throw new ConfetdError('template', `${path}: no such template language`);
-      return compileWith(helpers, engine, path, root, { delimiters: spec.delimiters });
-    });
+    const template = new StoredTemplate(root, path, this.#deps.files, async (disk) =>
+      compileWith(helpers, await this.#engineFor(path, disk), path, root, { delimiters: spec.delimiters }),
+    );
     this.#stored.set(templateId(spec), { template, helpers });
     return template;
+  }
+
+  async #engineFor(path: string, disk?: TemplateDisk): Promise<TemplateEngine> {
+    const engine = await this.#deps.engine(extname(path), disk);
+    if (engine !== undefined) return engine;
+    throw new ConfetdError(
+      'template',
+      `${path}: no template language here has the extension ${JSON.stringify(extname(path))}: name it *.hbs (Handlebars), or *.tmpl or any other name (Go templates)`,
+    );
   }
 
   async #fromCopy(spec: TemplateSpec): Promise<Template | undefined> {
@@ -248,8 +254,4 @@ export function compileWith(
 
 function timeoutOf({ renderTimeoutMs = BUILT_IN_DEFAULTS.renderTimeoutMs }: Partial<TemplateSpec>): number {
   return renderTimeoutMs;
-}
-
-function digestOf(texts: TemplateTexts): string {
-  return hash('sha256', JSON.stringify([...texts.values()])).slice(0, 16);
 }

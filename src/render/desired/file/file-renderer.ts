@@ -263,7 +263,7 @@ export class FileRenderer {
     const { clock, env, resolver, lastAnswers, sensitivity, stopping: signal, onRendered } = this.#deps;
     const { resource, template, keys } = input;
     const view = new MirrorView(keys, resource, revision);
-    view.onSources(template.sourceKeys);
+    if (template.sourceKeys !== undefined) view.onSources(template.sourceKeys);
     this.#dependencies = view.dependencies;
     if (this.#complete?.template !== template) this.#complete = undefined;
     this.#inputs = new Inputs(keys.layers.length > 1);

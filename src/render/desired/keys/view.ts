@@ -91,12 +91,11 @@ export class MirrorView implements KeyView {
   }
 
   /** Records the keys of a stored template. They are no data, so they don't count as `found`. */
-  onSources(names: readonly string[] = []): void {
-    for (const name of names) {
-      this.#lookups.sources.add(name);
-      for (const pair of [this.#mirror.get(name), ...this.#mirror.templates(`${name}/`)])
-        this.#lookups.newest = Math.max(this.#lookups.newest, pair?.modRevision ?? 0);
-    }
+  onSources(names: readonly string[]): void {
+    this.#lookups.sources = new Set(names);
+    for (const name of names)
+      for (const { modRevision } of this.#mirror.templates(name))
+        this.#lookups.newest = Math.max(this.#lookups.newest, modRevision);
   }
 
   get(key: string): Pair | undefined {
@@ -441,6 +440,7 @@ export class MirrorView implements KeyView {
 }
 
 const SLASH = 47;
+const NO_SOURCES: ReadonlySet<string> = new Set();
 const MAX_MISSPELLED_FIELDS = 100;
 
 function lettersOf(name: string): string {
@@ -450,7 +450,7 @@ function lettersOf(name: string): string {
 /** Everything that a render looked up, by the names in the mirror. */
 class RecordedLookups implements Dependencies {
   readonly keys = new Set<string>();
-  readonly sources = new Set<string>();
+  sources = NO_SOURCES;
   /** By pattern. They match trimmed keys. */
   readonly globs = new Map<string, Glob>();
   readonly directories = new Set<string>();
@@ -566,7 +566,7 @@ class RecordedLookups implements Dependencies {
 
   validate(name: string, value: string): readonly (string | undefined)[] {
     const key = this.#trim(name);
-    if (key === undefined || !this.isAffectedBy(name)) return [];
+    if (key === undefined || name.startsWith(TEMPLATES_DIRECTORY) || !this.isAffectedBy(name)) return [];
     return [...this.validations.values()]
       .filter(({ kind, path }) => (kind === 'key' ? path === key : this.globs.get(path)?.matches(key)))
       .map(({ check }) => check(value, key));

@@ -1,7 +1,7 @@
 /** Describes the files of a reload group, and what has become of their change, in the terms of `rollout-slots.ts`. */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { Mirror } from '../../../backends/index.ts';
+import { dataSubtrees, type Mirror } from '../../../backends/index.ts';
 import {
   type Health,
   type Probe,
@@ -212,7 +212,9 @@ function settingsOf({ resource }: ManagedFile, version?: Pick<FileVersion, 'scop
   const { scope = current, attributes = attributesOf(resource) } = version ?? {};
   if (pattern === undefined) return `${scope} ${attributes}`;
   // A version has the keys of its own item, so an earlier `for_each` isn't known.
-  return scope === current ? JSON.stringify([src, prefix, pattern.glob, pattern.subtrees, attributes]) : '';
+  return scope === current
+    ? JSON.stringify([src, prefix, pattern.glob, dataSubtrees(pattern.subtrees), attributes])
+    : '';
 }
 
 /**
