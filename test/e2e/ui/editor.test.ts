@@ -152,6 +152,29 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     expect(await get('/route/active')).toBe('a');
   });
 
+  test('waits for the turn of another change, and then checks with what that has stored', async () => {
+    await set('/route/pools/b', '2');
+    await using opened = await open();
+    const { page } = opened;
+    await edit(page, '/route/active', 'b');
+    const turn = (fields: object) =>
+      callGateway(daemon, 'render/turn', { secret: btoa('another change..'), ...fields }, token);
+    // The other change asks for its turn just before each request of the page, so that it can't expire.
+    await page.route('**/v3/render/turn', async (route) => {
+      await turn({ keys: [btoa('/route/pools/b')] });
+      await route.continue();
+    });
+    const asked = page.waitForResponse('**/v3/render/turn');
+    await button(page, 'Save').click();
+    expect(await (await asked).json()).toMatchObject({ is_waiting: true });
+    await callGateway(daemon, 'kv/deleterange', { key: btoa('/route/pools/b') }, token);
+    await page.unrouteAll({ behavior: 'wait' });
+    await turn({ ends: true });
+    await button(page, 'Save anyway').waitFor();
+    expect(await page.locator('.preview').textContent()).toContain('key does not exist');
+    expect(await get('/route/active')).toBe('a');
+  });
+
   test('finds out that a write without a response was saved, even if the key has changed again', async () => {
     await set('/app/lost', 'old');
     await using opened = await open();
