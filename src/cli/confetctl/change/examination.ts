@@ -125,12 +125,14 @@ export class Examination {
     const left = this.#endpoints;
     for (;;) {
       let lastError: unknown;
-      for (const endpoint of left) {
+      for (const endpoint of Array.from(left)) {
         try {
           return await call(endpoint, left.size === 1);
         } catch (error) {
-          if (codeOf(error) === 'deadline_exceeded') left.delete(endpoint);
-          else if (!isBusy(error)) throw error;
+          if (codeOf(error) !== 'deadline_exceeded' && !isBusy(error)) throw error;
+          left.delete(endpoint);
+          // It goes last: a member that is cut off takes seconds to say so, and would use up each turn.
+          if (isBusy(error)) left.add(endpoint);
           lastError = error;
         }
       }

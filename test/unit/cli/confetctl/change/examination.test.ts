@@ -9,8 +9,8 @@ const INVALID = { key: '/web/a', code: 'KeysSkipped', template: 'a.hbs', problem
 
 type Answer = ErrorCode | readonly Partial<RejectedValue>[];
 
-/** Validates a put at endpoints that give these answers, one after the other. */
-function validate(answers: Record<string, Answer[]>, reveal = false): Promise<void> {
+/** An examination at endpoints that give these answers, one after the other. */
+function examinationAt(answers: Record<string, Answer[]>, reveal = false): Examination {
   const client = {
     endpoints: Object.keys(answers),
     renderTurn: () => Promise.reject(new Error('unexpected')),
@@ -27,8 +27,11 @@ function validate(answers: Record<string, Answer[]>, reveal = false): Promise<vo
     client,
     { clock: new NodeClock(), random: new NodeRandom() },
     { timeout: 1_000, reveal },
-  ).validate([put], {});
+  );
 }
+
+const validate = (answers: Record<string, Answer[]>, reveal = false): Promise<void> =>
+  examinationAt(answers, reveal).validate([put], {});
 
 test('silence and errors are no pass', async () => {
   await expect(validate({ a: ['deadline_exceeded'] })).rejects.toThrow(/a: deadline.*--check=false/s);
@@ -38,6 +41,12 @@ test('silence and errors are no pass', async () => {
 test('the next endpoint is asked after silence, and one that is not ready is asked again', async () => {
   const answers: Record<string, Answer[]> = { a: ['deadline_exceeded'], b: ['unavailable', [INVALID]] };
   await expect(validate(answers)).rejects.toThrow('"/web/a" would be invalid');
+});
+
+test('an endpoint that was unavailable is not asked first again', async () => {
+  const examination = examinationAt({ a: ['unavailable'], b: [[], [INVALID]] });
+  await examination.validate([put], {});
+  await expect(examination.validate([put], {})).rejects.toThrow('"/web/a" would be invalid');
 });
 
 test.each(['unimplemented', 'failed_precondition', 'permission_denied'] as const)(
