@@ -9,8 +9,8 @@ import type { GroupParts } from '../group-parts.ts';
 import { asInPlace, checkInPlace, type InPlaceParts } from './verify.ts';
 
 /**
- * Returns the failure as it is after the rollback. A verify command that has failed with a new error runs again. Unless
- * the previous files pass, the new ones are retried even if they don't change.
+ * Returns the failure as it is after the rollback. A verify command that has failed with a new error or new keys
+ * runs again. Unless the previous files pass, the new ones are retried even if they don't change.
  */
 export async function diagnose(
   batch: Batch,
@@ -19,8 +19,8 @@ export async function diagnose(
 ): Promise<BatchFailure> {
   const { cause, verification } = failure;
   const reason = 'rolledBack' in failure.reason ? { ...failure.reason, rolledBack: true } : failure.reason;
-  if (cause !== 'content' || verification === undefined || watch.isKnown(batch, failure))
-    return { ...failure, reason };
+  const isKnown = !batch.changes.some(hasNewKeys) && watch.isKnown(batch, failure);
+  if (cause !== 'content' || verification === undefined || isKnown) return { ...failure, reason };
   if (stopping.aborted) return STOPPING;
   const isRemoved = (dest: string): boolean => batch.transaction.entries.get(dest)?.previous === undefined;
   const previous = await checker.repeat(verification, isRemoved).catch(() => 'not run' as const);
@@ -68,7 +68,7 @@ export async function diagnoseStaged(
 }
 
 /** Without a service, `check_cmd` examines only new files, as in confd. */
-function needsDiagnosis({ file, resource, observed }: Change, reason: Reason | undefined): boolean {
+function needsDiagnosis({ dirty, file, resource, observed }: Change, reason: Reason | undefined): boolean {
   if (reason?.code !== 'CheckFailed' || reason.exit.type !== 'exited' || resource.service === undefined)
     return false;
   // Without a previous file, only the service's check of its whole configuration can be repeated. Any other command may
@@ -76,7 +76,13 @@ function needsDiagnosis({ file, resource, observed }: Change, reason: Reason | u
   const { role, combinedVerifyCmd, verifyCmd } = resource;
   const needsFile = role === 'main' || combinedVerifyCmd === undefined || verifyCmd !== undefined;
   if (observed.file === undefined && needsFile) return false;
+  if (hasNewKeys({ dirty })) return true;
   // The previous files have passed beside this very error, so a retry needn't check them again.
   const last = file.reason;
   return last?.code !== 'CheckFailed' || last.output !== reason.output || last.failsWithoutChange === true;
+}
+
+/** A check stops at its first error, so a known one may hide that the previous files have begun to fail too. */
+function hasNewKeys({ dirty }: Pick<Change, 'dirty'>): boolean {
+  return dirty.cause !== undefined;
 }

@@ -400,6 +400,17 @@ describe.each([
     expect(problems[0]?.reason?.steps.map(({ command }) => command)).toContain('rollback');
   });
 
+  test("is found by a further change, although the file's own error hides it", async () => {
+    const rig = await started(options, checks);
+    rig.output = () => 'error: invalid value in /out/x:1';
+    rig.onRun = () => Number(rig.files.paths('/out').some((path) => rig.files.text(path) === '2'));
+    await rig.put({ '/a': '2' });
+    expect((await waitFor(rig, '/a', 'written')).codes).toEqual([code]);
+    rig.onRun = () => 1;
+    await rig.put({ '/a': '3' });
+    expect((await waitFor(rig, '/a', 'written')).codes).toEqual([code, 'StartWouldFail']);
+  });
+
   test('the warning outlasts a rollback and a restart, and ends within a minute of the repair', async () => {
     const { rig: before, host } = await broken();
     await before.put({ '/a': '1' });
