@@ -471,6 +471,10 @@ test.skipIf(CHROMIUM === undefined)('the page shows, previews and undoes a store
   expect((await daemon.confetctl('get', '/web/listen')).stdout).toBe('');
 
   await page.getByRole('link', { name: 'web.conf' }).first().click();
+  await page
+    .getByRole('region', { name: `Template ${key}` })
+    .getByText('port {{getv')
+    .waitFor();
   await page.getByRole('link', { name: key }).first().click();
   await page.getByRole('heading', { name: 'History' }).waitFor();
   await button(page, 'Diff').first().click();
