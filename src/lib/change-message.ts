@@ -12,9 +12,20 @@ export const MAX_CHANGE_MESSAGE_BYTES = 1_024;
 export const MESSAGE_NOT_KEPT =
   'the message was not stored, because the store is an etcd, or a member may run an older confetd';
 
+/**
+ * Ends the message of each revision that `apply` writes from a file, which tells it from a change by hand. It is a hair
+ * space, which a member that doesn't know the mark stores like any text, and doesn't show.
+ */
+export const APPLY_MARK = '\u200a';
+
+/** The author's own words in a stored message; undefined if there are none. */
+export function withoutApplyMark(message: string | undefined): string | undefined {
+  return message?.endsWith(APPLY_MARK) ? message.slice(0, -APPLY_MARK.length) || undefined : message;
+}
+
 /** Says why a message would be refused; undefined if it is valid. */
 export function changeMessageProblem(message: string): string | undefined {
-  const bytes = new TextEncoder().encode(message).length;
+  const bytes = new TextEncoder().encode(withoutApplyMark(message)).length;
   if (bytes > MAX_CHANGE_MESSAGE_BYTES)
     return `the message has ${bytes} bytes, but the limit is ${MAX_CHANGE_MESSAGE_BYTES}: shorten it`;
   // Hooks may get the message in a variable, which can't hold that character.

@@ -43,12 +43,14 @@ export {
   writeByteString,
 } from './bytes.ts';
 export {
+  APPLY_MARK,
   changeMessageHeaders,
   changeMessageProblem,
   MAX_CHANGE_MESSAGE_BYTES,
   MESSAGE_HEADER,
   MESSAGE_NOT_KEPT,
   parseChangeMessage,
+  withoutApplyMark,
 } from './change-message.ts';
 export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.ts';
 export { crc32c } from './crc32c.ts';
@@ -95,6 +97,7 @@ export {
   SHARED_KEYS_HEADER,
   TEMPLATES_DIRECTORY,
   USER_HEADER,
+  withoutDirectory,
   withoutReserved,
 } from './keyspace.ts';
 export {

@@ -30,12 +30,18 @@ export function isInRange(inner: KeyRange, outer: KeyRange): boolean {
 
 /** Returns the parts of a range that lie outside the reserved keys. */
 export function withoutReserved(range: KeyRange): readonly KeyRange[] {
-  if (isInRange(range, RESERVED)) return [];
+  return withoutDirectory(range, RESERVED_DIRECTORY);
+}
+
+/** Returns the parts of a range that lie outside a directory, whose name ends with a slash. */
+export function withoutDirectory(range: KeyRange, directory: ByteString): readonly KeyRange[] {
+  const end = prefixEnd(directory);
+  if (isInRange(range, { key: directory, end })) return [];
   const limit = limitOf(range);
-  const isDisjoint = range.key >= RESERVED.end || (limit !== undefined && limit <= RESERVED.key);
+  const isDisjoint = range.key >= end || (limit !== undefined && limit <= directory);
   if (isDisjoint) return [range];
-  const before = range.key < RESERVED.key ? [{ key: range.key, end: RESERVED.key }] : [];
-  const after = limit === undefined || limit > RESERVED.end ? [{ key: RESERVED.end, end: range.end }] : [];
+  const before = range.key < directory ? [{ key: range.key, end: directory }] : [];
+  const after = limit === undefined || limit > end ? [{ key: end, end: range.end }] : [];
   return [...before, ...after];
 }
 

@@ -6,6 +6,7 @@ import {
   messageOf,
   RESERVED_DIRECTORY,
   utf8ToByteString,
+  withoutApplyMark,
   withoutReserved,
 } from '../../lib/index.ts';
 import type { Clock, Timer } from '../../lib/io/index.ts';
@@ -213,7 +214,8 @@ class FeedSubscription implements FeedSink {
     }
     const origin = events[0]?.origin;
     if (origin !== undefined && pending.changes.length > before) {
-      const { user, certificate, account, isInternal, timeMs, message } = origin;
+      const { user, certificate, account, isInternal, timeMs } = origin;
+      const message = withoutApplyMark(origin.message);
       const member = this.#feed.nameOf(origin.member);
       pending.origins.set(revision, {
         changedBy: { user, certificate, account, isInternal, member },

@@ -129,10 +129,27 @@ function mergeSteps(occurrences: readonly HostProblem[]): readonly Step[] {
   const all = occurrences
     .flatMap(({ host, reason }) => (reason.steps ?? []).map((step, rank) => ({ host, step, rank })))
     .sort((a, b) => a.rank - b.rank);
-  return groupsOf(all, ({ step }) => JSON.stringify(step)).map((same) => {
+  return groupsOf(joinRollbacks(all), ({ step }) => JSON.stringify(step)).map((same) => {
     const [{ step, host }] = same;
     return isForOwnHost(step) && host !== ''
       ? { ...step, hosts: patternFor(same.map((one) => one.host)) }
       : step;
+  });
+}
+
+/** Rollbacks to one revision become one command, because hosts would render the mixture between two of them. */
+function joinRollbacks<One extends { readonly step: Step; readonly rank: number }>(
+  all: readonly One[],
+): readonly One[] {
+  return groupsOf(all, (one) =>
+    one.step.command === 'rollback'
+      ? JSON.stringify([one.rank, one.step.revision, one.step.storeFlags])
+      : one,
+  ).map((same) => {
+    const [first] = same;
+    const operands = [...new Set(same.flatMap(({ step }) => step.operands ?? []))].sort();
+    if (same.length === 1 || operands.length === first.step.operands?.length) return first;
+    const text = `To restore the keys of all these files to revision ${first.step.revision} (--dry-run lists the changes)`;
+    return { ...first, step: { ...first.step, text, operands } };
   });
 }

@@ -1054,6 +1054,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"by_member","jsonName":"byMember","number":6,"type":"bool"},
     {"name":"account","number":7,"type":"string","oneof":"_account"},
     {"name":"message","number":8,"type":"string","oneof":"_message"},
+    {"name":"by_apply","jsonName":"byApply","number":9,"type":"bool","oneof":"_by_apply"},
   ],
 };
 

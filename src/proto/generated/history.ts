@@ -120,7 +120,11 @@ export interface ChangeOrigin {
     | string
     | undefined;
   /** Why the change was made, in the author's words; absent if there is no message. */
-  message?: string | undefined;
+  message?:
+    | string
+    | undefined;
+  /** `confetctl apply` has written the revision from a file; absent otherwise. */
+  byApply?: boolean | undefined;
 }
 
 function createBaseChangesRequest(): ChangesRequest {
@@ -607,6 +611,7 @@ function createBaseChangeOrigin(): ChangeOrigin {
     byMember: false,
     account: undefined,
     message: undefined,
+    byApply: undefined,
   };
 }
 
@@ -635,6 +640,9 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
     }
     if (message.message !== undefined) {
       writer.uint32(66).string(message.message);
+    }
+    if (message.byApply !== undefined) {
+      writer.uint32(72).bool(message.byApply);
     }
     return writer;
   },
@@ -700,6 +708,12 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
             message.message = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 72) throw wrongWireType(tag);
+
+            message.byApply = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -723,6 +737,7 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
     message.byMember = object.byMember ?? false;
     message.account = object.account ?? undefined;
     message.message = object.message ?? undefined;
+    message.byApply = object.byApply ?? undefined;
     return message;
   },
 };

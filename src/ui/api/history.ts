@@ -92,5 +92,5 @@ function toAuthor(origin: GatewayJson<ChangeOrigin>): NamedAuthor {
     account,
     isInternal,
     member: member_name ?? 'a removed member',
-  } satisfies EveryField<ChangeOrigin, 'timeMs' | 'memberName' | 'byMember' | 'message'>;
+  } satisfies EveryField<ChangeOrigin, 'timeMs' | 'memberName' | 'byMember' | 'message' | 'byApply'>;
 }

@@ -12,12 +12,12 @@ export const MESSAGE_FLAG = {
 
 /**
  * Validates the value of --message, and returns it for `Client.withMessage`. If the store doesn't keep the message, the
- * user is warned once.
+ * user is warned once. The `mark` follows the text.
  */
-export function changeMessage({ deps }: Invocation, text: string): ChangeMessage | undefined {
+export function changeMessage({ deps }: Invocation, text: string, mark = ''): ChangeMessage | undefined {
   const problem = changeMessageProblem(text);
   if (problem !== undefined) throw badArguments(`--message: ${problem}`);
-  if (text === '') return undefined;
+  if (text === '') return mark === '' ? undefined : { text: mark, onNotKept: async () => {} };
   let warning: Promise<void> | undefined;
-  return { text, onNotKept: () => (warning ??= deps.stderr(`warning: ${MESSAGE_NOT_KEPT}\n`)) };
+  return { text: text + mark, onNotKept: () => (warning ??= deps.stderr(`warning: ${MESSAGE_NOT_KEPT}\n`)) };
 }

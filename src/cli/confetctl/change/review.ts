@@ -32,6 +32,8 @@ export interface Proposal {
   readonly skipped?: SkippedCheck | undefined;
   /** How to write the keys in spite of a failure; follows "or" in the error. */
   readonly bypass?: string;
+  /** Warnings about the changes by hand that the changes would undo. */
+  readonly repairs?: readonly string[];
   /** Printed on standard error if the changes pass. */
   readonly warning?: string | undefined;
 }
@@ -43,7 +45,7 @@ type CheckFiles = (keys: readonly ProposedKey[]) => Promise<RenderPreviewRespons
 export async function review(
   invocation: Invocation,
   report: Report,
-  { changes, skipped, bypass = 'skip the checks with --check=false', warning }: Proposal,
+  { changes, skipped, bypass = 'skip the checks with --check=false', repairs = [], warning }: Proposal,
   checkFiles: CheckFiles,
   strictness: Strictness,
   reveal = false,
@@ -64,6 +66,7 @@ export async function review(
     keys: changesJson(changes, isMasked),
     check: checkJson(outcome),
   });
+  for (const repair of repairs) await invocation.deps.stderr(repair);
   const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';
   enforceContract(findingsOf(outcome), strictness, (clause, finding) => {
     if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
@@ -72,6 +75,12 @@ export async function review(
     const advice = finding === 'unchecked' || finding === 'warned' ? 'see why above' : 'correct the keys';
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });
+  enforceContract(
+    repairs.length > 0 ? ['edited'] : [],
+    strictness,
+    (clause) =>
+      `nothing was written, because ${clause}: to keep it, make the same change in your files; to undo it, omit --strict`,
+  );
   if (warning !== undefined) await invocation.deps.stderr(warning);
 }
 

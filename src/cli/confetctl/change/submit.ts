@@ -25,6 +25,8 @@ import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './
 export interface Change<Reviewed extends Proposal> extends PlannedChange {
   /** Set if the user is told even without a wait that a list sync would undo the change. */
   readonly isMeantToLast?: boolean;
+  /** Follows the message in the store: see `APPLY_MARK`. */
+  readonly mark?: string;
   /** Set if the keys were typed one by one, so that a leading slash may have been forgotten. */
   readonly hasTypedKeys?: boolean;
   /** Returns the keys of a change that a wait or a drain refuses if it would break a file. */
@@ -62,7 +64,7 @@ export async function submitChange<Reviewed extends Proposal>(
   origins: WaitOrigins,
   change: Change<Reviewed>,
 ): Promise<void> {
-  const message = changeMessage(invocation, flags.message);
+  const message = changeMessage(invocation, flags.message, change.mark);
   const client = await invocation.client();
   const timeout = timeoutOf(flags, origins);
   if (flags.wait || flags.drain !== '' || flags.check) invocation.retryFor(timeout);

@@ -10,6 +10,7 @@ import {
   TEMPLATES_DIRECTORY,
   toBytes,
   utf8ToByteString,
+  withoutDirectory,
   withoutReserved,
 } from '../../../lib/index.ts';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
@@ -38,24 +39,24 @@ export function isUnder(prefix: string, key: string): boolean {
 
 /** Returns the ranges of the keys that {@link isUnder} selects, in order, without confetd's own keys. */
 export function rangesUnder(prefix: string): readonly RangeSelector[] {
-  const [path, directory] = [utf8ToByteString(prefix), utf8ToByteString(directoryOf(prefix))];
-  const below: KeyRange = { key: directory || '\0', end: prefixEnd(directory) };
-  return (path === directory ? [below] : [{ key: path, end: '' }, below])
-    .flatMap(withoutReserved)
-    .map(({ key, end }) => ({ key: toBytes(key), rangeEnd: toBytes(end) }));
+  return keyRangesUnder(prefix).map(toSelector);
 }
 
 /** Like {@link rangesUnder}, but also without the stored templates. */
 export function dataRangesUnder(prefix: string): readonly RangeSelector[] {
-  const [start, end] = [toBytes(TEMPLATES_DIRECTORY), toBytes(prefixEnd(TEMPLATES_DIRECTORY))];
-  return rangesUnder(prefix).flatMap((range) =>
-    range.key.compare(start) < 0 && (range.rangeEnd.compare(end) >= 0 || range.rangeEnd[0] === 0)
-      ? [
-          { ...range, rangeEnd: start },
-          { ...range, key: end },
-        ]
-      : range,
-  );
+  return keyRangesUnder(prefix)
+    .flatMap((range) => withoutDirectory(range, TEMPLATES_DIRECTORY))
+    .map(toSelector);
+}
+
+function keyRangesUnder(prefix: string): readonly KeyRange[] {
+  const [path, directory] = [utf8ToByteString(prefix), utf8ToByteString(directoryOf(prefix))];
+  const below: KeyRange = { key: directory || '\0', end: prefixEnd(directory) };
+  return (path === directory ? [below] : [{ key: path, end: '' }, below]).flatMap(withoutReserved);
+}
+
+function toSelector({ key, end }: KeyRange): RangeSelector {
+  return { key: toBytes(key), rangeEnd: toBytes(end) };
 }
 
 /** Explains `permission_denied` for {@link rangesUnder}: roles usually cover `/app/` only. Returns other errors as they are. */

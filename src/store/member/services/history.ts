@@ -1,4 +1,4 @@
-import { type Sliced, toByteString, toBytes } from '../../../lib/index.ts';
+import { APPLY_MARK, type Sliced, toByteString, toBytes, withoutApplyMark } from '../../../lib/index.ts';
 import {
   type ChangesRequest,
   type ChangesResponse,
@@ -64,6 +64,12 @@ function toKeyChange(change: StoredChange, members: RowReads): KeyChange {
   };
 }
 
-function toRpcOrigin({ isInternal, ...origin }: Origin, members: RowReads): KeyChange['origin'] {
-  return { ...origin, byMember: isInternal, memberName: getMember(members, origin.member)?.name ?? '' };
+function toRpcOrigin({ isInternal, message, ...origin }: Origin, members: RowReads): KeyChange['origin'] {
+  return {
+    ...origin,
+    message: withoutApplyMark(message),
+    ...(message?.endsWith(APPLY_MARK) && { byApply: true }),
+    byMember: isInternal,
+    memberName: getMember(members, origin.member)?.name ?? '',
+  };
 }

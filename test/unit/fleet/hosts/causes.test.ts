@@ -69,3 +69,10 @@ test('a hook that waits on every host is told once', () => {
   }));
   expect(groupByCause(waits).map(headingOf)).toEqual(['hook purge#1 is pending on a, b']);
 });
+
+test('the rollbacks of one cause to one revision are one command', () => {
+  const failed = (dest: string, key: string, revision: number) =>
+    problem('a', dest, 'failed', { steps: [{ text: key, command: 'rollback', operands: [key], revision }] });
+  const [cause] = groupByCause([failed('/x', '/a', 3), failed('/y', '/b', 3), failed('/z', '/c', 5)]);
+  expect(cause?.steps.map(({ operands }) => operands)).toEqual([['/a', '/b'], ['/c']]);
+});

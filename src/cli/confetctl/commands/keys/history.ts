@@ -1,6 +1,6 @@
 import type { Client } from '../../../../client/index.ts';
 import { flag } from '../../../../lib/flags/index.ts';
-import { lacksPermission, messageOf } from '../../../../lib/index.ts';
+import { lacksPermission, messageOf, TEMPLATES_DIRECTORY } from '../../../../lib/index.ts';
 import { authorText, printableLine, truncatedList } from '../../../../lib/text/index.ts';
 import { ChangesRequest, type KeyChange, KeyChange_Kind } from '../../../../proto/generated/history.ts';
 import { MAX_SEARCHED_REVISIONS } from '../../../../proto/index.ts';
@@ -28,7 +28,7 @@ const MAX_NAMED_AUTHORS = 10;
 export const history = command({
   synopsis: '[flags] [key]',
   description:
-    `Lists the changes, newest first, each with its revision and its old and new value. Without a key, it lists the latest ${LATEST_CHANGES} changes of all keys except confetd's own. The history reaches back to the last compaction. To undo a change, see \`confetctl rollback\`.\n\n` +
+    `Lists the changes, newest first, each with its revision and its old and new value. Of a stored template, only -w json has the texts. Without a key, it lists the latest ${LATEST_CHANGES} changes of all keys except confetd's own. The history reaches back to the last compaction. To undo a change, see \`confetctl rollback\`.\n\n` +
     '--since and --rev take a revision, an age such as 90m, 2h or 3d, or a time such as 14:30, yesterday, 2026-12-23 or "2026-12-23 14:30:07". A day alone means its start. A time is local, unless it ends in Z or an offset such as +01:00.\n\n' +
     'The author is the user who made the change. If authentication was off, it is the name in the client\'s certificate, or else the Unix account of a client on the member\'s host, or else "anonymous". If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing, and asking for them is an error.',
   examples: [
@@ -251,10 +251,12 @@ function changeRow(change: KeyChange, { hex, withKeys, isMasked }: ChangeOptions
 }
 
 function describeChange(
-  { kind, value, previousValue }: KeyChange,
+  { kind, key, value, previousValue }: KeyChange,
   format: (bytes: Buffer) => string,
   isMasked: boolean,
 ): string {
+  if (key.toString('latin1').startsWith(TEMPLATES_DIRECTORY))
+    return `template ${kind === KeyChange_Kind.PUT ? (previousValue === undefined ? 'created' : 'changed') : 'deleted'}`;
   const { before, after } = isMasked
     ? { before: previousValue && MASK, after: MASK }
     : excerpts(previousValue, value, format);

@@ -28,7 +28,7 @@ import { planRollback, type Restoration, readPrefixes } from './rollback-plan.ts
 export const rollback = command({
   synopsis: 'PREFIX… [--revision N|TIME|AGE]',
   description:
-    'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. Without --revision, nothing is written: the command shows the last change of those keys, and prints the command that undoes it.\n\n' +
+    'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. Several are restored together, and / includes the stored templates. Without --revision, nothing is written: the command shows the last change of those keys, and prints the command that undoes it.\n\n' +
     'The old values are stored as a new revision. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. Each key gets back its lease, or its lack of one. A key whose lease has ended is skipped, and the command fails if that leaves nothing to restore. A newer key that has a lease is not deleted.',
   examples: [
     ['confetctl rollback /web --revision 2h --dry-run', 'show what going back two hours would change'],

@@ -1,3 +1,4 @@
+import { APPLY_MARK } from '../../../../../lib/index.ts';
 import { bytesOf, plural } from '../../../../../lib/text/index.ts';
 import { EXIT, ExitError } from '../../../../exit-error.ts';
 import { textOrJson } from '../../../../output/printer.ts';
@@ -10,6 +11,7 @@ import { writeRemaining } from './conflict.ts';
 import { APPLY_FLAGS } from './flags.ts';
 import { readInput } from './input.ts';
 import { replaceLists } from './lists.ts';
+import { describeRepairs } from './repairs.ts';
 import { changeOf, countsText, limitsOf, planList, proposePlan, writeWithProgress } from './steps.ts';
 import { undoAdvice } from './undo.ts';
 
@@ -63,11 +65,17 @@ export const apply = command({
     // The checks run by default, but only an explicit --check insists on them.
     const check = flags.check && origins.check === 'flag';
 
-    await submitChange(invocation, { ...flags, check, list: file.keys }, origins, {
+    const planned = {
       puts: changes.flatMap(({ key, value }) => (value === undefined ? [] : { key, value })),
       readPrevious: async () => changes.flatMap(({ before }) => before ?? []),
+    };
+    const repairs = await describeRepairs(client, plan, planned);
+
+    await submitChange(invocation, { ...flags, check, list: file.keys }, origins, {
+      ...planned,
       defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
-      propose: async () => (isEmpty ? undefined : proposePlan(invocation, flags, plan)),
+      propose: async () => (isEmpty ? undefined : { ...proposePlan(invocation, flags, plan), repairs }),
+      mark: APPLY_MARK,
       dryRun: flags['dry-run'] ? dryRun : undefined,
       async store(writer, transactions) {
         if (transactions === undefined) {

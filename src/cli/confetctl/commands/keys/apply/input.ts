@@ -1,4 +1,5 @@
 import {
+  cleanKey,
   type FileContents,
   findConflict,
   hasNoValues,
@@ -57,8 +58,12 @@ export async function parseKeys(
   const { keys, lists, nulls, error } = await parseKeysFile(text, { ...options, strict: true, isList: true });
   if (error !== undefined) throw failure(error);
   for (const key of [...keys.keys(), ...(options.mayRemove ? lists.keys() : [])]) {
-    if (key.startsWith(RESERVED_DIRECTORY) || key.startsWith(TEMPLATES_DIRECTORY))
+    if (key.startsWith(RESERVED_DIRECTORY))
       throw failure(`${name}: the key ${goQuote(key)} is reserved for confetd: remove it`);
+    if (`${cleanKey(key)}/`.startsWith(TEMPLATES_DIRECTORY))
+      throw failure(
+        `${name}: the key ${goQuote(key)} is reserved for stored templates: remove it, and store those with --template-set`,
+      );
     if (!isUnder(prefix, key))
       throw failure(
         `${name}: the key ${goQuote(key)} is not under --prefix ${prefix}: a keys file has whole keys, including the prefix`,

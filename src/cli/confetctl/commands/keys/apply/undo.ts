@@ -1,10 +1,9 @@
 import { byteText, shellOperand, shellQuote } from '../../../../../lib/text/index.ts';
-import { asLines } from '../../../../output/text.ts';
 import { type ConnectionSettings, connectionFlags } from '../../../invocation/suggestions.ts';
 
 /**
- * Explains how to restore keys to a revision. A rollback restores a whole prefix, so there is one for each top-level
- * directory, with the longest prefix of its keys: `/` would include the reports of the hosts.
+ * Explains how to restore keys to a revision, with one command, so that no host renders a part of the rollback. That
+ * restores whole prefixes, so it names the longest one in each top-level directory: `/` would include unrelated keys.
  */
 export function undoAdvice(
   keys: readonly Buffer[],
@@ -14,8 +13,7 @@ export function undoAdvice(
   // The advice is often read in the log of a CI job, so it also repeats what that job's environment has set.
   const program = ['confetctl', ...connectionFlags(connection).map(shellQuote)].join(' ');
   const prefixes = commonPrefixes(keys.map(byteText)).map(shellOperand).join(' ');
-  const line = `    ${program} rollback --revision ${revision} ${prefixes}`;
-  return asLines(['To undo the change, and any later one under the same prefixes:', line]).trimEnd();
+  return `To undo the change, and any later one under the same prefixes:\n    ${program} rollback --revision ${revision} ${prefixes}`;
 }
 
 /** For each top-level directory, the deepest directory that has all of its keys, or else its only key. */

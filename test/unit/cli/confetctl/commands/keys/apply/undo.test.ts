@@ -22,16 +22,14 @@ const commands = (...keys: readonly string[]) =>
 
 test('rolls back the longest common directory under each top-level one, never all keys', () => {
   expect(commands('/app/web/a1', '/tls/a b', '/app/web/a2/x', '/app/web/a3', 'top')).toEqual([
-    'confetctl rollback --revision 7 /app/web/',
-    "confetctl rollback --revision 7 '/tls/a b'",
-    'confetctl rollback --revision 7 top',
+    "confetctl rollback --revision 7 /app/web/ '/tls/a b' top",
   ]);
 });
 
-test('lists at most ten commands', () => {
-  expect(commands(...'abcdefghijkl'.split('')).slice(9)).toEqual([
-    'confetctl rollback --revision 7 j',
-    'and so on for 2 more prefixes',
+test('names any number of prefixes, and the set of templates, in one command', () => {
+  const keys = 'abcdefghijkl'.split('');
+  expect(commands(...keys, '/_templates/prod/a', '/_templates/prod/b/c')).toEqual([
+    `confetctl rollback --revision 7 ${keys.join(' ')} /_templates/prod/`,
   ]);
 });
 
