@@ -21,7 +21,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     const resource = (name: string, more = '') =>
       `[[template]]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.conf"\nkeys = ["/${name}"]\n${more}\n`;
     writeFiles(directory, {
-      'templates/db.tmpl': 'password {{getv "/db/password" ""}}\n',
+      'templates/db.tmpl': 'password {{base64Encode (getv "/db/password" "")}}\n',
       'templates/shared.tmpl': 'token {{getv "/shared/dsn" ""}}\n',
       'conf.d/all.toml': resource('db', 'mode = "0600"') + resource('shared'),
     });
