@@ -51,8 +51,7 @@ const deps: CliDeps = {
   foreignPortOwner: async (port) =>
     (await import('../lib/local-socket/index.ts')).foreignPortOwner(port, process.env),
   snapshots: async () => (await import('./adapters/snapshot-files.ts')).snapshotFiles,
-  listTemplates: async (directory) =>
-    (await (await import('../render/confdir/index.ts')).findFiles(directory, () => true)).files,
+  readTemplates: async (confdir) => (await import('../render/confdir/index.ts')).readTemplateFiles(confdir),
   configDigest: async (confdir, templateSet) =>
     (await import('../render/confdir/index.ts')).requireConfigDigest(confdir, clock, templateSet),
   operatingSystem: async () => (await importLinuxOs()).linuxOs(clock),

@@ -119,7 +119,6 @@ export class RunningCommand {
     };
     return {
       program: 'confetctl',
-      listTemplates: async () => [],
       clock: this.#clock,
       random: new NodeRandom(),
       dns: nodeDns,
@@ -146,8 +145,14 @@ export class RunningCommand {
         };
         return { ...(await loadServiceDeps()), onSignal };
       },
-      configDigest: async (confdir) =>
-        (await import('../../src/render/confdir/digest.ts')).requireConfigDigest(confdir, new NodeClock()),
+      readTemplates: async (confdir) =>
+        (await import('../../src/render/confdir/digest.ts')).readTemplateFiles(confdir),
+      configDigest: async (confdir, templateSet) =>
+        (await import('../../src/render/confdir/digest.ts')).requireConfigDigest(
+          confdir,
+          new NodeClock(),
+          templateSet,
+        ),
       operatingSystem: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),
       account: async () => 'tester',

@@ -56,3 +56,22 @@ export async function requireConfigDigest(
   });
   return await configDigest(confdir, clock, templateSet);
 }
+
+/**
+ * The templates that count for {@link configDigest}, by their paths in CONFDIR/templates.
+ * @throws if there are none, or if any can't be read, which must not look like a deletion.
+ */
+export async function readTemplateFiles(confdir: string): Promise<ReadonlyMap<string, Buffer>> {
+  const directory = join(confdir, 'templates');
+  const { files, problems } = await findFiles(directory, () => true);
+  if (problems[0]) throw new ConfetdError('usage', `${problems[0].file}: ${problems[0].message}`);
+  if (files.length === 0) throw new ConfetdError('usage', `${directory} has no templates: check --confdir`);
+  return new Map(
+    files.map((path) => {
+      const content = readCurrentBytes(join(directory, path), MAX_FILE_BYTES);
+      if (typeof content === 'string')
+        throw new ConfetdError('usage', `${join(directory, path)}: ${content}`);
+      return [path, content];
+    }),
+  );
+}

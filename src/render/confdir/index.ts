@@ -15,8 +15,7 @@
 export { QUIET_PERIOD_MS } from '../../lib/fs/index.ts';
 export { type ConfigDirectory, configDirectory } from './config-directory.ts';
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.ts';
-export { requireConfigDigest } from './digest.ts';
-export { findFiles } from './directory.ts';
+export { readTemplateFiles, requireConfigDigest } from './digest.ts';
 export { draftOfResource, unknownDraft } from './draft.ts';
 export { readExec } from './exec.ts';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.ts';

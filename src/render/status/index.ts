@@ -7,8 +7,8 @@
  * the table in `grading/` grade them. `history-recorder.ts` writes each file's history.
  */
 
+export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../../lib/diff/index.ts';
 export { awaitServers, encodeAwaited } from './await-servers.ts';
-export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.ts';
 export {
   DeclaredServices,
   type DrainQuery,

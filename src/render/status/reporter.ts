@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Mirror } from '../../backends/index.ts';
+import { unifiedDiff } from '../../lib/diff/index.ts';
 import type { Log } from '../../lib/io/index.ts';
 import type { Health } from '../../services/index.ts';
 import { assumedConfigOf, type Resource } from '../confdir/index.ts';
@@ -33,7 +34,6 @@ import type {
   ReconcileListener,
   ReportedGroup,
 } from '../reconcile/index.ts';
-import { unifiedDiff } from './diff.ts';
 import { HistoryRecorder, type HistoryRecorderDeps } from './history-recorder.ts';
 import { Meters } from './meters.ts';
 import { describePrivacy, privateModeOf } from './privacy.ts';

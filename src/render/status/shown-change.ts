@@ -1,12 +1,12 @@
 // Selects the change of a file that `why` shows, and says what has become of it.
 
+import { unifiedDiff } from '../../lib/diff/index.ts';
 import {
   RenderWhyResponse_DiffOutcome as DiffOutcome,
   type ResourceStatus,
 } from '../../proto/generated/render.ts';
 import { isProblem, stateName } from '../../proto/index.ts';
 import type { ManagedFile, RecordedChange } from '../desired/index.ts';
-import { unifiedDiff } from './diff.ts';
 
 /** Beside a problem, an earlier change would pass for its cause, or for what `resume` applies. So none is returned then. */
 export function shownChange(

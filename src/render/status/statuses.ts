@@ -39,8 +39,9 @@ export class Statuses {
   #declared(): RenderStatusResponse['declared'] {
     const { controller, loader } = this.#deps;
     const templates = new Map<string, string>();
-    for (const { definition } of controller.files)
-      templates.set(definition.resource.srcPath, definition.templateDigest);
+    // A stored template is a key, so it is the same on all hosts that have its set and its revision.
+    for (const { resource, definition } of controller.files)
+      if (resource.templateRoot === undefined) templates.set(resource.srcPath, definition.templateDigest);
     return (loader.configuration?.resources ?? []).map(({ name, dest, srcPath, subtrees, forEach }) => ({
       name,
       dest,

@@ -1,5 +1,7 @@
-import { REPORTS_PERMISSION } from '../../../lib/index.ts';
+import { unifiedDiff } from '../../../lib/diff/index.ts';
+import { REPORTS_PERMISSION, TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
 import {
+  byteText,
   type Colors,
   changedLines,
   colored,
@@ -38,7 +40,15 @@ export interface SkippedCheck {
 
 const OVERWRITES_EDIT = 'warning: the file was edited by hand, and the edit would be overwritten';
 
-/** Formats one printable line for each key, such as `~ /app/port  "80" → "8080"`. */
+const NO_DIFF = '(too large for a diff, or not text)';
+
+/** Such as `prod/nginx.conf.hbs`; undefined if the key isn't a stored template. */
+export function templateName(key: Buffer): string | undefined {
+  const name = byteText(key);
+  return name.startsWith(TEMPLATES_DIRECTORY) ? name.slice(TEMPLATES_DIRECTORY.length) : undefined;
+}
+
+/** Formats one printable line for each key, such as `~ /app/port  "80" → "8080"`, and a diff for each template. */
 export function changesText(
   changes: readonly PlannedKeyChange[],
   isMasked: IsMasked,
@@ -55,7 +65,26 @@ export function changesText(
     return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}${ofLease}`;
   };
   const paints = { '+': colors.green, '-': colors.red, '~': colors.yellow };
-  return asLines(changes.map((change) => paints[signOf(change)](printable(line(change)))));
+  return asLines(
+    changes.flatMap((change) => {
+      const { key, before, value } = change;
+      const [name, paint] = [templateName(key), paints[signOf(change)]];
+      if (name === undefined) return paint(printable(line(change)));
+      const heading = paint(printableLine(`${signOf(change)} template ${name}`));
+      if (isMasked(key, before?.value, value)) return `${heading}  ${MASK}`;
+      const diff = withoutDiffHeader(unifiedDiff(name, before?.value, value) ?? NO_DIFF);
+      return [heading, ...indented(colored(diff, colors))];
+    }),
+  );
+}
+
+function indented(text: string): string[] {
+  return text === ''
+    ? []
+    : text
+        .replace(/\n$/, '')
+        .split('\n')
+        .map((line) => `    ${line}`);
 }
 
 function leaseText(id: bigint): string {
@@ -68,11 +97,13 @@ export function signOf({ before, value }: PlannedKeyChange): '+' | '-' | '~' {
 
 /** Keys and values are in base64, as in the output of `history`. */
 export function changesJson(changes: readonly PlannedKeyChange[], isMasked: IsMasked): GoJson {
-  return changes.map(({ key, before, value }) => ({
-    type: value === undefined ? 'delete' : 'put',
-    key,
-    ...(isMasked(key, before?.value, value) ? { sensitive: true } : { value, prev_value: before?.value }),
-  }));
+  return changes.map(({ key, before, value }) => {
+    const template = templateName(key);
+    const names = { type: value === undefined ? 'delete' : 'put', key, ...(template && { template }) };
+    if (isMasked(key, before?.value, value)) return { ...names, sensitive: true };
+    const diff = template && { diff: unifiedDiff(template, before?.value, value) ?? null };
+    return { ...names, value, prev_value: before?.value, ...diff };
+  });
 }
 
 /** In the result, only the colors are control characters. */
@@ -143,7 +174,7 @@ function describeFile({
     ? '(no diff is shown: the file is sensitive, by its secrets, its setting, its mode, its directory or its backend)'
     : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
       ? `(no diff is shown: that requires root on the host of the file, or a client certificate in a store without users. In a store with users, it is shown to ${diffIsForeign ? 'a user who may read all keys' : REPORTS_PERMISSION})`
-      : (diff ?? '(too large for a diff, or not text)');
+      : (diff ?? NO_DIFF);
   const remarks = [
     problem?.message ?? '',
     effect === Effect.FAILED || needsNoCheck ? '' : verdict,
@@ -172,9 +203,7 @@ function fileLines(equal: readonly [FileText, ...FileText[]], colors: Colors): s
   ];
   return [
     `${equal.length === 1 ? name : plural(equal.length, 'file')} ${effect}`,
-    ...details
-      .flatMap((text) => (text === '' ? [] : text.replace(/\n$/, '').split('\n')))
-      .map((line) => `    ${line}`),
+    ...details.flatMap(indented),
   ];
 }
 

@@ -19,6 +19,7 @@ import {
   checkJson,
   checkText,
   type SkippedCheck,
+  templateName,
 } from './review-output.ts';
 
 /** An upper bound for what a request needs for each proposed key, besides the key and its value. */
@@ -72,7 +73,9 @@ export async function review(
     if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
     if (finding === 'edited')
       return `nothing was written, because ${clause}${where}: move the edit into the template, or omit --strict to overwrite it`;
-    const advice = finding === 'unchecked' || finding === 'warned' ? 'see why above' : 'correct the keys';
+    const faulty = changes.some(({ key }) => templateName(key)) ? 'templates or keys' : 'keys';
+    const advice =
+      finding === 'unchecked' || finding === 'warned' ? 'see why above' : `correct the ${faulty}`;
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });
   enforceContract(

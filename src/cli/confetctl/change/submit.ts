@@ -41,6 +41,8 @@ export interface Change<Reviewed extends Proposal> extends PlannedChange {
   readonly dryRun?: Summary | undefined;
   /** Sends the requests that write, through `client`, which adds the message. `reviewed` is the result of `propose`. */
   readonly store: (client: Client, reviewed: Reviewed | undefined) => Promise<Stored>;
+  /** Runs after a successful wait, and can still fail it. */
+  readonly confirm?: () => Promise<void>;
 }
 
 export interface Summary {
@@ -111,6 +113,7 @@ export async function submitChange<Reviewed extends Proposal>(
       // A drain of named servers judges such deletions itself, by the history of their keys.
       if (flags.drain === '' || flags.drain === PREVIOUS) await checkDeletions(invocation, flags, stored);
       await wait(report, { ...stored, strict: flags.strict });
+      await change.confirm?.();
     } catch (error) {
       const outcome =
         stored.since === undefined

@@ -44,7 +44,7 @@ type Drain = FleetWait & { readonly request: FleetRequest<'drain'>; readonly gon
  * error ends with the command that waits again: the previous values are gone, so repeating the change may not.
  */
 export async function awaitDrain(invocation: Invocation, report: Report, drain: Drain): Promise<void> {
-  const { fleet, request, change, confdir, timeoutMs, strictness } = drain;
+  const { fleet, request, change, checkout, timeoutMs, strictness } = drain;
   let replies: Replies<'drain'> | undefined;
   const ask = async (part: RequestedChange | undefined): Promise<WaitResult> => {
     // A part is asked as a drain too, because a user may have the permission for that kind of request alone.
@@ -66,7 +66,7 @@ export async function awaitDrain(invocation: Invocation, report: Report, drain: 
     // Waiting again would prolong the outage. The warning has named the backends and the rollback.
     if (replies?.answered.some(({ answer }) => answer.state === 'outage'))
       throw failure("a backend is left without a server that is up: don't stop the server, but put it back");
-    const again = { ...request, ...strictness, confdir, hosts: fleet.pattern };
+    const again = { ...request, ...strictness, ...checkout, hosts: fleet.pattern };
     throw failure([messageOf(error), ...nextSteps(invocation, again, replies)].join('\n'));
   }
 }

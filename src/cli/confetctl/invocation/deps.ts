@@ -128,8 +128,8 @@ export interface CliDeps {
   operatingSystem(): Promise<OperatingSystem>;
   /** The digest that a host reports if it has this configuration directory. Rejects if it has no conf.d. */
   configDigest(confdir: string, templateSet?: string): Promise<string>;
-  /** The files that count for that digest, relative to the directory. */
-  listTemplates(directory: string): Promise<readonly string[]>;
+  /** The files of CONFDIR/templates, by their paths in it. Rejects if there are none, or if one can't be read. */
+  readTemplates(confdir: string): Promise<ReadonlyMap<string, Buffer>>;
   /**
    * Runs a command on this process's terminal with additional environment variables, and waits for it to exit. Never
    * rejects. With `ignore`, its standard input is /dev/null.

@@ -53,13 +53,14 @@ export function maxPayloadBytes(maxRequestBytes: number): number {
 
 /**
  * Converts a plan to transactions, each of which also has the conditions `guards`. Fails if the changes need more than one,
- * unless `allowsBatches`.
+ * unless `allowsBatches`. That error suggests higher limits, or the `alternative`.
  */
 export function toTransactions(
   plan: Plan,
   limits: TransactionLimits,
   allowsBatches: boolean,
   guards: readonly Compare[] = [],
+  alternative = "use --batches, which isn't atomic",
 ): Transactions {
   const noneAddedTo = ({ key, rangeEnd }: RangeSelector) =>
     condition({ ...createdAt(key, plan.revision + 1), rangeEnd, result: Compare_CompareResult.Less });
@@ -101,7 +102,7 @@ export function toTransactions(
     // Only a condition on the key itself shows that it was deleted while the change was being checked.
     const preconditions = split([...changes.map(({ compare }) => condition(compare)), ...unchanged]);
     if (request !== undefined) return { preconditions, writes: [{ request, count: changes.length }] };
-    if (!allowsBatches) throw failure(tooLarge(changes, limits));
+    if (!allowsBatches) throw failure(`${tooLarge(changes, limits)}, or ${alternative}`);
   }
   return { preconditions: split(unchanged), writes };
 }
@@ -122,7 +123,7 @@ function tooLarge(steps: readonly Step[], { maxOps, maxBytes }: TransactionLimit
   const size = humanBytes(steps.reduce((sum, { bytes }) => sum + bytes, 0));
   return (
     `applying ${plural(steps.length, 'change')} takes up to ${size}, but one revision has at most ${maxChanges(maxOps)} changes (with --max-txn-ops ${maxOps}) and ${humanBytes(maxBytes)} (--max-request-bytes): ` +
-    "raise the limits, here and on the servers, or use --batches, which isn't atomic"
+    'raise the limits, here and on the servers'
   );
 }
 

@@ -12,16 +12,18 @@ export interface RepeatedWait {
   readonly revision?: number | undefined;
   readonly addresses?: readonly string[];
   readonly confdir?: string | undefined;
+  readonly templateSet?: string | undefined;
   readonly strict?: boolean | undefined;
 }
 
 export function waitCommand(
   invocation: Invocation,
-  { hosts, revision, addresses, confdir, strict }: RepeatedWait,
+  { hosts, revision, addresses, confdir, templateSet, strict }: RepeatedWait,
 ): string {
   const words = [
     addresses === undefined ? revision?.toString() : `--drain=${addresses.join()}`,
     confdir && `--confdir=${confdir}`,
+    templateSet && `--template-set=${templateSet}`,
     ...(hosts === '' ? [] : ['--hosts', hosts]),
     strict && '--strict',
   ].flatMap((word) => word || []);

@@ -17,7 +17,7 @@ import {
   whyIncomplete,
 } from '../hosts/request.ts';
 import type { Invocation } from '../invocation/command.ts';
-import { absentHostsAdvice, waitForOthersCommand } from './again.ts';
+import { absentHostsAdvice, type RepeatedWait, waitForOthersCommand } from './again.ts';
 import { keyTestOf, type RequestedChange, waitRequestOf } from './change.ts';
 import { EarlyFailures } from './early-failures.ts';
 import { hostLines } from './host-lines.ts';
@@ -30,8 +30,8 @@ export interface FleetWait {
   readonly fleet: KnownFleet;
   readonly request: FleetRequest<'wait'>;
   readonly change?: RequestedChange;
-  /** The directory whose digest the request has. */
-  readonly confdir?: string;
+  /** The flags from which the request has its digest. */
+  readonly checkout?: Pick<RepeatedWait, 'confdir' | 'templateSet'>;
   readonly timeoutMs: number;
   readonly strictness: Strictness;
 }
@@ -76,7 +76,7 @@ function withPendingAnswers(replies: Replies<'wait'>): Replies<'wait'> {
 
 async function describeReplies(
   invocation: Invocation,
-  { request, change, confdir, timeoutMs, strictness }: FleetWait,
+  { request, change, checkout, timeoutMs, strictness }: FleetWait,
   replies: Replies<'wait'>,
 ): Promise<WaitResult> {
   const client = await invocation.client();
@@ -99,7 +99,7 @@ async function describeReplies(
     isInconclusive: replies.outage !== undefined,
     printMore: () => printUncounted(invocation, replies),
     whyFailed: async () => {
-      const others = waitForOthersCommand(invocation, { ...request, ...strictness, confdir }, replies);
+      const others = waitForOthersCommand(invocation, { ...request, ...strictness, ...checkout }, replies);
       return [
         await whyIncomplete(invocation, replies, { failed, task, timeoutMs }),
         ...absentHostsAdvice(invocation, replies),

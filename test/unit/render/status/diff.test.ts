@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { unifiedDiff, WHOLE } from '../../../../src/lib/diff/index.ts';
 import { usesColor } from '../../../../src/lib/text/colors.ts';
-import { unifiedDiff, WHOLE } from '../../../../src/render/status/diff.ts';
 
 const text = (value: string): Buffer => Buffer.from(value);
 

@@ -31,7 +31,14 @@ export const apply = command({
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
     validateWaitFlags(flags, origins);
-    if (flags.follow || origins.interval !== 'default') {
+    const isListSync = flags.follow || origins.interval !== 'default';
+    const hasSet = origins['template-set'] !== 'default';
+    if (!hasSet && origins.confdir === 'flag') throw badArguments('--confdir needs --template-set');
+    if (hasSet && (isListSync || flags.batches))
+      throw badArguments(
+        '--template-set stores one commit as one revision, so it excludes --batches, --interval and --follow',
+      );
+    if (isListSync) {
       const { followSource } = await import('./follow/follow.ts');
       return await followSource(invocation, { flags, origins });
     }
@@ -41,6 +48,9 @@ export const apply = command({
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
     const file = await readInput(deps, paths, flags.prefix);
+    const deployment = hasSet
+      ? await (await import('./deployment.ts')).Deployment.read(invocation, flags)
+      : undefined;
     const client = await invocation.client();
     invocation.retryFor(flags.timeout);
     const makePlan = async () => {
@@ -48,15 +58,16 @@ export const apply = command({
       const keys = flags.prune
         ? listed
         : await replaceLists(client, file, listed, limitsOf(invocation, flags));
-      if (flags['template-set'] === '') return keys;
-      return await (await import('./templates.ts')).withTemplates(invocation, flags, keys);
+      return (await deployment?.withTemplates(keys)) ?? keys;
     };
     const plan = await makePlan();
     rejectLeased(plan.changes, 'remove it from the file, or delete it first');
+    await deployment?.awaitHosts(plan);
     const { changes, unchanged } = plan;
     const isEmpty = changes.length === 0;
+    const templates = deployment ? ` and ${plural(deployment.set.texts.size, 'template')}` : '';
     const nothingToDo = {
-      text: `nothing to do: ${plural(file.keys.size, 'key')} unchanged\n`,
+      text: `nothing to do: ${plural(file.keys.size, 'key')}${templates} unchanged\n`,
       json: {},
     };
     const dryRun = isEmpty
@@ -77,6 +88,7 @@ export const apply = command({
       propose: async () => (isEmpty ? undefined : { ...proposePlan(invocation, flags, plan), repairs }),
       mark: APPLY_MARK,
       dryRun: flags['dry-run'] ? dryRun : undefined,
+      confirm: async () => await deployment?.confirmHosts(plan),
       async store(writer, transactions) {
         if (transactions === undefined) {
           // An earlier run may have stored keys, or emptied lists, that weren't applied.

@@ -17,6 +17,8 @@ import {
 import type { RequestedChange } from '../../../wait/change.ts';
 import type { ApplyFlags } from './flags.ts';
 
+const SMALLER_COMMITS = 'deploy several smaller commits, since only changed keys and templates count';
+
 export function limitsOf({ globals }: Invocation, flags: ApplyFlags) {
   return transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
 }
@@ -38,7 +40,13 @@ export async function planList(
 /** Returns what to review, and the transactions that write it. Fails if the changes are too large. */
 export function proposePlan(invocation: Invocation, flags: ApplyFlags, plan: Plan): Proposal & Transactions {
   const limits = limitsOf(invocation, flags);
-  const transactions = toTransactions(plan, limits, flags.batches);
+  const transactions = toTransactions(
+    plan,
+    limits,
+    flags.batches,
+    [],
+    flags['template-set'] ? SMALLER_COMMITS : undefined,
+  );
   return {
     ...transactions,
     changes: plan.changes,

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { maskCredentials } from '../../lib/credentials/index.ts';
-import { loadPackage } from '../../lib/index.ts';
+import { maskCredentials } from '../credentials/index.ts';
+import { loadPackage } from '../index.ts';
 
 export interface DiffOptions {
   /** Lines shown around a change. */
