@@ -51,11 +51,11 @@ export class Example {
   }
 
   /** Runs `confetd --confdir .` on free ports. */
-  async startDaemon(program = CONFETD): Promise<Daemon> {
+  async startDaemon(program = CONFETD, flags: readonly string[] = []): Promise<Daemon> {
     const daemon = await Daemon.start({
       program,
       cwd: this.directory,
-      args: ['--confdir', '.'],
+      args: ['--confdir', '.', ...flags],
       env: this.env,
     });
     onFinished(async () => {

@@ -5,11 +5,10 @@ import { Example } from './example.ts';
 const installed = peers('nginx', 'jq');
 const copy = (): Promise<Example> => Example.copy('many-sites', [8001, 8002, 8080, 8443]);
 
-/** The one-line commands of each job of the workflow. The test's host uses the checkout, so nothing is copied. */
+/** The one-line commands of each job of the workflow. */
 function jobsOf(example: Example): { check: string; deploy: string } {
-  const [check = 'false', ...steps] =
+  const [check = 'false', deploy = 'false'] =
     example.read('.github/workflows/sites.yml').match(/(?<=- run: ).*/g) ?? [];
-  const deploy = steps.filter((step) => !step.includes('rsync')).join(' && ');
   return { check: check.replace('sudo ', ''), deploy };
 }
 
@@ -19,7 +18,7 @@ test.runIf(installed)(
     const example = await copy();
     const { deploy } = jobsOf(example);
     await example.shows('check');
-    const daemon = await example.startDaemon();
+    const daemon = await example.startDaemon(undefined, ['--template-set', 'prod']);
     onTestFinished(async () => {
       await example.run('kill $(cat nginx.pid)');
     });
@@ -43,7 +42,6 @@ test.runIf(installed)(
     expect((await example.run(request('wiki'))).stderr).toContain('404');
     expect(await example.run(deploy)).toMatchObject({ code: 0 });
 
-    // Until the last step, a renamed site exists twice, with the same domain.
     const renamed = await example.run(`sed -i s/blog:/news:/ sites/blog.yaml; ${deploy}`);
     expect(renamed).toMatchObject({
       code: 0,

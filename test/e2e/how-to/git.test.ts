@@ -11,7 +11,6 @@ import { Reader } from './reader.ts';
 
 const GUIDE = 'keys: Keep the keys in git';
 
-/** A step of the guide has up to four commands. */
 const STEP_TIMEOUT_MS = 60_000;
 
 /** Follows the step that starts the daemon and nginx. */
@@ -25,8 +24,8 @@ async function startHost(reader: Reader, flags: readonly string[] = []): Promise
   if (flags.length === 0) reader.expectOutput('start', stdout);
 }
 
-test.skipIf(!peers('nginx', 'rsync')).each(eachStore())(
-  'good keys are stored in $name, and nginx refuses bad ones in both steps',
+test.skipIf(!peers('nginx')).each(eachStore())(
+  'good keys are stored in $name, and nginx refuses bad ones before and after the merge',
   { timeout: 120_000 },
   async ({ etcd }) => {
     const reader = await Reader.open(GUIDE, [8080]);
@@ -54,10 +53,10 @@ test.skipIf(!peers('nginx', 'rsync')).each(eachStore())(
   },
 );
 
-test.skipIf(!peers('nginx', 'rsync'))(
-  'commits that change keys and templates together fail no request',
+test.skipIf(!peers('nginx')).each(['', 'rollout = { parallel = 1, healthy_for = "100ms" }'])(
+  'commits that change keys and templates together fail no request, with the setting %j',
   { timeout: 300_000 },
-  async () => {
+  async (setting) => {
     const reader = await Reader.open(GUIDE, [8080]);
     const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
     const [port, shop, api] = [await claimPort(), await claimPort(), await claimPort()];
@@ -85,10 +84,13 @@ test.skipIf(!peers('nginx', 'rsync'))(
     }
     server {`,
     );
+    addKey('limit: 20480');
+    addLocation('client_max_body_size {{web.limit}}k;');
+    edit('conf.d/web.toml', 'keys =', `${setting}\nkeys =`);
     await startHost(reader);
 
     const get = (path: string): Promise<string> =>
-      fetch(`http://127.0.0.1:${port}${path}`, { headers: { connection: 'close' } }).then((response) =>
+      fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: 'x'.repeat(30_000), headers: { connection: 'close' } }).then((response) =>
         response.text(),
       );
     const answers = new Set<string>();
@@ -100,10 +102,9 @@ test.skipIf(!peers('nginx', 'rsync'))(
       while (!isDone)
         for (const path of ['/', '/api', '/note']) answers.add(`${path} ${await get(path).catch(String)}`);
     })();
-    const merge = (before = '') =>
-      reader.run(`exec 2>&1\n${before}\n${reader.block('merge')}`, {}, STEP_TIMEOUT_MS);
-    const deploy = async (before = '') => {
-      const { code, stdout } = await merge(before);
+    const merge = (flags = '') => reader.run(`exec 2>&1\n${reader.block('merge').trim()} ${flags}`, {}, STEP_TIMEOUT_MS);
+    const deploy = async () => {
+      const { code, stdout } = await merge();
       expect(code, stdout).toBe(0);
     };
 
@@ -113,6 +114,7 @@ test.skipIf(!peers('nginx', 'rsync'))(
       ['banner', 'notice'],
     ] as const) {
       for (const name of [KEYS, TEMPLATE]) edit(name, from, to);
+      expect(await merge('--dry-run')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^~ template prod.*check passed/ms) });
       await deploy();
       expect((await reader.run('confetctl export /web/')).stdout).not.toContain(from);
     }
@@ -130,27 +132,30 @@ test.skipIf(!peers('nginx', 'rsync'))(
     await deploy();
     expect(await get('/region')).toBe('eu');
 
-    // The old template can't take a new value, so the templates go first.
+    // The old template can't take a new value, which is checked with the new one.
     edit(KEYS, '65s', 'never');
     edit(
       TEMPLATE,
       '{{web.keepalive}}',
       '{{#if (eq web.keepalive "never")}}0{{else}}{{web.keepalive}}{{/if}}',
     );
+    // A limit changes its unit. With the old template, it would refuse the requests.
+    edit(KEYS, '20480', '20');
+    edit(TEMPLATE, '{{web.limit}}k', '{{web.limit}}m');
+    await deploy();
+    expect(read('nginx.conf')).toMatch(/keepalive_timeout 0;/);
+    expect(read('nginx.conf')).toContain('client_max_body_size 20m;');
+
+    // A broken commit is refused. If it is forced in, its revert can be deployed.
+    addLocation('include missing.conf;');
     expect(await merge()).toMatchObject({ code: 1, stdout: expect.stringContaining('check FAILED') });
-    await deploy('cp -r conf.d templates host/');
-    expect(read('nginx.conf')).toContain('keepalive_timeout 0;');
+    expect(await merge('--check=false')).toMatchObject({ code: 1, stdout: expect.stringContaining('is stored, but') });
+    edit(TEMPLATE, 'include missing.conf; ', '');
+    await deploy();
 
     isDone = true;
     await requests;
     expect([...answers]).toEqual(['/ shop', '/api api', '/note sale']);
-
-    // A template that comes before its keys leaves the file as it is, and the preview says so.
-    for (const name of [KEYS, TEMPLATE]) edit(name, 'front', 'shop');
-    edit(TEMPLATE, /(upstream |http:\/\/)shop/g, '$1front');
-    await reader.run('cp -r conf.d templates host/; confetctl wait --confdir .');
-    const { stdout } = await reader.run('confetctl apply keys.yaml --prefix /web/ --prune --wait --strict');
-    expect(stdout).toContain('nginx.conf would not change\n    check passed\n');
   },
 );
 

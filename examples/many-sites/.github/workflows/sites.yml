@@ -26,17 +26,13 @@ jobs:
   deploy:
     if: github.event_name == 'push'
     needs: check
-    # A runner that has confetctl and rsync, reaches the store, and may write /etc/confetd on the hosts through SSH.
+    # A runner that has confetctl, and reaches the store.
     runs-on: self-hosted
     concurrency: deploy
     env:
       ETCDCTL_ENDPOINTS: ${{ vars.ETCDCTL_ENDPOINTS }}
       ETCDCTL_USER: ${{ secrets.ETCDCTL_USER }}
-      HOSTS: ${{ vars.HOSTS }}
     steps:
       - uses: actions/checkout@v4
-      # The old keys stay until all hosts have the new templates, so that no template ever lacks a key.
-      - run: confetctl apply sites --prefix /sites/ --wait
-      - run: for host in $HOSTS; do rsync -r --checksum --delete conf.d templates "$host:/etc/confetd/"; done
-      - run: confetctl wait --confdir .
-      - run: confetctl apply sites --prefix /sites/ --prune --wait --strict
+      # Stores the sites and the templates as one revision. If conf.d has changed, copy it to the hosts first.
+      - run: confetctl apply sites --prefix /sites/ --prune --template-set prod --wait --strict
