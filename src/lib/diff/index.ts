@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { maskCredentials } from '../credentials/index.ts';
-import { loadPackage } from '../index.ts';
+import { maskCredentials } from '../credentials/protection.ts';
+import { loadPackage } from '../package.ts';
 
 export interface DiffOptions {
   /** Lines shown around a change. */

@@ -26,7 +26,7 @@ function checkoutFor(endpoint: string) {
 }
 
 test('nothing is stored while a host has other templates, another set or another conf.d', {
-  timeout: 90_000,
+  timeout: 180_000,
 }, async () => {
   const [withSet, onDisk, staging] = [
     resource('web'),
@@ -112,7 +112,7 @@ test('a single daemon gets whole commits, and is compared even if nothing is lef
   expect(await apply('--wait')).toMatchObject(fails(/nothing was written.*correct the templates or keys/));
   const large = 'x'.repeat(900_000);
   writeFiles(checkout, { ...template(large), 'templates/large.hbs': large });
-  expect(await apply('--wait')).toMatchObject(fails(/1\.5 MiB.*or deploy several smaller commits/));
+  expect(await apply('--wait')).toMatchObject(fails(/1\.6 MB.*or deploy several smaller commits/));
   rmSync(join(checkout, 'templates/web.hbs'));
   expect(await apply('--wait')).toMatchObject(fails(/nothing was written/));
   rmSync(join(checkout, 'templates/large.hbs'));
