@@ -131,7 +131,7 @@ test('a single daemon gets whole commits, and is compared even if nothing is lef
     '--template-set ..',
   ])
     expect(await apply(flags), flags).toMatchObject({
-      exitCode: 1,
+      exitCode: 128,
       stderr: expect.stringMatching(/^Error: --template-set/),
     });
 
