@@ -114,7 +114,8 @@ test.skipIf(!peers('nginx')).each(['', 'rollout = { parallel = 1, healthy_for = 
       ['banner', 'notice'],
     ] as const) {
       for (const name of [KEYS, TEMPLATE]) edit(name, from, to);
-      expect(await merge('--dry-run')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^~ template prod.*check passed/ms) });
+      const preview = await merge('--dry-run');
+      expect(preview, preview.stdout).toMatchObject({ code: 0, stdout: expect.stringMatching(/^~ template prod.*check passed/ms) });
       await deploy();
       expect((await reader.run('confetctl export /web/')).stdout).not.toContain(from);
     }
