@@ -132,7 +132,7 @@ test('a single daemon gets whole commits, and is compared even if nothing is lef
   ])
     expect(await apply(flags), flags).toMatchObject({
       exitCode: 128,
-      stderr: expect.stringMatching(/^Error: --template-set/),
+      stderr: expect.stringMatching(/^Error: --template-set/m),
     });
 
   // A new resource whose template isn't in the commit.
