@@ -1,7 +1,7 @@
 // Selects the files that a change concerns, by the same index that marks them dirty once it is stored.
 
 import { inSubtree, type Mirror, textPrefix } from '../../backends/index.ts';
-import { firstIndex } from '../../lib/index.ts';
+import { firstIndex, TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import type { DaemonParts } from '../daemon/index.ts';
 import { type Definition, decidingSubtrees, type ManagedFile, skippedItem } from '../desired/index.ts';
@@ -34,14 +34,14 @@ export async function findConcerned(
     if (definition !== undefined && !definition.resource.absent && !found.has(current.dest))
       found.set(current.dest, { definition, current, names: read });
   };
+  const namesFor = namesBySubtree(names);
   for (const [file, candidates] of controller.files.candidates(names)) {
     const rendered = new Set(file.reads.needsRender(candidates));
-    add(
-      file,
-      [...candidates].filter((name) => rendered.has(name) || file.reads.mayRead(name)),
-    );
+    const read = [...candidates].filter((name) => rendered.has(name) || file.reads.mayRead(name));
+    // Another version of its template may read other keys.
+    const hasNewTemplate = read.some((name) => name.startsWith(TEMPLATES_DIRECTORY));
+    add(file, hasNewTemplate ? [...new Set([...read, ...namesFor(file.resource)])] : read);
   }
-  const namesFor = namesBySubtree(names);
   // An earlier change or an edit may make these read other keys.
   const behind = [...controller.files.behind];
   for (const file of [...controller.awaitingRedefinition(names), ...behind.filter(isPending)])
