@@ -1,5 +1,5 @@
 import { APPLY_MARK } from '../../../../../lib/index.ts';
-import { bytesOf, plural } from '../../../../../lib/text/index.ts';
+import { bytesOf, byteText, plural } from '../../../../../lib/text/index.ts';
 import { EXIT, ExitError } from '../../../../exit-error.ts';
 import { textOrJson } from '../../../../output/printer.ts';
 import { submitChange } from '../../../change/submit.ts';
@@ -18,7 +18,7 @@ import { undoAdvice } from './undo.ts';
 export const apply = command({
   synopsis: '[flags] PATH… | [flags] -- COMMAND',
   description:
-    "With PATH, apply stores a file of keys once, as from git. PATH is a YAML or JSON file, a directory of such files, or - for standard input. apply shows what would change, and runs the services' checks. If a check fails, nothing is stored.\n\n" +
+    'With PATH, apply checks a file of keys, and stores it once, as from git, unless a check fails. PATH is a YAML or JSON file, a directory of such files, or - for standard input. ' +
     'With COMMAND, and --interval or --follow, apply is a list sync: it keeps storing each list of keys that COMMAND prints, without checks. If COMMAND fails, it is rerun, and the keys stay.',
   examples: [
     ['confetctl apply keys.yaml --wait', 'check and store a file, and wait for the hosts'],
@@ -110,10 +110,13 @@ export const apply = command({
         const steps = { clock: deps.clock, makePlan, write };
         const { plan: last, revisions } = await writeRemaining(plan, flags.timeout, steps);
         // The wait and the drain also cover the part of the first plan that somebody else has written.
-        const change = changeOf(
+        const changed = changeOf(
           plan,
           last === plan ? revisions : [plan.revision + 1, last.revision, ...revisions],
         );
+        // The wait covers the whole set, so it fails for a file whose template an earlier commit already lacked.
+        const kept = unchanged.flatMap(({ key }) => (deployment?.set.texts.has(byteText(key)) ? key : []));
+        const change = { ...changed, written: [...changed.written, ...kept] };
         if (revisions.length === 0) return { ...nothingToDo, change };
         return {
           change,
