@@ -150,7 +150,7 @@ test('a single daemon gets whole commits, and is compared even if nothing is lef
   await wait('30s');
   writeFiles(checkout, template('three'));
   expect(await apply('--dry-run')).toMatchObject(prints('~ template prod/web.hbs  (sensitive)\n\n'));
-  expect(JSON.parse((await apply('--dry-run -w json')).stdout).keys).toEqual([
+  expect(JSON.parse((await apply('--dry-run -w json', '/web/a: 2')).stdout).keys).toEqual([
     { type: 'put', key: btoa('/_templates/prod/web.hbs'), template: 'prod/web.hbs', sensitive: true },
   ]);
 

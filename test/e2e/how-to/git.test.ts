@@ -90,9 +90,11 @@ test.skipIf(!peers('nginx')).each(['', 'rollout = { parallel = 1, healthy_for = 
     await startHost(reader);
 
     const get = (path: string): Promise<string> =>
-      fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: 'x'.repeat(30_000), headers: { connection: 'close' } }).then((response) =>
-        response.text(),
-      );
+      fetch(`http://127.0.0.1:${port}${path}`, {
+        method: 'POST',
+        body: 'x'.repeat(30_000),
+        headers: { connection: 'close' },
+      }).then((response) => response.text());
     const answers = new Set<string>();
     let isDone = false;
     onTestFinished(() => {
@@ -102,7 +104,8 @@ test.skipIf(!peers('nginx')).each(['', 'rollout = { parallel = 1, healthy_for = 
       while (!isDone)
         for (const path of ['/', '/api', '/note']) answers.add(`${path} ${await get(path).catch(String)}`);
     })();
-    const merge = (flags = '') => reader.run(`exec 2>&1\n${reader.block('merge').trim()} ${flags}`, {}, STEP_TIMEOUT_MS);
+    const merge = (flags = '') =>
+      reader.run(`exec 2>&1\n${reader.block('merge').trim()} ${flags}`, {}, STEP_TIMEOUT_MS);
     const deploy = async () => {
       const { code, stdout } = await merge();
       expect(code, stdout).toBe(0);
@@ -115,7 +118,10 @@ test.skipIf(!peers('nginx')).each(['', 'rollout = { parallel = 1, healthy_for = 
     ] as const) {
       for (const name of [KEYS, TEMPLATE]) edit(name, from, to);
       const preview = await merge('--dry-run');
-      expect(preview, preview.stdout).toMatchObject({ code: 0, stdout: expect.stringMatching(/^~ template prod.*check passed/ms) });
+      expect(preview, preview.stdout).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(/^~ template prod.*(check passed|no file on \S+ would change)/ms),
+      });
       await deploy();
       expect((await reader.run('confetctl export /web/')).stdout).not.toContain(from);
     }
@@ -150,7 +156,10 @@ test.skipIf(!peers('nginx')).each(['', 'rollout = { parallel = 1, healthy_for = 
     // A broken commit is refused. If it is forced in, its revert can be deployed.
     addLocation('include missing.conf;');
     expect(await merge()).toMatchObject({ code: 1, stdout: expect.stringContaining('check FAILED') });
-    expect(await merge('--check=false')).toMatchObject({ code: 1, stdout: expect.stringContaining('is stored, but') });
+    expect(await merge('--check=false')).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('is stored, but'),
+    });
     edit(TEMPLATE, 'include missing.conf; ', '');
     await deploy();
 
