@@ -85,7 +85,7 @@ test.skipIf(!peers('nginx')).each(['', 'rollout = { parallel = 1, healthy_for = 
     server {`,
     );
     addKey('limit: 20480');
-    addLocation('client_max_body_size {{web.limit}}k;');
+    addLocation('client_max_body_size {{web.limit}}k; client_body_buffer_size 64k;');
     edit('conf.d/web.toml', 'keys =', `${setting}\nkeys =`);
     await startHost(reader);
 
