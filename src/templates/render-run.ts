@@ -22,7 +22,7 @@ const LARGE_VALUE_LENGTH = 16_384;
 const MAX_NAMED_TAGS = 10;
 
 const SCRIPT: FileSyntax = { name: 'shell', reason: 'the template begins with the #! of a shell' };
-const LINES: FileSyntax = { name: 'lines', reason: 'no other is known for this file' };
+const LINES: FileSyntax = { name: 'lines', reason: 'no other is known for this file', isUnknown: true };
 
 /** A tag of a template, as errors describe it. */
 export interface Tag {

@@ -22,4 +22,6 @@ export interface FileSyntax {
   readonly reason: string;
   /** Set for a `.env` file, which may be read by `--env-file` instead of a shell. */
   readonly isEnvFile?: boolean;
+  /** Set if `lines` only applies because no other is known, so that `escape` can't tell what the reader needs. */
+  readonly isUnknown?: boolean;
 }
