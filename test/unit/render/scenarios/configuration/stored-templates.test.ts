@@ -111,11 +111,11 @@ test('opting in reloads nothing, and a restart picks up a changed template', asy
   const more = { reloadCmd: 'reload' };
   const disk = rigOf(source, {}, { '/c/templates/a.hbs': KEYS[A] }).template('a', KEYS[A] ?? '');
   await disk.start(resource('a', { ...more, subtrees: ['/web'] }));
-  const digest = disk.renderer.status().declared[0]?.template;
   await disk.renderer.shutdown();
   const opted = await rigOf(source, { files: disk.files }).start(stored('a', more));
   expect([opted.commands, opted.status('a').state]).toEqual([[], 'up_to_date']);
-  expect(opted.renderer.status().declared[0]?.template).toBe(digest);
+  // Hosts don't compare a stored template, which is a key.
+  expect(opted.renderer.status().declared[0]?.template).toBe('');
   await opted.renderer.shutdown();
   source.put({ [A]: `new ${PORT}` });
   const rig = await rigOf(source, { files: disk.files }).start(stored('a', more));
