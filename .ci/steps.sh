@@ -50,7 +50,7 @@ UNIT_PACKAGES=(acl attr haproxy nginx-light)
 PACKAGES=(
   "${UNIT_PACKAGES[@]}"
   bind9-dnsutils bindfs certbot chromium curl debhelper debootstrap iproute2 jq pebble rsync shellcheck systemd-container
-  etcd-client etcd-server patroni postgresql python3-etcd python3-etcd3 python3-yaml redis-server
+  etcd-client etcd-server patroni postgresql python3-dotenv python3-etcd python3-etcd3 python3-yaml redis-server
   apache2 bind9 bird2 caddy dnsmasq keepalived knot libfcgi-bin lighttpd mosquitto nsd openssh-server
   pgbouncer php-fpm prometheus rsyslog squid stunnel4 supervisor unbound varnish
   libnginx-mod-http-js libnginx-mod-http-lua

@@ -192,7 +192,7 @@ export function confd(): string | undefined {
 }
 
 /** The Python that Debian's packages belong to, if it has this module; undefined, with a printed reason, if not. */
-export function pythonWith(module: 'etcd' | 'etcd3' | 'xml' | 'yaml'): string | undefined {
+export function pythonWith(module: 'dotenv' | 'etcd' | 'etcd3' | 'xml' | 'yaml'): string | undefined {
   const python = '/usr/bin/python3';
   if (spawnSync(python, ['-c', `import ${module}`]).status === 0) return python;
   return missing(`python-${module} is not installed (apt-get install python3-${module})`);

@@ -1,12 +1,16 @@
 // Finds the place of each value in a finished output, and tests whether the file's reader takes the value literally there.
 import type { FileSyntax } from '../../lib/syntax/index.ts';
 import { type Phrase, phrase, plain } from '../phrase.ts';
-import { GRAMMARS } from './grammars.ts';
+import { fitsEnvFile } from './env-file.ts';
+import { grammarOf } from './grammars.ts';
 import type { Mark } from './marks.ts';
 import { CODE, type Encoder, findSyntax, type Place, type Spot } from './place.ts';
 
 /** The length of the text around a value that its test can see. */
 const CONTEXT_LENGTH = 200;
+
+/** Readers disagree on where such a file's lines and comments end. */
+const AFTER_LONE_CR: Place = { ...CODE, name: 'in a file whose lines end with a lone CR' };
 
 export interface Refusal {
   readonly mark: Mark;
@@ -24,12 +28,20 @@ export interface Refusal {
  */
 export function checkValues(
   parts: readonly (string | Mark)[],
-  { name }: FileSyntax,
+  syntax: FileSyntax,
   allowsSnippets: boolean,
 ): { readonly text: string; readonly refusals: readonly Refusal[] } {
-  // An empty value only matters where it leaves the character before it to be read as an indicator.
-  const isChecked = (mark: Mark, at: number): boolean =>
-    mark.text !== '' || mark.kind === 'escape' || /[:?-]/.test((parts[at - 1] as string).slice(-1));
+  const grammar = grammarOf(syntax);
+  // By default, an empty value only matters where it leaves the character before it to be read as an indicator.
+  const { emptyMatters = /[:?-]\0/ } = grammar;
+  const isChecked = (mark: Mark, at: number): boolean => {
+    if (mark.text !== '' || mark.kind === 'escape') return true;
+    const [before, after] = [parts[at - 1] as string, parts[at + 1] as string];
+    const nextValue = at + 2 < parts.length ? '_' : '';
+    return emptyMatters.test(
+      `${before.slice(-CONTEXT_LENGTH)}\0${after.slice(0, CONTEXT_LENGTH)}${nextValue}`,
+    );
+  };
   const values: { readonly at: number; readonly offset: number; place?: Place }[] = [];
   let skeleton = '';
   const texts = parts.map((part, at) => {
@@ -41,8 +53,10 @@ export function checkValues(
     return typeof part === 'string' ? part : part.text;
   });
   let next = 0;
-  if (values.length > 0)
-    GRAMMARS[name].lex(skeleton, (end, place) => {
+  if (!['lines', 'none'].includes(syntax.name) && skeleton.includes('\r') && !skeleton.includes('\n'))
+    for (const value of values) value.place = AFTER_LONE_CR;
+  else if (values.length > 0)
+    grammar.lex(skeleton, (end, place) => {
       for (let value = values[next]; value !== undefined && value.offset < end; value = values[++next])
         value.place = place;
     });
@@ -103,13 +117,14 @@ function followsBackslash({ before }: Spot): boolean {
   return before.endsWith('\\') && /(?<!\\)(?:\\\\)*\\$/.test(before);
 }
 
-/** Says what is wrong, and names a cure that works in that place. */
+/** Says what is wrong, and names the cures that work in that place. */
 export function describeRefusal(refusal: Refusal, syntax: FileSyntax, language: 'handlebars' | 'go'): Phrase {
   const { mark, place, found } = refusal;
   const what = mark.text === '' ? phrase`${'is empty'}` : phrase`has ${nameOf(found)}`;
   const problem = mark.kind === 'escape' ? "escape can't write" : 'would be read as syntax';
   const where = `${problem} ${place.name} (syntax ${syntax.name}, because ${syntax.reason})`;
-  return phrase`the value ${what}, which ${plain(where)}: ${plain(cureOf(refusal, syntax, language))}`;
+  const forDocker = syntax.isEnvFile ? '; if docker run --env-file reads it, set syntax = "lines"' : '';
+  return phrase`the value ${what}, which ${plain(where)}: ${plain(cureOf(refusal, syntax, language) + forDocker)}`;
 }
 
 function nameOf(found: string): string {
@@ -126,23 +141,33 @@ function cureOf(
   language: string,
 ): string {
   const [escaped, raw] = language === 'go' ? ['{{… | escape}}', '{{… | raw}}'] : ['{{escape …}}', '{{{…}}}'];
+  if (place === AFTER_LONE_CR) return 'save the template with LF or CRLF';
   if (mark.kind === 'mixed' && (isStatement || !mark.source.includes(found)))
     return `move the template's own text out of the tag or, if all of it is meant as syntax, write ${raw}`;
-  if (isStatement && mark.kind !== 'escape') return `if the value is meant as whole lines, write ${raw}`;
+  if (syntax.isUnknown && mark.kind === 'escape')
+    return `set syntax to the file's format, or see "Passwords with punctuation" in docs/how-to/access.md`;
   const isEncoded = mark.kind !== 'value' && mark.kind !== 'mixed' && mark.kind !== 'escape';
   const value = isEncoded ? { ...spot, text: mark.source } : spot;
   const write = mark.isArgument
     ? "write (escape …) around each value, but not around the template's text"
     : `write ${escaped}${isEncoded ? ` instead of ${mark.kind}` : ''}`;
-  if (unescapable(place, value) === undefined)
-    return syntax.isEnvFile
-      ? `if a shell reads the file, ${write}; if docker run --env-file does, set syntax = "lines"`
-      : write;
+  const isLines = isStatement && mark.kind !== 'escape';
+  const ifRaw = `is ${isLines ? 'meant as whole lines' : 'already written for this file'}, write ${raw}`;
+  const both = (cure: string): string =>
+    mark.text === ''
+      ? `give it a value or a default or, for an empty text, ${cure}`
+      : `if the value is plain text, ${cure}; if it ${ifRaw}`;
+  if (unescapable(place, value) === undefined) return both(write);
+  if (isLines) return `if the value ${ifRaw}`;
   if (place.ifQuoted !== undefined && unescapable(place.ifQuoted, value) === undefined)
-    return `put double quotes around the whole value in the template, and ${write}`;
+    return both(`put double quotes around the whole value in the template, and ${write}`);
+  if (syntax.isEnvFile)
+    return `${both(fitsEnvFile(value.text) ? `make ${escaped} the whole value, without quotes` : 'change it, because sh, Node.js and dotenv agree on no form for it')}; if only a shell reads the file, set syntax = "shell"`;
+  if (syntax.name === 'haproxy' && found === '-') return 'write -- before the patterns, to end the flags';
   if (syntax.name === 'lines' && isEncoded)
     return `if ${mark.kind} suits the file, set syntax to the file's format, such as "shell", or write ${raw}`;
+  const variable = 'valid … "/[$][a-z0-9_]+/"';
   if (syntax.name === 'nginx' && found.startsWith('$'))
-    return `nginx has no escape for $, so see "A dollar sign in nginx" in docs/reference/templates.md or, if the value names a variable, write ${raw}`;
+    return `nginx has no escape for $, so see "A dollar sign in nginx" in docs/reference/templates.md or, if the value names a variable, write ${raw}, best with a type that admits nothing else: ${raw.replace('…', () => variable)}`;
   return `no escape can hold it there, so change the value or, if it is meant as syntax, write ${raw}`;
 }

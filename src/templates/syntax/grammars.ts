@@ -1,4 +1,5 @@
-import type { Syntax } from '../../lib/syntax/index.ts';
+import type { FileSyntax, Syntax } from '../../lib/syntax/index.ts';
+import { envFile } from './env-file.ts';
 import { haproxy, haproxyList, haproxyMap } from './haproxy.ts';
 import { json } from './json.ts';
 import { nginx } from './nginx.ts';
@@ -37,3 +38,11 @@ export const GRAMMARS: Readonly<Record<Syntax, Grammar>> = {
   lines: uniform(new RegExp(`^[^${BREAKS}]*$`), LINE),
   none: uniform(/^[^\0]*$/, { name: '', refuses: [] }),
 };
+
+/** Without knowing the reader, `escape` can only pass what needs no encoding. */
+const UNKNOWN = uniform(GRAMMARS.lines.harmless, { ...LINE, cannotHold: [/[^\w.:/@+-]/u] });
+
+export function grammarOf({ name, isEnvFile, isUnknown }: FileSyntax): Grammar {
+  if (isUnknown) return UNKNOWN;
+  return isEnvFile ? envFile : GRAMMARS[name];
+}

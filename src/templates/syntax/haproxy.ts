@@ -20,19 +20,44 @@ import {
 /** The words before an argument that HAProxy reads as a log format, in which `%` begins a sample and `%%` is a `%`. */
 const BEFORE_FORMAT =
   /(?:^| )(?:(?:set-header|add-header|hdr|replace-(?:pathq?|uri)) \S+|replace-(?:header|value) \S+ \S+|set-(?:pathq?|query|uri|method)|lf-string|(?:uri|body|send)-lf|set-var-fmt\(\S+|(?:error-)?log-format(?:-sd)?|unique-id-format|use_backend)$|^http-.* redirect (?:.* )?(?:location|prefix|scheme)$/;
-/** In the other arguments of an HTTP rule, `%` is known to be literal only in a `string` and in the condition. */
-const BEFORE_UNKNOWN =
-  /^http-(?:request|response|after-response) (?!(?:.* )?(?:string$|(?:if|unless)(?: |$)))/;
+/** In the other arguments of an HTTP rule, `%` is known to be literal only in a `string`. */
+const BEFORE_UNKNOWN = /^http-(?:request|response|after-response) (?!(?:.* )?string$)/;
 
 /** How HAProxy goes on to read a word, after it has removed the quotes. */
-type Reading = 'literal' | 'format' | 'unknown' | 'call';
+type Reading = 'literal' | 'format' | 'unknown' | 'call' | 'condition' | 'pattern';
 const READINGS: Record<Reading, readonly Test[]> = {
   literal: [],
+  condition: [],
+  // Between the braces of a condition.
+  pattern: [],
   format: [/%/],
   unknown: [/%/],
   // As in `hdr(NAME)`. The arguments have quotes and escapes of their own.
   call: [/[,()"'\\\]]/],
 };
+
+const BEGINS_CONDITION = /(?<![^\s\0])(?:if|unless)(?![^\s\0])/;
+const IN_CONDITION = /(?<![^\s\0])(?:[{}!]|\|\||if|unless|[oO][rR])(?![^\s\0])/;
+
+/** Finds a word of conditions among the words of a value without quotes. */
+function hasKeyword(keywords: RegExp): Test {
+  return ({ text, before, after }) =>
+    keywords.test(text) ? keywords.exec(before.slice(-1) + text + after.charAt(0))?.[0] : undefined;
+}
+
+/** HAProxy looks for these words after it has removed quotes and escapes, so none of them hides one. */
+function isKeyword(keywords: RegExp): Test {
+  return ({ text, before, after }) =>
+    keywords.exec(text)?.[0] === text && /\s["']?$/.test(before) && /^["']?(?:\s|$)/.test(after)
+      ? text
+      : undefined;
+}
+
+/** The first pattern of an ACL would be taken for one of its flags. */
+const flag: Test = ({ text, before }) =>
+  text[0] === '-' && /(?:^\s*acl\s+\S+|\s\{)\s+\S+(?:\s+-[mfu]\s+\S+|\s+-[inM])*\s+["']?$/.test(before)
+    ? '-'
+    : undefined;
 
 const hexEscape = (char: string): string => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
 const ESCAPED = /[^\x20-\x7e\x80-\uffff]|["'\\]/g;
@@ -44,9 +69,11 @@ function placeOf(quote: string, reading: Reading): Place {
       const code = /["'\\]/.test(char) ? `\\${char}` : hexEscape(char);
       return quote === "'" ? `'${code}'` : code;
     });
-  const cannotHold = [/\0/, breaksHeader(), ...(reading === 'format' ? [] : inWord)];
+  const keywords = reading === 'condition' || reading === 'pattern' ? IN_CONDITION : BEGINS_CONDITION;
+  const keyword = isKeyword(reading === 'pattern' ? /\}/ : keywords);
+  const cannotHold = [/\0/, breaksHeader(), keyword, flag, ...(reading === 'format' ? [] : inWord)];
   if (quote !== '') {
-    const refuses = [quote === '"' ? /["$]|\\(?=[ #'\\tnrx]|$)/ : /'/, ...ONE_LINE, ...inWord];
+    const refuses = [quote === '"' ? /["$]|\\(?=[ #'\\tnrx]|$)/ : /'/, ...ONE_LINE, keyword, ...inWord];
     const escapeQuoted = (spot: Spot): string =>
       quote === '"' ? encoded(spot).replaceAll('$', '\\$') : encoded(spot);
     return { name: 'between quotes', refuses, escape: escapeQuoted, cannotHold };
@@ -54,14 +81,15 @@ function placeOf(quote: string, reading: Reading): Place {
   // An encoder's input may have had each `%` doubled.
   const inEncoded = withinQuotes([
     ...ONE_LINE,
+    keyword,
     (spot) => findSyntax(inWord, { ...spot, text: spot.text.replaceAll('%%', '') }),
   ]);
   const inDouble = [/\$/, otherEscape('"tnr'), inEncoded, breaksHeader(otherEscape('"t'))];
   return {
     name: 'outside of quotes',
-    refuses: [/["'#]|\\(?=[ \\tnrx]|$)/, ...ONE_LINE, splitsWord, ...inWord],
+    refuses: [/["'#]|\\(?=[ \\tnrx]|$)/, ...ONE_LINE, splitsWord, hasKeyword(keywords), ...inWord],
     encoders: {
-      shquote: [inEncoded],
+      shquote: [keyword, inEncoded],
       squote: [withinQuotes([/'/]), inEncoded],
       quote: inDouble,
       toJson: [/^[^"\d]/, ...inDouble],
@@ -76,6 +104,8 @@ function placeOf(quote: string, reading: Reading): Place {
 const MAX_WORDS = 64;
 
 function readingAfter(words: readonly string[]): Reading {
+  if (words.includes('if') || words.includes('unless'))
+    return words.lastIndexOf('{') > words.lastIndexOf('}') ? 'pattern' : 'condition';
   const before = words.map((word) => word.replaceAll(' ', '_') || '_').join(' ');
   if (BEFORE_FORMAT.test(before)) return 'format';
   return BEFORE_UNKNOWN.test(before) ? 'unknown' : 'literal';
@@ -113,7 +143,10 @@ function lex(text: string, assign: Assign): void {
   }
 }
 
-export const haproxy: Grammar = { harmless: WORD_OR_ADDRESS, lex };
+export const haproxy: Grammar = {
+  harmless: new RegExp(`^(?!(?:if|unless|[oO][rR])$)${WORD_OR_ADDRESS.source}`),
+  lex,
+};
 
 /** Finds the start of a value that HAProxy drops or takes for a comment, if the text before it matches `start`. */
 function dropped(start: RegExp, syntax: RegExp): Test {

@@ -15,7 +15,7 @@ import {
 
 export const DOUBLE_QUOTED = String.raw`"[^"\\]*(?:\\[^][^"\\]*)*"`;
 /** Any other value without quotes may be invalid. */
-export const SCALAR = /^(?:0|[1-9]\d*|true|false)?$/;
+export const SCALAR = /^(?:0|[1-9]\d*|true|false)$/;
 
 /** Writes a text as a string that JSON, YAML and TOML read alike. */
 export function jsonString({ text }: Spot): string {
@@ -61,7 +61,7 @@ export const QUOTES_WHOLE = {
   ifQuoted: STRING,
 } satisfies Partial<Place>;
 
-function isJson(text: string): boolean {
+export function isJson(text: string): boolean {
   try {
     JSON.parse(text);
     return true;
@@ -72,6 +72,7 @@ function isJson(text: string): boolean {
 
 export const json: Grammar = {
   harmless: SCALAR,
+  emptyMatters: /[:,]\s*\0\s*[,}\]]|\[\s*\0\s*,/,
   lex: patternLexer(
     {
       name: 'outside of quotes',

@@ -19,8 +19,11 @@ import {
 
 /** nginx leaves any other backslash as it is, so regular expressions pass. */
 const DECODED = /\\(?=["'\\trn]|$)/;
+/** The start of a directive that expands variables, and in which nginx rejects a `$` without a name. */
+const EXPANDS = /(?:^|[;{}])\s*(?:add_header|add_trailer|\w+_set_header|\w+_param|return|set)\s[^;]*$/;
 /** nginx has no escape for `$`. */
-const variable: Test = ({ text, after }) => /\$(?=[\w{\0])/.exec(text + after.charAt(0))?.[0];
+const variable: Test = ({ text, before, after }) =>
+  text.includes('$') && EXPANDS.test(before) ? '$' : /\$(?=[\w{\0])/.exec(text + after.charAt(0))?.[0];
 const ESCAPES: Readonly<Record<string, string>> = { '\t': 't', '\r': 'r', '\n': 'n' };
 const UNWRITABLE = /[^\t\n\r\x20-\x7e\x80-\uffff]/;
 

@@ -39,6 +39,8 @@ export type Assign = (end: number, place: Place) => void;
 export interface Grammar {
   /** Matches texts that mean themselves in every place. Output that has only such values isn't lexed. */
   readonly harmless: RegExp;
+  /** Matches the text around an empty value, which is a NUL, where it needs a check. */
+  readonly emptyMatters?: RegExp;
   /** Gets the output with a NUL for each other value, so that no value can mislead it. */
   lex(text: string, assign: Assign): void;
 }

@@ -31,13 +31,26 @@ const WORD: Place = {
   keepsCr: true,
 };
 const COMMAND: Place = { ...WORD, takesStatements: true };
-const DOUBLE: Place = {
+/** A shell expands no patterns in an assignment, and `~` only at its start or after a colon. */
+const ASSIGNED: Place = {
+  ...WORD,
+  refuses: [
+    /[^\w@%+=:,./ ?*[\]{}!^~\xa1-\uffff-]/,
+    ({ text, before }) => /(?<=^=|[:\0])~/.exec(before.slice(-1) + text)?.[0],
+    CONTROL,
+    splitsWord,
+  ],
+};
+/** bash expands braces in the arguments of `export` and its like. */
+const DECLARED: Place = { ...WORD, refuses: [...ASSIGNED.refuses, /[{}]/] };
+export const UNQUOTED = [WORD, COMMAND, ASSIGNED, DECLARED];
+export const DOUBLE: Place = {
   name: 'between double quotes',
   refuses: [/["$`]|\\(?=[\\\n]|$)/, CONTROL],
   escape: ({ text }) => text.replace(/["$`\\]/g, '\\$&'),
   cannotHold: NUL,
 };
-const SINGLE: Place = {
+export const SINGLE: Place = {
   name: 'between single quotes',
   refuses: [/'/, CONTROL],
   escape: ({ text }) => text.replaceAll("'", "'\\''"),
@@ -70,8 +83,10 @@ function hereDocument(lastLine: string, isLiteral: boolean, dropsTabs: boolean):
 const EXPANSION = String.raw`\\[^]|\$\(\(.*?\)\)|\$\{[^}]*\}|\$\0|\x60[^\x60]*\x60`;
 const IN_DOCUMENT = new RegExp(String.raw`${EXPANSION}|\$\((?:[^()]|\([^()]*\))*\)+`, 'g');
 const QUOTED_TOKEN = new RegExp(String.raw`${EXPANSION}|\$\(|"`, 'g');
+/** The `=` of an assignment that begins a command, or follows a few others. The group is a word such as `export`. */
+const ASSIGNMENT = String.raw`=(?<=(?:(?<!\\\r?\n)^|[;&|])[ \t]*(?:(?:then|else|do) +)?((?:export|readonly|local|declare|typeset)(?: +-\w+)* +)?(?:\w+=[^\s"']* +){0,9}[\w\0]+=)`;
 const TOKEN = new RegExp(
-  String.raw`${EXPANSION}|\(\(.*?\)\)|\$?\(|[)"\n]|\$'(?:\\[^]|[^'\\])*'|'[^']*'|(?<=^|[\s;&|(])#.*|(?<!<)<<(-?)[ \t]*(["'\\]?)([\w.!@%-]+)["']?|(?<=^|[\s;(])(?:case(?=\s.*\sin\b)|esac\b)`,
+  String.raw`${EXPANSION}|\(\(.*?\)\)|\$?\(|[)"\n]|\$'(?:\\[^]|[^'\\])*'|'[^']*'|(?<=^|[\s;&|(])#.*|(?<!<)<<(-?)[ \t]*(["'\\]?)([\w.!@%-]+)["']?|(?<=^|[\s;(])(?:case(?=\s.*\sin\b)|esac\b)|${ASSIGNMENT}`,
   'gm',
 );
 
@@ -83,21 +98,28 @@ function placeOf(token: string): Place {
 function lex(text: string, assign: Assign): void {
   const open: string[] = [];
   const documents: RegExpExecArray[] = [];
+  /** Set until the word of an assignment ends. */
+  let assignment: Place | undefined;
   for (let at = 0; at < text.length;) {
     const isQuoted = open.at(-1) === '"';
     const pattern = isQuoted ? QUOTED_TOKEN : TOKEN;
     pattern.lastIndex = at;
     const match = pattern.exec(text);
-    assign(
-      match?.index ?? text.length,
-      isQuoted ? DOUBLE : open.every((word) => word === 'case') ? COMMAND : WORD,
-    );
+    const next = match?.index ?? text.length;
+    const isCommand = open.every((word) => word === 'case');
+    if (assignment !== undefined && !isQuoted) {
+      const length = text.slice(at, next + 1).search(/[\s;&|<>()]/);
+      assign(length < 0 ? next : at + length, isCommand ? assignment : WORD);
+      if (length >= 0) assignment = undefined;
+    }
+    assign(next, isQuoted ? DOUBLE : isCommand ? COMMAND : WORD);
     if (match === null) return;
     const [token] = match;
     at = match.index + token.length;
     if (token === ')' && open.at(-1) === 'case') continue;
     if (token === ')' || token === 'esac' || (token === '"' && isQuoted)) open.pop();
     else if (/^(?:\$?\(|"|case)$/.test(token)) open.push(token);
+    else if (token === '=') assignment = match[4] === undefined ? ASSIGNED : DECLARED;
     else if (token.startsWith('<<')) documents.push(match);
     else if (token !== '\n') assign(at, placeOf(token));
     else

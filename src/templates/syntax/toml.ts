@@ -97,4 +97,8 @@ function lex(text: string, assign: Assign): void {
   }
 }
 
-export const toml: Grammar = { harmless: SCALAR, lex };
+export const toml: Grammar = {
+  harmless: SCALAR,
+  emptyMatters: /=[ \t]*\0[ \t]*(?:[,}#\r\n]|$)|[[,]\s*\0\s*,/,
+  lex,
+};

@@ -1,5 +1,5 @@
 // The lexer of the package `yaml` would take ten times as long as a render, and joins whole lines of values to one scalar.
-import { asList, DOUBLE_QUOTED, jsonString, STRING } from './json.ts';
+import { asList, DOUBLE_QUOTED, isJson, jsonString, STRING } from './json.ts';
 import {
   type Assign,
   BREAK,
@@ -32,17 +32,24 @@ const misplacedYaml: Test = ({ text, before, indent }) => {
   const column = /^[ -]*/.exec(before)?.[0].length ?? 0;
   if (/^[|>]/.test(text)) return indent >= column + Number(column < before.length) ? undefined : '\n';
   if (column === before.length) return indent === column ? undefined : /\n/.exec(text)?.[0];
-  return /^- |:\s|\n/.exec(text.replace(QUOTED, ''))?.[0].charAt(0);
+  return /^- |:[ \t\n]|\n/.exec(text.replace(QUOTED, ''))?.[0].charAt(0);
 };
+
+/** To YAML, a no-break space and its like are ordinary characters, but `\s` matches them. */
+const withPlainSpaces = (text: string): string => text.replace(/[^\S\0-\x7f\u2028\u2029\ufeff]/g, '_');
 
 const INDICATOR = /^(?:[-?:](?=[\s\0])|[\s\0,[\]{}#&*!|>'"%@`])/;
 
 /** `part` says what of a scalar without quotes the value is. */
 function plain(part: 'whole' | 'start' | 'rest', isInFlow: boolean): Place {
   const syntax = (spot: Spot): string | undefined => {
-    const { text, before, after } = spot;
-    if (part === 'whole' && (text === '{}' || asList(spot) !== undefined)) return undefined;
-    const next = after.charAt(0) || ' ';
+    if (
+      part === 'whole' &&
+      (asList(spot) !== undefined || (/^[[{][^\t]*$/.test(spot.text) && isJson(spot.text)))
+    )
+      return undefined;
+    const [text, before, after] = [withPlainSpaces(spot.text), withPlainSpaces(spot.before), spot.after];
+    const next = withPlainSpaces(after.charAt(0)) || ' ';
     const indicator = part === 'rest' ? null : INDICATOR.exec(text + next);
     const marker = before === '' ? /^(?:---|\.\.\.)/.exec(text + after) : null;
     // Another value may begin or end with a space. An empty value joins the characters around it.
@@ -118,7 +125,8 @@ function matchAt(pattern: RegExp, text: string, at: number): string {
   return pattern.exec(text)?.[0] ?? '';
 }
 
-function lex(text: string, assign: Assign): void {
+function lex(output: string, assign: Assign): void {
+  const text = withPlainSpaces(output);
   let depth = 0;
   let lineStart = 0;
   /** The column of the innermost key or dash, and that of the line's first token that is no dash. */

@@ -1,7 +1,7 @@
 // Gives random values to a real reader through templates. Each value must arrive intact, or be refused.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Syntax } from '../../../src/lib/syntax/index.ts';
+import type { FileSyntax, Syntax } from '../../../src/lib/syntax/index.ts';
 import { repeats, SEED } from '../../support/nightly.ts';
 import { compile as compileGo } from '../../unit/templates/engines/gotemplate/support.ts';
 import { compile as compileHandlebars, renderContext } from '../../unit/templates/support.ts';
@@ -53,6 +53,7 @@ const PIECES = [
     "'''",
     '$a',
     '$(',
+    `\${a}`,
     '%[',
     '\\n',
     '&lt;',
@@ -86,7 +87,7 @@ const UNENCODABLE: Readonly<Record<string, RegExp>> = { shquote: /\0/, html: /\0
 /** What a reader gets for other values follows from what it gets for these. */
 const PROBES: Pair = ['1111', '2222'];
 
-async function renderer(language: string, syntax: Syntax, source: string, encoder: string) {
+async function renderer(language: string, syntax: Syntax | FileSyntax, source: string, encoder: string) {
   const tags = source.replace(/@([VW])/g, (_, key) =>
     encoder === '' ? `{{getv "/${key}"}}` : `{{${encoder} (getv "/${key}")}}`,
   );
@@ -134,7 +135,7 @@ function isOneValue(read: string, probed: string): boolean {
 
 /** Renders a case without an encoder, with `escape` and with each of its encoders, in both languages. */
 async function* rendered(
-  syntax: Syntax,
+  syntax: Syntax | FileSyntax,
   { template, encoders = [], cannotHold, limit, never }: Case,
   seed: number,
 ) {
@@ -166,8 +167,8 @@ async function* rendered(
   }
 }
 
-export function testReader(syntax: Syntax, reader: Reader, cases: readonly Case[]): void {
-  test(`${syntax}: each value arrives intact or is refused (seed ${SEED})`, async () => {
+export function testReader(syntax: Syntax | FileSyntax, reader: Reader, cases: readonly Case[]): void {
+  test(`${typeof syntax === 'string' ? syntax : syntax.name}: each value arrives intact or is refused (seed ${SEED})`, async () => {
     const runs = [];
     for (const [at, one] of cases.entries())
       for await (const run of rendered(syntax, one, SEED * 100 + at))

@@ -1,5 +1,6 @@
 // The other readers are in test/nightly/peers/syntax.
 import { spawnSync } from 'node:child_process';
+import { createRequire } from 'node:module';
 import { describe } from 'vitest';
 import { pythonWith } from '../../support/peers.ts';
 import { type Reader, testReader } from './property.ts';
@@ -17,7 +18,7 @@ const readJson: Reader = (files) =>
 testReader('json', readJson, [
   { template: '{"a": "@V", "b": 1}', encoders: ['js'] },
   { template: '{"a\\"": "@V@W", "x@W": ["@V"]}' },
-  { template: '{"a": @V, "b": 1}', encoders: ['toJson'], isData: true, limit: /^\s*$/ },
+  { template: '{"a": @V, "b": 1}', encoders: ['toJson'], isData: true, limit: /^\s+$/ },
 ]);
 
 const python = pythonWith('yaml');
@@ -59,7 +60,7 @@ describe.skipIf(python === undefined)('Python', () => {
   ]);
 
   testReader('toml', pythonReader(python, 'from tomllib import loads as read'), [
-    { template: 'a = @V\nb = 1\n', encoders: QUOTERS, isData: true, limit: /^\s*$/ },
+    { template: 'a = @V\nb = 1\n', encoders: QUOTERS, isData: true, limit: /^\s+$/ },
     { template: 'a = [{b = @V, c = 1}, 2]\n', encoders: ['toJson'], isData: true, limit: /^\s*$/ },
     { template: 'a = "@V@W"\nb = 1\n', encoders: ['js'] },
     { template: "a = '@V@W'\nb = 1\n", cannotHold: new RegExp(`'|${NOT_ONE_LINE.source}`, 'u') },
@@ -101,3 +102,45 @@ testReader(
     // Even a value that is misread must not redirect to a file outside of the directory.
   ].map((one) => ({ cannotHold: NUL, never: />.*\/|\/.*>|^\//s, ...one })),
 );
+
+/** One process reads all files, so each file's variables get its index. No value has an `A` or a `B`. */
+const readWithNode: Reader = (files) => {
+  const cwd = directoryOf(files.map((file, at) => file.replace(/[AB]/g, (name) => name + at)));
+  const args = [...files.map((_, at) => `--env-file=${at}`), '-p', 'JSON.stringify(process.env)'];
+  const env = JSON.parse(spawnSync(process.execPath, args, { ...OUTPUT, cwd, env: {} }).stdout);
+  return files.map((_, at) => [env[`A${at}`], env[`B${at}`]]);
+};
+
+const require = createRequire(import.meta.url);
+const dotenvPython = pythonWith('dotenv');
+const ENV_READERS: Readonly<Record<string, Reader | undefined>> = {
+  sh: (files) => readShell(files.map((file) => `${file}show "$A" "$B"\n`)),
+  'node --env-file': readWithNode,
+  'dotenv for Node.js': (files) => files.map((file) => require('dotenv').parse(file)),
+  'dotenv for Python':
+    dotenvPython === undefined
+      ? undefined
+      : pythonReader(
+          dotenvPython,
+          'import dotenv, io\ndef read(text): return dotenv.dotenv_values(stream=io.StringIO(text))',
+        ),
+};
+for (const [name, reader] of Object.entries(ENV_READERS))
+  describe.skipIf(reader === undefined)(`.env in ${name}`, () => {
+    const cannotHold = new RegExp(
+      String.raw`'.*["$\x60\\]|["$\x60\\].*'|\\\\|\\$|\$\{|${CONTROL.source}`,
+      'su',
+    );
+    testReader(
+      { name: 'shell', reason: 'the test says so', isEnvFile: true },
+      reader as Reader,
+      [
+        { template: "A=@V\nB='b'\n", encoders: QUOTERS, cannotHold },
+        // Node.js doesn't set a variable for `export A=`.
+        { template: 'export A=@V\nB=@W\n', cannotHold, limit: /^\s*$/ },
+        { template: 'A=x:@V@W\nB=1\n', cannotHold: ANY },
+        { template: 'A="@V@W"\nB="b"\n', cannotHold: ANY },
+        { template: "A='@V@W' # c\nB='b'\n", cannotHold: ANY },
+      ].map((one) => ({ never: />.*\/|\/.*>|^\//s, ...one })),
+    );
+  });

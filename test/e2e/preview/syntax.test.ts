@@ -59,7 +59,7 @@ test('validate names each refused tag once, with its cure, and no value of a sen
     'conf.d/b.toml': resource('a.hbs', 'b.yaml', 'sensitive = false'),
     'conf.d/item.toml': resource('item.tmpl', '{{name}}.yml', 'sensitive = false\nfor_each = "/l/*"'),
     'conf.d/secret.toml': resource('secret.tmpl', 's.sh', 'sensitive = true'),
-    'keys.json': JSON.stringify({ l: { x: 'a #b', y: 'c: d', z: '*e' }, ok: 'ok', q: '"', s: 'hunter2^' }),
+    'keys.json': JSON.stringify({ l: { x: 'a #b', y: 'c: d', z: '*e' }, ok: 'ok', q: '"', s: 'hunter2&' }),
   });
   for (const keys of [
     ['--mock', 'keys.json'],
@@ -72,7 +72,7 @@ test('validate names each refused tag once, with its cure, and no value of a sen
       ['a.hbs:2', 'a.hbs:5', 'secret.tmpl:1', 'secret.tmpl:2', 'item.tmpl:1', 'item.tmpl:2'],
     ]);
     expect(stdout.match(/the same for 2 more items: "\/l\/y", "\/l\/z"/g)).toHaveLength(2);
-    expect(stdout).not.toMatch(/hunter2|\^|also refused/);
+    expect(stdout).not.toMatch(/hunter2|&|also refused/);
   }
 });
 

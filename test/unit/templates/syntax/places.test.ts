@@ -1,9 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import type { Syntax } from '../../../../src/lib/syntax/index.ts';
+import type { FileSyntax, Syntax } from '../../../../src/lib/syntax/index.ts';
 import { outcome, REFUSED } from './support.ts';
 
+const ENV: FileSyntax = { name: 'shell', reason: 'the test says so', isEnvFile: true };
+const UNKNOWN: FileSyntax = { name: 'lines', reason: 'the test says so', isUnknown: true };
+
 /** A template with one tag, the values that it prints unchanged, and those that it refuses. */
-type Row = readonly [Syntax, template: string, passes: readonly string[], refused: readonly string[]];
+type Row = readonly [
+  Syntax | FileSyntax,
+  template: string,
+  passes: readonly string[],
+  refused: readonly string[],
+];
 
 const ROWS: readonly Row[] = [
   [
@@ -26,12 +34,24 @@ const ROWS: readonly Row[] = [
   ['haproxy', 'http-request set-header A {{V}}', ['a!'], ['%[src]']],
   ['haproxy', 'http-request deny if { path {{V}} }', ['/a%20b'], ['#']],
   ['haproxy', 'http-request set-var(txn.a) str({{V}})', ['a!'], ['a),lower(']],
+  ['haproxy', 'http-request deny unless { src {{V}} }', ['::1 ::2', 'for'], ['::1 } or { always_true', '}']],
+  ['haproxy', 'use_backend a if b {{V}}', ['c'], ['or', 'OR c', '|| c', '! c']],
+  ['haproxy', 'http-request deny {{V}}', ['deny_status 404'], ['if', 'unless a']],
+  ['haproxy', 'server {{V}} a:80', ['or'], []],
   ['haproxy-map', '{{V}} b', ['a#'], ['a b', '#a']],
   ['haproxy-map', 'a {{V}}', ['b #"c'], ['b\nc d', ' b']],
   ['haproxy-list', '/{{V}}', ['a b#'], ['a\nb']],
   ['json', '{"a": "{{V}}"}', ["a: 'b'"], ['"', '\\', '\t', 'a\nb']],
   ['json', '{"a": {{V}}}', ['1', '-1.5', 'null', '{"b":\n1}', '"a"'], ['a', '007', '1, "b": 2', '10.0.0.1']],
-  ['json', '[{{V}}]', ['1, 2', '"a", "b"'], ['1], [2']],
+  ['json', '{"a": {{V}}, "b": 1}', ['1'], ['']],
+  ['json', '[1,\n  {{V}}\n]', ['1'], ['']],
+  ['json', '{"a": ":{{V}},", "b": 1}', [''], []],
+  ['json', '{"a": 1{{V}} }', [''], []],
+  ['toml', 'a = {{V}}\nb = 1', ['1'], ['']],
+  ['toml', 'a = [{{V}}]', [''], []],
+  ['yaml', 'b: {{V}}', ['{"a": [1, null]}', '[{"a": "#"}]', 'Total:\xa05', '\xa0a'], ['{a: 1}', '[1], [2]']],
+  ['yaml', 'a: Total:\xa0{{V}}', ['"'], []],
+  ['json', '[{{V}}]', ['', '1, 2', '"a", "b"'], ['1], [2']],
   [
     'yaml',
     'a: {{V}}',
@@ -54,8 +74,22 @@ const ROWS: readonly Row[] = [
   ['xml', '<a b="{{V}}"/>', ["'>"], ['"', '<', '\t']],
   ['xml', '<!-- {{V}} -->', ['<&'], ['-->']],
   ['xml', '<a><![CDATA[{{V}}]]></a>', ['<&'], [']]>']],
-  ['shell', 'A={{V}}', ['a@b%+=:,./_-'], ['a;b', 'a b', '$a', '~', '*', 'a\nb']],
+  [
+    'shell',
+    'A={{V}}',
+    ['a@b%+=:,./_-', '?a=*', '[::1]:80', '{a,b}!^~'],
+    ['a;b', 'a b', '$a', '~', 'a:~', 'a\nb'],
+  ],
+  ['shell', 'export B=1 A="a"{{V}}', ['[::1]'], ['{a,b}']],
   ['shell', 'run {{V}}', ['a b'], ['a|b']],
+  ['shell', 'run A={{V}}', ['a'], ['*']],
+  ['shell', 'run \\\n  A={{V}}', ['a'], ['*']],
+  ['shell', 'A=1 run {{V}}', ['a'], ['*']],
+  ['shell', 'B=(\n  A={{V}}\n)', ['a'], ['*']],
+  [ENV, 'A={{V}}', ['postgres://u:p@h/db?sslmode=require', '[::1]:80'], ['a#b', '~', 'a&b', 'a\xa0']],
+  [ENV, 'A="{{V}}"', ["it's #\\d"], ['$', 'a\\n']],
+  [ENV, "A='{{V}}'", ['$a"'], [`\${a}`, 'a\\\\b']],
+  [UNKNOWN, 'a {{V}}', ['";'], ['a\nb']],
   ['shell', 'A="{{V}}"', ["a; '\n\\d"], ['"', '$a', '`', 'a\\']],
   ['shell', "A='{{V}}'", ['"$a\\'], ["'"]],
   ['shell', 'A="$(run {{V}})"', ['a'], ['a;b']],
@@ -67,7 +101,7 @@ const ROWS: readonly Row[] = [
 ];
 
 /** A template, a value, and the text with `escape`. */
-const ESCAPED: readonly (readonly [Syntax, string, string, string])[] = [
+const ESCAPED: readonly (readonly [Syntax | FileSyntax, string, string, string])[] = [
   ['nginx', 'a {{escape V}};', '1m', 'a 1m;'],
   ['nginx', 'a {{escape V}};', 'a; "b"\n.', String.raw`a "a; \"b\"\n.";`],
   ['nginx', 'a {{escape V}};', '', 'a "";'],
@@ -93,6 +127,20 @@ const ESCAPED: readonly (readonly [Syntax, string, string, string])[] = [
   ['shell', 'A={{escape V}}', "a;'", String.raw`A='a;'\'''`],
   ['shell', 'A="{{escape V}}"', '$a', String.raw`A="\$a"`],
   ['properties', '{{escape V}}={{escape V}}', ' a=\\é', String.raw`\ a\=\\\u00e9=\ a=\\\u00e9`],
+  [UNKNOWN, 'a {{escape V}}', 'a_1.:/@+-', 'a a_1.:/@+-'],
+  [UNKNOWN, 'a {{escape V}}', 'Xk7;pQ2', REFUSED],
+  [ENV, 'A={{escape V}}', 'Xk7$pQ', "A='Xk7$pQ'"],
+  [ENV, 'A={{escape V}}', "it's new", `A="it's new"`],
+  [ENV, 'A={{escape V}}', "it's $5", REFUSED],
+  [ENV, 'A="{{escape V}}"', 'Xk7$pQ', REFUSED],
+  [ENV, 'A=x{{escape V}}', 'a b', REFUSED],
+  [ENV, 'A={{shquote V}}', "it's", REFUSED],
+  ['nginx', 'add_header A {{escape V}};', '5$', REFUSED],
+  ['nginx', 'location ~ {{escape V}} {}', 'a$', 'location ~ a$ {}'],
+  ['haproxy', 'acl a path -i {{escape V}}', '-Ab3', REFUSED],
+  ['haproxy', 'acl a path -- {{escape V}}', '-Ab3', 'acl a path -- -Ab3'],
+  ['haproxy', 'use_backend a if { path {{escape V}} }', '}', REFUSED],
+  ['haproxy', 'use_backend a if { path {{escape V}} }', 'or', 'use_backend a if { path or }'],
   ['lines', 'a {{escape V}}', '"', 'a "'],
   ['lines', 'a {{escape V}}', 'a\nb', REFUSED],
   // An encoder counts only where it suits the place.
@@ -131,6 +179,13 @@ describe.each(['go', 'handlebars'] as const)('%s', (language) => {
 
   test.each(ESCAPED)('%s: %j with %j', async (syntax, template, value, expected) => {
     expect(await outcome(language, syntax, template, value)).toBe(expected);
+  });
+
+  test('a template whose lines end with a lone CR writes no punctuation', async () => {
+    const result = outcome(language, 'nginx', '# a\rb {{escape V}};\r', ';');
+    expect(await result.catch((error: Error) => error.message)).toMatch(
+      language === 'go' ? REFUSED : 'a lone CR',
+    );
   });
 
   test("values that touch can't form syntax together", async () => {

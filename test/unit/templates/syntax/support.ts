@@ -1,4 +1,4 @@
-import type { Syntax } from '../../../../src/lib/syntax/index.ts';
+import type { FileSyntax, Syntax } from '../../../../src/lib/syntax/index.ts';
 import { render as renderGo } from '../engines/gotemplate/support.ts';
 import { type RenderSetup, render as renderHandlebars } from '../support.ts';
 
@@ -11,7 +11,7 @@ export const REFUSED = 'REFUSED';
 /** Returns the text, or {@link REFUSED}. The key `/v` has the value, and `V` in the template reads it. */
 export async function outcome(
   language: Language,
-  syntax: Syntax,
+  syntax: Syntax | FileSyntax,
   template: string,
   value: string,
   setup: RenderSetup = {},

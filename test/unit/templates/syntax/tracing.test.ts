@@ -173,7 +173,7 @@ describe('the error', () => {
   test('names the tag, the key, the character, the syntax and a cure', async () => {
     const { message, summary } = await errorOf('a 1;\nb {{app.v}};', 'secret;');
     expect(message).toBe(
-      't.hbs:2:5: app.v: the value has ";", which would be read as syntax in a directive, outside of quotes (syntax nginx, because the test says so): write {{escape …}} (while processing "/app/v")',
+      't.hbs:2:5: app.v: the value has ";", which would be read as syntax in a directive, outside of quotes (syntax nginx, because the test says so): if the value is plain text, write {{escape …}}; if it is already written for this file, write {{{…}}} (while processing "/app/v")',
     );
     expect(summary).toBe(message.replace('";"', '…'));
   });
@@ -181,9 +181,15 @@ describe('the error', () => {
   test.each([
     ['a x={{app.v}};', ';', 'put double quotes around'],
     ['a {{app.v}};', '$a', 'if the value names a variable, write {{{…}}}'],
+    ['a {{app.v}};', '$a', '{{{valid … "/[$][a-z0-9_]+/"}}}'],
+    [
+      'a {{app.v}};',
+      '"a"',
+      'plain text, write {{escape …}}; if it is already written for this file, write {{{…}}}',
+    ],
     ['a {{escape app.v}};', 'Only $5', 'see "A dollar sign in nginx"'],
     ['a {{app.v}};', '\x01', 'if it is meant as syntax, write {{{…}}}'],
-    ['{{app.v}}', 'a;', 'if the value is meant as whole lines, write {{{…}}}'],
+    ['{{app.v}}', 'a;', 'if it is meant as whole lines, write {{{…}}}'],
     ['a "{{quote app.v}}";', 'a', 'write {{escape …}} instead of quote'],
     [
       '{{printf "a %s;" app.v}}',
@@ -200,18 +206,22 @@ describe('the error', () => {
 
   test.each([
     ['json', '[{{app.v}}]', 'eighty', 'the value has a bare word'],
+    ['json', '{"a": {{app.v}} }', '', 'give it a value or a default'],
     ['lines', 'A={{shquote app.v}}', 'a\nb', "set syntax to the file's format"],
   ])('in %s %j with %j says %s', async (name, source, value, part) => {
     expect((await errorOf(source, value, { syntax: { name, reason: '' } })).message).toContain(part);
   });
 
-  test('for a .env file names a cure for each reader', async () => {
-    const { message } = await errorOf('A={{app.v}}', 'a b', {
+  test.each([
+    ['A={{app.v}}', 'a b', 'write {{escape …}}'],
+    ['A="{{escape app.v}}"', '$a', 'make {{escape …}} the whole value, without quotes'],
+    ['A={{escape app.v}}', "'$a", 'if only a shell reads the file, set syntax = "shell"'],
+  ])('for %j and %j in a .env file says %s', async (source, value, part) => {
+    const { message } = await errorOf(source, value, {
       syntax: { name: 'shell', reason: '', isEnvFile: true },
     });
-    expect(message).toContain(
-      'if a shell reads the file, write {{escape …}}; if docker run --env-file does, set syntax = "lines"',
-    );
+    expect(message).toContain(part);
+    expect(message).toContain('if docker run --env-file reads it, set syntax = "lines"');
   });
 
   test('is available for each refused value', async () => {
