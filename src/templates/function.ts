@@ -119,7 +119,7 @@ export interface TemplateFunction {
   readonly arity: { readonly min: number; readonly max: number };
   /** Whether arguments may be absent values; all other functions reject those in Handlebars. */
   readonly acceptsAbsent: boolean;
-  /** What a conversion accepts besides text; see `conversions.ts`. Here, `int` stands for any number. */
+  /** What is accepted besides a parameter's type, as by a conversion; see `conversions.ts`. Here, `int` stands for any number. */
   readonly parsedTypes?: readonly ParamType[];
   readonly resultType: ResultType;
   /** Returns the type of argument `index`, which starts at 0 and is less than `arity.max`. */
@@ -174,7 +174,10 @@ export function define<const P extends readonly Param[]>(
   params: P,
   resultType: ResultType,
   body: (context: FunctionContext, ...args: Arguments<P>) => Value,
-  { acceptsAbsent = false } = {},
+  {
+    acceptsAbsent = false,
+    ...options
+  }: Partial<Pick<TemplateFunction, 'acceptsAbsent' | 'parsedTypes'>> = {},
 ): TemplateFunction {
   const types = params.map((param) => param.replace(/\?|\.\.\./, '') as ParamType);
   const min = params.filter((param) => /^\w+$/.test(param)).length;
@@ -183,6 +186,7 @@ export function define<const P extends readonly Param[]>(
     name,
     arity: { min, max: rest === undefined ? params.length : Number.POSITIVE_INFINITY },
     acceptsAbsent,
+    ...options,
     resultType,
     param: (index) => types[index] ?? rest ?? 'any',
     // This cast is safe because engines convert arguments to the parameters' types before each call.

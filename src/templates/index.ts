@@ -34,10 +34,12 @@ export {
   type Unanswered,
 } from './lookups.ts';
 export { CurrentTemplate, Quarantine, type QuarantineData, type TemplateRun } from './quarantine.ts';
+export { syntaxOfSource } from './render-run.ts';
 export { fetchLookup, renderWithLookups } from './render-with-lookups.ts';
 export { nodeResolver } from './resolver.ts';
 export { describeSkipped } from './skipped-keys.ts';
 export type { TagNames } from './tag-names.ts';
+export { tagNotes } from './tag-notes.ts';
 export type { CompileOptions, TemplateEngine } from './template-engine.ts';
 export type {
   Dependencies,

@@ -24,6 +24,11 @@ const MAX_NAMED_TAGS = 10;
 const SCRIPT: FileSyntax = { name: 'shell', reason: 'the template begins with the #! of a shell' };
 const LINES: FileSyntax = { name: 'lines', reason: 'no other is known for this file', isUnknown: true };
 
+/** The syntax of a file of which nothing is known but its template's text. */
+export function syntaxOfSource(source: string): FileSyntax {
+  return /^(?:\{\{[^}]*\}\}\s*)*#!.*\b(?:ba|da|a|k|z)?sh\b/.test(source) ? SCRIPT : LINES;
+}
+
 /** A tag of a template, as errors describe it. */
 export interface Tag {
   /** The file, the line and the column. */
@@ -64,8 +69,8 @@ export abstract class RenderRun implements FunctionContext {
 
   /** `source` is the text of the main template. */
   constructor(context: RenderContext, source: string) {
-    this.#syntax =
-      context.syntax ?? (/^(?:\{\{[^}]*\}\}\s*)*#!.*\b(?:ba|da|a|k|z)?sh\b/.test(source) ? SCRIPT : LINES);
+    this.#syntax = context.syntax ?? syntaxOfSource(source);
+    context.onSyntax?.(this.#syntax);
     this.marks = new Marks(GRAMMARS[this.#syntax.name].harmless, () => ({
       position: this.position(),
       pair: this.#pair,

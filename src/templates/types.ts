@@ -37,6 +37,11 @@ export interface KeyView extends KeyDiagnostics {
   /** Returns the pairs whose key matches a path.Match glob (`*` never matches a slash), sorted by key. */
   glob(pattern: string): readonly Pair[];
   /**
+   * Returns all keys below each directory that matches `pattern`, has no value, and has a key that matches one of
+   * `fields`. If {@link glob} has read the pattern, the directories count as entries of that list.
+   */
+  globDirectories?(pattern: string, fields: readonly string[]): ReadonlyMap<string, readonly Pair[]>;
+  /**
    * Returns the sorted names of the keys and directories directly under a path, and the base name of the path itself if
    * it is a key (confd's `ls`).
    */
@@ -107,6 +112,8 @@ export interface MisspelledField {
   readonly declared: string;
   /** The key of the value, without the prefix, if that is known. */
   readonly key?: string;
+  /** Set if no item of a list has `declared`. It is then misspelled even if the template also names `found`. */
+  readonly isInNoItem?: boolean;
 }
 
 /** What tells the keys that a render has used from those that it has only listed or copied. Names have the prefix. */
@@ -167,6 +174,8 @@ export interface RenderContext {
   readonly dest: string;
   /** How the destination is read. By default, as a shell script if the template has a shell's `#!`, and otherwise as lines. */
   readonly syntax?: FileSyntax | undefined;
+  /** Called with the syntax that applies. */
+  readonly onSyntax?: (syntax: FileSyntax) => void;
   /** Called for each value that the destination's reader would take for syntax, before the render fails. */
   readonly onRefusal?: ((refusal: RefusedValue) => void) | undefined;
   /** The item of a `for_each`, available as `@item` and `@name`. */

@@ -77,6 +77,7 @@ type DataCheck = (data: Value, subject: string, onNearMiss?: OnNearMiss) => stri
 const LIST_TYPE = /^\[(.+)\]$/s;
 /** A field with its type. A regular expression may have any characters, and ends at the slash before the next field. */
 const FIELD = /[^\s=]*=\[*\/(?:\\(?:.|$)|[^\\])*?(?:\/\]*(?=\s+[^\s=]+=)|$)|\S+/gs;
+const FIELD_PARTS = /^([^=?]+)(\??)=(\[*\/.*|[^=]+)$/s;
 const MAX_SHOWN_PATTERN = 200;
 
 /**
@@ -143,9 +144,29 @@ function mapWith(sources: readonly string[], isLiteral: boolean): DataCheck {
       : `${subject} must be a map`;
 }
 
+/** A field of a type, as the keys of a directory have it. */
+interface TypeField {
+  readonly path: string;
+  readonly isOptional: boolean;
+  /** How many lists are around its texts: 1 for `[ip]`. */
+  readonly listDepth: number;
+  readonly checkText: DataCheck;
+}
+
+/** Returns the fields of a valid type; none unless it is that of a map. */
+export function fieldsOfType(source: string, isLiteral: boolean): readonly TypeField[] {
+  if (!isCompoundType(source) || LIST_TYPE.test(source)) return [];
+  return (source.trim().match(FIELD) ?? []).map((field) => {
+    const [, path = '', optional, type = ''] = FIELD_PARTS.exec(field) ?? [];
+    const listDepth = type.search(/[^[]/);
+    const checkText = parseDataType(type.slice(listDepth, type.length - listDepth), isLiteral);
+    return { path, isOptional: optional === '?', listDepth, checkText };
+  });
+}
+
 /** `declared` has each name in the paths of the map's fields. */
 function parseField(source: string, declared: ReadonlySet<string>, isLiteral: boolean): DataCheck {
-  const [, path, optional, type] = /^([^=?]+)(\??)=(\[*\/.*|[^=]+)$/s.exec(source) ?? [];
+  const [, path, optional, type] = FIELD_PARTS.exec(source) ?? [];
   if (path === undefined || type === undefined)
     throw new FunctionError(
       phrase`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`,

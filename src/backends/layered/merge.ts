@@ -5,16 +5,19 @@ import { ENVIRONMENT, isOnlyDirectory, listedVariable, overrides, variableFor } 
 import { isHiddenKey } from '../mirror.ts';
 import type { KeyUpdate, LayerKeys, Pair, Subtree } from '../source.ts';
 import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.ts';
+import { replacedLists, replacementsIn } from './list-variables.ts';
 
 /** Returns the pairs of all layers in the subtrees, in order. */
 export function mergeLayers(layers: readonly LayerKeys[], subtrees: readonly Subtree[]): readonly Pair[] {
   const names = new Set<string>();
   for (const layer of layers) layer.scan('', ({ key }) => void names.add(key));
   for (const name of renamedVariables(layers)) names.delete(name);
+  const lists = replacedLists(layers);
+  for (const items of lists.values()) for (const name of items.keys()) names.add(name);
   return [...names]
     .filter((name) => inSubtrees(subtrees, name))
     .sort()
-    .flatMap((name) => highest(layers, name) ?? []);
+    .flatMap((name) => withLists(layers, lists, name) ?? []);
 }
 
 /**
@@ -53,7 +56,8 @@ export function mergeChanges(
   if (last === undefined) return merged;
   const [oldLayers, modRevision] = [layers.with(index, before), revisionOfChange(last.change)];
   const reported = new Set(merged.map(keyOfChange));
-  const ofDirectories = variablesAtOrAbove(layers, lastChanges.keys()).filter(
+  const variables = variablesAtOrAbove(layers, lastChanges.keys());
+  const ofDirectories = variables.filter(
     (key) => !reported.has(key) && highest(oldLayers, key)?.value !== highest(layers, key)?.value,
   );
   const mayRename = ({ key }: { readonly key: string }): boolean =>
@@ -63,7 +67,41 @@ export function mergeChanges(
     ...ofDirectories.map((key) => updateOf(key, highest(layers, key), modRevision)),
     ...(named.some(mayRename) ? renamesBetween(oldLayers, layers, modRevision) : []),
   ];
-  return [...merged, ...indirect.filter((change) => inSubtrees(subtrees, keyOfChange(change)))];
+  const [oldLists, lists] = [replacementsIn(oldLayers, variables), replacementsIn(layers, variables)];
+  // In a list that is or was replaced, the changes are found by comparison.
+  const inLists = new Set<string>();
+  for (const [directory, items] of [...oldLists, ...lists]) {
+    for (const key of items.keys()) inLists.add(key);
+    for (const layer of [before, ...layers]) layer.scan(`${directory}/`, ({ key }) => void inLists.add(key));
+  }
+  const ofLists = [...inLists].flatMap((key) => {
+    const pair = withLists(layers, lists, key);
+    return pair?.value === withLists(oldLayers, oldLists, key)?.value ? [] : updateOf(key, pair, modRevision);
+  });
+  const isOutsideLists = (change: KeyUpdate): boolean => !inLists.has(keyOfChange(change));
+  return [
+    ...merged.filter(isOutsideLists),
+    ...[...indirect.filter(isOutsideLists), ...ofLists].filter((change) =>
+      inSubtrees(subtrees, keyOfChange(change)),
+    ),
+  ];
+}
+
+/** Like {@link highest}, but in a replaced list, the variable's items take the place of the earlier layers. */
+function withLists(
+  layers: readonly LayerKeys[],
+  lists: ReturnType<typeof replacedLists>,
+  key: string,
+): Pair | undefined {
+  for (const [directory, items] of lists) {
+    if (!key.startsWith(`${directory}/`)) continue;
+    const value = items.get(key);
+    const item = value === undefined ? undefined : { key, value, modRevision: 0 };
+    const environment = layers.findIndex(({ origin }) => origin === ENVIRONMENT);
+    const pairs = layers.map((layer, index) => (index < environment ? undefined : layer.get(key)));
+    return highest(layers, key, pairs.with(environment - 1, item));
+  }
+  return highest(layers, key);
 }
 
 /** Returns those of the keys and their directories for which a variable is set. */

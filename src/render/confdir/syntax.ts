@@ -38,8 +38,8 @@ const HAPROXY_ROLES: Readonly<Record<string, Syntax>> = { map: 'haproxy-map', ac
 const DATA_FILE = /\.(?:pem|crt|key|html?|http|lua)$|[/.](?:htpasswd|crt[-_]?list)(?:\.\w+)?$/i;
 /** The name of a site may end like an extension, as `shop.sh` does. */
 const SITE = /\/sites-(?:available|enabled)\/[^/]+$/;
-const OWN_DIRECTORY =
-  /\/(?:etc\/(nginx|haproxy)|(nginx|haproxy)\/(?:\w+\.d|sites-\w+|snippets|maps))\/[^/]+$/i;
+/** The innermost directory of a program, at any depth. A home directory is only named after an account. */
+const OWN_DIRECTORY = /.*(?<!^\/home)\/(nginx|openresty|angie|haproxy)\//i;
 /** Other programs name their files after what they are about, as in /etc/supervisor/conf.d/nginx.conf. */
 const DROP_IN_DIRECTORY = /\.d\/[^/]+$/;
 
@@ -136,7 +136,7 @@ function programOf(
     const name = command && programIn(commandText(command));
     if (name) return { name, reason: `${setting} names ${name}` };
   }
-  const name = OWN_DIRECTORY.exec(dest)?.slice(1).join('');
+  const name = OWN_DIRECTORY.exec(dest)?.[1];
   return name === undefined ? undefined : { name, reason: "of the file's directory" };
 }
 

@@ -55,7 +55,7 @@ export function nearlyMissedList({ resource, keys, dependencies }: KeyLookups): 
 
 /** The name that was found is a part of a value, so the warning of a sensitive file lacks it. */
 export function fieldWarning(
-  { found, declared, key }: MisspelledField,
+  { found, declared, key, isInNoItem }: MisspelledField,
   { prefix, item }: Resource,
   isSensitive: boolean,
 ): Warning {
@@ -67,6 +67,7 @@ export function fieldWarning(
     intended: declared,
     field: isSensitive ? '' : found,
     ...place,
+    ...(isInNoItem && { isList: true }),
   };
 }
 

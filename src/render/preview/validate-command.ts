@@ -21,7 +21,7 @@ import {
 } from '../../lib/index.ts';
 import { writeStdout } from '../../lib/log/index.ts';
 import { commandText } from '../../lib/subprocess/index.ts';
-import { goQuote, plural, truncatedList, withoutVolatile } from '../../lib/text/index.ts';
+import { goQuote, plural, printableLine, truncatedList, withoutVolatile } from '../../lib/text/index.ts';
 import {
   type ConfigProblem,
   type Configuration,
@@ -86,6 +86,12 @@ export interface CheckedOutput extends CheckedFiles {
 /** The problems are those of conf.d, of the templates and of the rendered files, in this order. */
 export interface ValidationResult extends CheckedFiles {
   readonly templates: readonly string[];
+  /** One for each resource. `syntax` is null if only a render can tell. */
+  readonly syntaxes: readonly {
+    readonly dest: string;
+    readonly syntax: string | null;
+    readonly reason: string;
+  }[];
 }
 
 /**
@@ -107,6 +113,7 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     templates,
     problems: templateProblems,
     failed,
+    syntaxes,
   } = await validateTemplates({ deps, confdir, resources, all: onlyFile === undefined });
   const confdirProblems =
     onlyFile === undefined
@@ -144,7 +151,16 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     const all = [...problems, ...outputs.flatMap((output) => output.problems)];
     problems = groupsOf(all, formatProblem).map(([first]) => first);
   }
-  return { templates, files, problems };
+  return {
+    templates,
+    files,
+    problems,
+    syntaxes: valid.map((resource) => {
+      const { name = null, reason = "it depends on the service's configuration or a stored template" } =
+        syntaxes.get(resource) ?? {};
+      return { dest: resource.dest, syntax: name, reason };
+    }),
+  };
 }
 
 /** A render knows only the base name of a Go template. */
@@ -436,7 +452,7 @@ function checkDocument(check: CheckResult): NonNullable<FileDocument['check']> {
 
 /** Prints the problems and a summary. Returns false if there is an error or, with `strict`, a warning. */
 export function printValidationResult(
-  { templates, files, problems }: ValidationResult,
+  { templates, syntaxes, files, problems }: ValidationResult,
   { json, strict }: { readonly json: boolean; readonly strict: boolean },
 ): boolean {
   const ok = !problems.some(
@@ -446,7 +462,7 @@ export function printValidationResult(
   const errors = documentProblems(problems, 'error');
   const warnings = documentProblems(problems, 'warning');
   if (json) {
-    printDocument({ ok, files, templates, errors, warnings });
+    printDocument({ ok, files, templates, syntaxes, errors, warnings });
     return ok;
   }
   const lines = abridgeItems(problems).map((problem) =>
@@ -456,6 +472,9 @@ export function printValidationResult(
     }),
   );
   const notes = problems.filter(({ isExpected }) => isExpected).length;
+  // Errors and warnings would get lost among these lines.
+  for (const { dest, syntax, reason } of problems.length === notes ? syntaxes : [])
+    lines.push(printableLine(`${dest}: syntax ${syntax ?? 'not known yet'}, because ${reason}`));
   const counts =
     problems.length === notes
       ? 'no problems'

@@ -1,8 +1,15 @@
 import { basename, dirname, extname, join } from 'node:path';
 import { messageOf, positionOf, systemCode } from '../../lib/index.ts';
+import type { FileSyntax } from '../../lib/syntax/index.ts';
 import { byteText, withoutByteOrderMark } from '../../lib/text/index.ts';
-import type { CompileOptions } from '../../templates/index.ts';
-import { type ConfigProblem, fileProblem, type Resource } from '../confdir/index.ts';
+import { type CompileOptions, syntaxOfSource, tagNotes } from '../../templates/index.ts';
+import {
+  type ConfigProblem,
+  fileProblem,
+  needsServiceForSyntax,
+  type Resource,
+  syntaxOf,
+} from '../confdir/index.ts';
 import { compileWith, Templates } from '../desired/index.ts';
 import type { RenderFiles } from '../disk/index.ts';
 import type { RenderDeps } from '../wiring.ts';
@@ -29,6 +36,8 @@ interface Validation {
   readonly problems: readonly ConfigProblem[];
   /** Resources whose template doesn't compile. */
   readonly failed: ReadonlySet<Resource>;
+  /** The syntax of each resource; undefined if it depends on the service's configuration, or on a stored template. */
+  readonly syntaxes: ReadonlyMap<Resource, FileSyntax | undefined>;
 }
 
 /** Finds errors in templates that can be detected without any keys. Never fails: errors are returned as problems. */
@@ -43,6 +52,21 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   const resourcesByFile = new Map<string, Resource[]>();
   // A stored template is compiled when it is rendered with the backend's keys.
   const onDisk = resources.filter(({ templateRoot }) => templateRoot === undefined);
+  const textOf = async (file: string): Promise<string | undefined> => {
+    const content = (await files.read(file).catch(() => undefined))?.content;
+    return content && withoutByteOrderMark(byteText(content));
+  };
+  const syntaxes = new Map<Resource, FileSyntax | undefined>();
+  for (const resource of resources) {
+    const ofSource = async () =>
+      resource.templateRoot === undefined
+        ? syntaxOfSource((await textOf(resource.srcPath)) ?? '')
+        : undefined;
+    syntaxes.set(
+      resource,
+      needsServiceForSyntax(resource) ? undefined : (syntaxOf(resource) ?? (await ofSource())),
+    );
+  }
   for (const resource of onDisk) {
     const { template, error, errorPosition } = await templates.compile(resource);
     if (error !== undefined) {
@@ -50,6 +74,13 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       problems.push(locateError(error, errorPosition, resource));
     }
     for (const path of template?.keyPaths ?? []) problems.push(...checkKeyPath(path, resource));
+    const syntax = syntaxes.get(resource);
+    for (const file of template?.namedFiles ?? template?.files ?? []) {
+      if (syntax === undefined || dirname(file) === join(confdir, 'helpers')) continue;
+      const delimiters = /\.hbs$/i.test(resource.srcPath) ? undefined : (resource.delimiters ?? ['{{', '}}']);
+      for (const note of tagNotes((await textOf(file)) ?? '', syntax, delimiters))
+        problems.push({ severity: 'warning', isExpected: true, file, ...note });
+    }
     for (const file of template?.files ?? [resource.srcPath])
       if (dirname(file) !== join(confdir, 'helpers'))
         resourcesByFile.set(file, [...(resourcesByFile.get(file) ?? []), resource]);
@@ -87,9 +118,8 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
     }
   }
   for (const [file, includers] of resourcesByFile) {
-    const content = (await files.read(file).catch(() => undefined))?.content;
-    if (content !== undefined) {
-      const text = withoutByteOrderMark(byteText(content));
+    const text = await textOf(file);
+    if (text !== undefined) {
       const delimiters = includers.length > 0 ? includers[0]?.delimiters : likelyDelimiters(text, resources);
       problems.push(
         ...(await referenceProblems(file, text, { delimiters, functions: helpers?.functions }, includers)),
@@ -104,7 +134,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       problems.push(fileProblem(file, `does not exist, so ${effect}`, 'warning'));
     }
   }
-  return { templates: [...resourcesByFile.keys()].sort(), problems: distinct(problems), failed };
+  return { templates: [...resourcesByFile.keys()].sort(), problems: distinct(problems), failed, syntaxes };
 }
 
 /** Guesses the delimiters of a file that no resource uses: those of a resource, if the text contains them. */

@@ -1,7 +1,7 @@
 import { byteLength, bytesOf, byteText, compareBytes } from '../../lib/text/index.ts';
 import { sortedEntries } from '../fmt/format.ts';
-import { define, type FunctionContext, FunctionError, hint } from '../function.ts';
-import { mergeOrigins, useEntries, useField, useWhole } from '../key-copies.ts';
+import { argument, define, type FunctionContext, FunctionError, hint } from '../function.ts';
+import { mergeOrigins, useWhole } from '../key-copies.ts';
 import { numbersFirst } from '../key-order.ts';
 import { phrase, plain } from '../phrase.ts';
 import {
@@ -14,6 +14,7 @@ import {
   type Value,
   type ValueMap,
 } from '../values.ts';
+import { Field, isJsonObject } from './fields.ts';
 import { toInteger } from './numbers.ts';
 
 /**
@@ -57,11 +58,14 @@ export const collectionFunctions = [
     return [...list, item];
   }),
   /**
-   * `pluck KEY MAP`: Lists the value of `KEY` from each map that has this key. If the only map lacks the key, its entries
-   * are taken as the maps, so `pluck "host" tenants` lists each tenant's host.
+   * `pluck KEY MAP`: Lists the [field](templates.md#filter-a-loop) `KEY` of each map that has it. The items of a single
+   * list, or the entries of a single map, count as such maps, so `pluck "host" tenants` lists each tenant's host. If both
+   * a map and its entries have the field, that is an error.
    * @example pluck "a" (dict "a" 1)
    */
-  define('pluck', ['string', 'map...'], 'list', (_, key, ...maps) => pluck(key, maps)),
+  define('pluck', ['string', 'map...'], 'list', (context, key, ...maps) => pluck(context, key, maps), {
+    parsedTypes: ['list'],
+  }),
   /**
    * `dig KEY OTHER… FALLBACK MAP`: Follows keys through nested maps. Unlike in Sprig, `null` gives the fallback.
    * @example dig "port" 80 (dict)
@@ -156,20 +160,33 @@ function sortedValues(map: ValueMap): readonly Value[] {
   return numbersFirst(sortedEntries(map), ([name]) => name).map(([, value]) => value);
 }
 
-function pluck(key: string, maps: readonly ValueMap[]): readonly Value[] {
-  const from = (holders: readonly ValueMap[]): readonly Value[] =>
-    holders.filter((map) => Object.hasOwn(map, key)).map((map) => map[key]);
-  const [only] = maps;
-  if (only === undefined || maps.length > 1 || Object.hasOwn(only, key)) {
-    maps.forEach(useWhole);
-    return from(maps);
+function pluck(
+  context: FunctionContext,
+  name: string,
+  holders: readonly (ValueMap | readonly Value[])[],
+): readonly Value[] {
+  const field = new Field(context, name);
+  const from = (items: readonly Value[]): readonly Value[] =>
+    items.map((item) => field.of(item)).filter((value) => value !== undefined);
+  const [only] = holders;
+  if (only === undefined || holders.length > 1) {
+    holders.forEach(useWhole);
+    const values = from(holders.flat());
+    field.reportMisspelling(() => holders.flat());
+    return values;
   }
-  // The other fields of the entries stay unused, so that one with a misspelled key is noticed.
-  useEntries(only);
-  useField(only, key);
-  const values = from(sortedValues(only).filter(isMap));
+  const items = isList(only) ? only : sortedValues(only);
+  const [own, values] = [name === '.' ? [] : from([only]), from(items)];
+  if (own.length > 0 && values.length > 0)
+    throw new FunctionError(
+      phrase`both the map and its entries have the field ${argument(context, name)}: pass (values …) for that of the entries, or (list …) for the map's own`,
+    );
+  if (own.length > 0) useWhole(only);
+  else field.useIn(only);
   values.forEach(useWhole);
-  return values;
+  // The names of a map of items are no fields.
+  field.reportMisspelling(() => (items.some((item) => isMap(item) || isJsonObject(item)) ? items : [only]));
+  return own.length > 0 ? own : values;
 }
 
 /** Follows a path through nested maps. Unlike in Sprig, a null on the way is no error. */

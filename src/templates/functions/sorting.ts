@@ -2,17 +2,8 @@ import { compareBytes, parseLongInteger } from '../../lib/text/index.ts';
 import { sortedEntries } from '../fmt/format.ts';
 import { define, FunctionError } from '../function.ts';
 import { phrase } from '../phrase.ts';
-import {
-  describeValue,
-  Float64,
-  isList,
-  isMap,
-  KvPair,
-  listType,
-  SrvRecord,
-  typedList,
-  type Value,
-} from '../values.ts';
+import { describeValue, Float64, isList, isMap, listType, typedList } from '../values.ts';
+import { Field } from './fields.ts';
 import { isDecimal } from './numbers.ts';
 
 /** @section Lists and maps */
@@ -26,9 +17,9 @@ export const sortingFunctions = [
     const list = isMap(items) ? sortedEntries(items).map(([, item]) => item) : items;
     if (!isList(list))
       throw new FunctionError(phrase`a list or a map was expected, not ${describeValue(items)}`);
-    const path = field.split('.');
+    const reader = new Field(context, field);
     const rows = list.map((item, index) => {
-      const value = path.reduce(fieldOf, item);
+      const value = reader.of(item);
       const key = value instanceof Float64 ? value.value : value;
       if (typeof key !== 'string' && typeof key !== 'number' && typeof key !== 'bigint')
         throw new FunctionError(
@@ -50,13 +41,6 @@ export const sortingFunctions = [
     );
   }),
 ];
-
-/** The fields of pairs and records are lower-case in Handlebars and capitalized in Go. */
-export function fieldOf(value: Value, name: string): Value {
-  if (value instanceof KvPair || value instanceof SrvRecord)
-    return Object.entries(value).find(([field]) => field === name.toLowerCase())?.[1];
-  return isMap(value) && Object.hasOwn(value, name) ? value[name] : undefined;
-}
 
 /** Compares by bytes, but runs of digits by their value: `web2` precedes `web10`. */
 function compareNaturally(a: string, b: string): number {

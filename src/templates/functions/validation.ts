@@ -1,9 +1,11 @@
+import { compareBytes } from '../../lib/text/index.ts';
 import { describeKey } from '../error-keys.ts';
 import { define, type FunctionContext, FunctionError } from '../function.ts';
 import { numbersFirst } from '../key-order.ts';
 import { plain } from '../phrase.ts';
 import { NAME, type OnNearMiss, parseDataType, parseValueType } from '../value-types.ts';
 import { isList, KvPair, type Value } from '../values.ts';
+import { escapeGlob, fieldDirectories } from './field-directories.ts';
 import { globPairs, missingKeyError } from './store.ts';
 
 /**
@@ -14,7 +16,7 @@ export const validationFunctions = [
   /**
    * `validGets PATTERN TYPE`: The pairs whose keys match the pattern and whose values have the type, sorted by key. A
    * key is also skipped unless each part that a wildcard matches has the type `name`; the last part may be longer,
-   * and contain colons.
+   * and contain colons. A type with fields also matches a directory, whose keys become a JSON object.
    * @example validGets "/services/api/*" "ip:port"
    */
   define('validGets', ['string', 'string'], 'pairs', (context, pattern, type) => {
@@ -30,12 +32,22 @@ export const validationFunctions = [
       if (error === undefined) pairs.push(new KvPair(key, value.trim()));
       else context.skipped.add(key, error);
     }
-    context.skipped.addList(pattern, all.length, pairs.length);
+    const validKeys = pairs.map(({ key }) => key);
+    let size = all.length;
+    const directories = fieldDirectories(context, pattern, type, (key) => nearMissesOf(context, key));
+    for (const { key, value, keys, errors, isIncomplete } of directories) {
+      const nameError = validateKey(key, literals);
+      if (!isIncomplete) size++;
+      if (nameError !== undefined) context.skipped.add(`${key}/`, nameError);
+      for (const error of errors) context.skipped.add(error.key, error.message);
+      if (nameError !== undefined || errors.length > 0) continue;
+      pairs.push(new KvPair(key, value));
+      for (const field of keys) validKeys.push(field);
+    }
+    if (directories.length > 0) pairs.sort((a, b) => compareBytes(a.key, b.key));
+    context.skipped.addList(pattern, size, pairs.length);
     context.keys.onValidation?.({ kind: 'glob', path: pattern, type, check: checkPair });
-    context.keys.onValid?.(
-      pattern,
-      pairs.map(({ key }) => key),
-    );
+    context.keys.onValid?.(pattern, validKeys);
     return numbersFirst(pairs, ({ key }) => key);
   }),
   /**
@@ -49,7 +61,13 @@ export const validationFunctions = [
     keys.onValidation?.({ kind: 'key', path: key, type, check: (value) => check(value) });
     const value = keys.get(key)?.value.trim();
     if (value === undefined || (value === '' && keys.variableOf?.(key) !== undefined)) {
-      if (fallback === undefined) throw missingKeyError(context, key);
+      const [directory] = fieldDirectories(context, escapeGlob(key), type, () => nearMissesOf(context, key));
+      const [error] = directory?.errors ?? [];
+      if (directory !== undefined && error === undefined) return directory.value;
+      if (error !== undefined && !directory?.isIncomplete)
+        throw new FunctionError(plain(`invalid key ${describeKey(keys, error.key)}: ${error.message}`));
+      if (fallback === undefined) throw missingKeyError(context, error?.key ?? key);
+      if (error !== undefined) context.skipped.add(error.key, error.message);
       return fallback;
     }
     const error = check(value, nearMissesOf(context, key));

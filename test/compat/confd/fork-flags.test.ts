@@ -18,7 +18,10 @@ describe("the validation flags of confd's active fork", () => {
   test('--check-config reports the errors in each file, including a missing directory', async () => {
     const directory = confdir();
     const good = await confetd(directory, ['--check-config']);
-    expect([good.code, good.stdout]).toEqual([0, '1 file from 1 template: no problems\n']);
+    expect([good.code, good.stdout]).toEqual([
+      0,
+      expect.stringMatching(/^\S+: syntax .*\n1 file from 1 template: no problems\n$/),
+    ]);
     writeFiles(directory, {
       'conf.d/bad.toml': '[template]\nsrc = "app.tmpl"\nmode = 0644\n',
       'conf.d/gone.toml': `[template]\nsrc = "gone.tmpl"\ndest = "${directory}/no/directory/x"\nkeys = ["/"]\n`,
@@ -126,7 +129,10 @@ describe("the validation flags of confd's active fork", () => {
   test("--preflight reads each resource's keys from the backend", async () => {
     const directory = confdir();
     const good = await confetd(directory, ['env', '--preflight'], { APP_A: '1' });
-    expect([good.code, good.stdout]).toEqual([0, '1 file from 1 template: no problems\n']);
+    expect([good.code, good.stdout]).toEqual([
+      0,
+      expect.stringMatching(/^\S+: syntax .*\n1 file from 1 template: no problems\n$/),
+    ]);
     const empty = await confetd(directory, ['env', '--preflight']);
     expect([empty.code, empty.stdout]).toEqual([
       0,

@@ -16,7 +16,25 @@ describe('confetd validate', () => {
 
   test('a valid directory: prints what was checked, and exits 0', async () => {
     const { code, stdout, stderr } = await validate(confdir());
-    expect([code, stdout, stderr]).toEqual([0, '2 files from 2 templates: no problems\n', '']);
+    expect([code, stdout, stderr]).toEqual([
+      0,
+      expect.stringMatching(/^(\S+: syntax \w+, because .*\n){2}2 files from 2 templates: no problems\n$/),
+      '',
+    ]);
+  });
+
+  test('notes the tags that a password with punctuation would break, without failing --strict', async () => {
+    const directory = confdir({
+      'conf.d/a.toml': resource('a.ini.hbs'),
+      'conf.d/b.toml': resource('b.json.hbs'),
+      'templates/a.ini.hbs': 'name = {{escape app.name}}\n',
+      'templates/b.json.hbs': '{"password": "{{db.password}}"}\n',
+    });
+    const { code, stdout } = await validate(directory, '--strict');
+    expect(code).toBe(0);
+    expect(stdout).toContain('a.ini.hbs:1:8: note: escape refuses most punctuation');
+    expect(stdout).toContain('b.json.hbs:1:15: note: this tag prints a secret');
+    expect(stdout).toContain('a.ini.hbs.out: syntax lines, because no other is known');
   });
 
   test('--resource reads a file of any name, in place of the resource with the same dest', async () => {
@@ -28,7 +46,9 @@ describe('confetd validate', () => {
     };
     for (const name of ['tmp/source', 'tmp/.source.toml', 'conf.d/a.toml.new']) {
       expect(await check(name, '[templat')).toMatch(new RegExp(`^${name}:1:\\d+: error: .*exit 1$`, 's'));
-      expect(await check(name, resource('app.hbs'))).toBe('1 file from 1 template: no problems\nexit 0');
+      expect(await check(name, resource('app.hbs'))).toMatch(
+        /^\S+: syntax .*\n1 file from 1 template: no problems\nexit 0$/,
+      );
     }
     expect(await check('source', resource('bad.hbs'))).toMatch(/unknown function upcase.*exit 1$/s);
     expect(
@@ -56,7 +76,9 @@ describe('confetd validate', () => {
       const { code, stdout } = await runConfetd(args, { cwd: directory, env });
       return `${stdout}exit ${code}`;
     };
-    expect(await check({ WEB_A: '80' }, '--strict')).toBe('1 file from 1 template: no problems\nexit 0');
+    expect(await check({ WEB_A: '80' }, '--strict')).toMatch(
+      /^\S+: syntax .*\n1 file from 1 template: no problems\nexit 0$/,
+    );
     for (const flags of [[], ['--mock', 'keys.yaml']])
       expect(await check({ WEB_A: '81' }, ...flags)).toMatch(
         /error: .*\n1 file from 1 template: 1 error.*exit 1$/s,

@@ -1,5 +1,5 @@
 import type { Mirror } from '../../../backends/index.ts';
-import type { Syntax } from '../../../lib/syntax/index.ts';
+import type { FileSyntax, Syntax } from '../../../lib/syntax/index.ts';
 import { bytesOf } from '../../../lib/text/index.ts';
 import {
   type Dependencies,
@@ -74,6 +74,8 @@ export class FileRenderer {
   readonly lookups = new LookupCache();
   /** Where the last render that didn't fail has found mistakes in a Go template. */
   mistakePositions: RenderResult['mistakePositions'];
+  /** The syntax that applied to the last render. */
+  syntax: FileSyntax | undefined;
   /** Set by the scheduler. */
   speed: Speed = 'fast';
   #dependencies: Dependencies | undefined;
@@ -312,7 +314,7 @@ export class FileRenderer {
       this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
       this.#validated = { revision: keys.revision, valid: view.validKeys, skipped: this.#skipped };
       this.mistakePositions = result.mistakePositions;
-      return { ...result, content, stamp: this.#stamp, secrecy };
+      return { ...withNotes(result, view.hiddenVariableNotes()), content, stamp: this.#stamp, secrecy };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
       sensitivity.onRendered(resource, secrecyOfRender(view.dependencies, inputs, env, undefined), true);
@@ -344,6 +346,7 @@ export class FileRenderer {
       src,
       dest,
       syntax: syntaxOf(resource, this.#seenSyntax),
+      onSyntax: (syntax) => (this.syntax = syntax),
       ...(item === undefined ? {} : { item }),
       isSensitive: sensitivity.isSensitive(resource),
       nowMs,
@@ -355,6 +358,13 @@ export class FileRenderer {
       onTimeRead: (name) => (inputs.time = name),
     };
   }
+}
+
+/** Adds notes, which fail nothing, to the mistakes of a render. */
+function withNotes(result: RenderResult, notes: readonly string[]): RenderResult {
+  if (notes.length === 0) return result;
+  if (result.mistakes !== undefined) return { ...result, mistakes: [...result.mistakes, ...notes] };
+  return { ...result, mistakes: notes, mayBeMeant: true, hasOnlyNotes: true };
 }
 
 /** Templates in both languages find the item of a for_each in their environment. */

@@ -11,12 +11,14 @@ import {
   mayFind,
   overrides,
   type Pair,
+  replacementOf,
   textPrefix,
   variableFor,
   variableOfKey,
+  variableOverList,
 } from '../../../backends/index.ts';
 import { compileGlob, type Glob, TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
-import { isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.ts';
+import { goQuote, isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.ts';
 import {
   canMatch,
   type Dependencies,
@@ -166,8 +168,46 @@ export class MirrorView implements KeyView {
     const root = matchesRoot && this.#isVisible(this.#prefix) ? this.#mirror.get(this.#prefix) : undefined;
     const pairs = root === undefined ? found : [root, ...found];
     for (const pair of pairs) this.#lookups.read(pair);
-    this.#lookups.listed('glob', this.#prefix.replace(/[\\*?[]/g, '\\$&') + pattern, pairs.length);
+    this.#lookups.listed('glob', this.#listPath(pattern), pairs.length);
     return this.#prefix === '' ? pairs : pairs.map((pair) => this.#trimmed(pair));
+  }
+
+  globDirectories(pattern: string, fields: readonly string[]): ReadonlyMap<string, readonly Pair[]> {
+    const found = new Map<string, Pair[]>();
+    if (!pattern.startsWith('/')) return found;
+    const globs = fields.map((field) => {
+      const glob = compileGlob(field);
+      this.#lookups.addGlob(field, glob);
+      return glob;
+    });
+    const beginning = this.#prefix + compileGlob(pattern).literal;
+    const [from, depth] = [this.#prefix.length, pattern.split('/').length - 1];
+    for (const pair of this.#mirror.withPrefix(beginning)) {
+      let end = from;
+      for (let level = 0; level < depth && end >= 0; level++) end = pair.key.indexOf('/', end + 1);
+      if (end >= 0 && this.#isVisible(pair.key, beginning))
+        found.getOrInsertComputed(pair.key.slice(from, end), () => []).push(pair);
+    }
+    for (const [directory, pairs] of found) {
+      const hasField = pairs.some(({ key }) => globs.some((glob) => glob.matches(key, from)));
+      // Consul stores a folder as a key without a value.
+      if (!hasField || this.#mirror.get(this.#prefix + directory)?.value) found.delete(directory);
+      else
+        for (const [at, pair] of pairs.entries()) {
+          this.#lookups.read(pair);
+          pairs[at] = this.#trimmed(pair);
+        }
+    }
+    if (found.size === 0) return found;
+    // The directories may also have keys that no field names.
+    const isLiteral = found.has(beginning.slice(from)) && !/[*?[]/.test(pattern);
+    this.#lookups.trees.add(isLiteral ? beginning : beginning.slice(0, beginning.lastIndexOf('/')));
+    this.#lookups.extendList(this.#listPath(pattern), found.size);
+    return found;
+  }
+
+  #listPath(pattern: string): string {
+    return this.#prefix.replace(/[\\*?[]/g, '\\$&') + pattern;
   }
 
   ls(path: string): readonly string[] {
@@ -257,6 +297,21 @@ export class MirrorView implements KeyView {
         return [];
       const { key } = this.#trimmed(pair);
       return this.variableOf(key) === undefined ? { variable, key } : [];
+    });
+  }
+
+  /** Notes about the variables that have the name of a list that was read, and don't replace it. */
+  hiddenVariableNotes(): readonly string[] {
+    const { layers } = this.#mirror;
+    if (layers.length === 1 || !layers.some(({ origin }) => origin === ENVIRONMENT)) return [];
+    const { lists, foundDirectories, keys } = this.#lookups;
+    const listed = [...lists].map(({ path }) => path.replace(/\/\*?$/, ''));
+    return [...new Set([...listed, ...foundDirectories])].flatMap((name) => {
+      const variable = variableOverList(layers, name);
+      if (variable === undefined || replacementOf(layers, name) !== undefined) return [];
+      // The template may read the variable itself, as with getv.
+      if (keys.has(name)) return [];
+      return `the variable ${variableOfKey(variable.key)} is ignored, because ${goQuote(name)} is a list in an earlier layer: to replace the list, set it to a JSON array, such as ["a", "b"]`;
     });
   }
 
@@ -495,7 +550,7 @@ class RecordedLookups implements Dependencies {
 
   get misspelledFields(): readonly MisspelledField[] {
     return [...(this.fields ?? [])].flatMap(([found, byKey]) =>
-      this.names?.has(found) === false ? [...byKey.values()] : [],
+      [...byKey.values()].filter(({ isInNoItem }) => isInNoItem || this.names?.has(found) === false),
     );
   }
 
@@ -534,6 +589,12 @@ class RecordedLookups implements Dependencies {
     const id = `${kind} ${path}`;
     this.#lists.set(id, { kind, path, size, reads: (this.#lists.get(id)?.reads ?? 0) + 1 });
     this.found ||= size > 0;
+  }
+
+  /** Adds entries to the list of a pattern, if that has been read. */
+  extendList(path: string, count: number): void {
+    const list = this.#lists.get(`glob ${path}`);
+    if (list !== undefined) this.#lists.set(`glob ${path}`, { ...list, size: list.size + count });
   }
 
   read(pair: Pair): void {

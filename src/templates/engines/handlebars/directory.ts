@@ -1,4 +1,5 @@
 import { FunctionError, type ParamType } from '../../function.ts';
+import { LazyFields } from '../../functions/fields.ts';
 import { numbersFirst } from '../../key-order.ts';
 import { phrase } from '../../phrase.ts';
 import { quotedKey } from '../../skipped-keys.ts';
@@ -19,7 +20,7 @@ export interface DirectoryContents {
 }
 
 /** The keys below a path, as a template's data. It reads them on demand, so a file depends only on those that it uses. */
-export class Directory {
+export class Directory extends LazyFields {
   readonly keys: KeyView;
   /** Without a trailing slash; '' is the root. */
   readonly path: string;
@@ -31,6 +32,7 @@ export class Directory {
   #forCopies: Directory | undefined;
 
   constructor(keys: KeyView, path: string) {
+    super();
     this.keys = keys;
     this.path = path;
   }
@@ -51,6 +53,10 @@ export class Directory {
     if (data instanceof VariableGroup && !(this.child(name) instanceof VariableGroup))
       this.#children?.set(name, data);
     return this.child(name);
+  }
+
+  names(): readonly string[] {
+    return this.keys.names(this.path);
   }
 
   /** Returns the group for a name such as `APP_HOSTS`, whose variables are listed below `app/hosts`. */

@@ -2,9 +2,10 @@
 // on the keys that it uses, an error names its key, and a missing list is empty.
 
 import type { FunctionContext } from '../../function.ts';
-import { fieldAt, NO_ENTRIES, pathOf, testFor } from '../../functions/where.ts';
+import { Field, LazyFields } from '../../functions/fields.ts';
+import { NO_ENTRIES, testFor } from '../../functions/where.ts';
 import type { KeyEntry, KeyView } from '../../types.ts';
-import type { Value } from '../../values.ts';
+import { newMap, type Value } from '../../values.ts';
 import type { Data } from './data.ts';
 import { Directory, type DirectoryContents, VariableGroup } from './directory.ts';
 import { Handlebars } from './parse.ts';
@@ -42,23 +43,25 @@ class FilteredDirectory extends Directory {
   }
 }
 
+/** Stands for a directory in a test, for which it only matters that it is a map with entries. */
+const ANY_DIRECTORY = newMap([['', '']]);
+
 /** Does the job of `where`, and reads only the field of each entry. */
 export function filterDirectory(
   context: FunctionContext,
-  field: string,
+  name: string,
   value: Value,
   directory: Directory,
 ): Directory {
-  const [path, test] = [pathOf(field), testFor(value)];
+  const [field, test] = [new Field(context, name), testFor(value)];
   const { entries, isList } = directory.list();
-  const kept = (path.length === 0 && !isList ? directory.flatEntries() : entries).filter((entry) => {
-    let data = directory.dataOf(entry);
-    let depth = 0;
-    for (; data instanceof Directory && depth < path.length; depth++) data = data.get(path[depth] ?? '');
+  const kept = (name === '.' && !isList ? directory.flatEntries() : entries).filter((entry) => {
+    const data = field.of(directory.dataOf(entry));
     if (data instanceof VariableGroup) return test(data.value);
-    // A directory equals no text, and as a condition it is true.
-    return data instanceof Directory ? value === true : test(fieldAt(context, data, path.slice(depth)));
+    return test(data instanceof LazyFields ? ANY_DIRECTORY : data);
   });
+  if (typeof value !== 'boolean')
+    field.reportMisspelling(() => entries.map((entry) => directory.dataOf(entry)));
   return new FilteredDirectory(directory.keys, directory.path, { entries: kept, isList });
 }
 

@@ -51,6 +51,39 @@ function threeLayers() {
   return { defaults, store, overrides, events };
 }
 
+describe('a variable with the name of a list', () => {
+  const LIST = { '/my_cors/0': 'a', '/my_cors/1': 'b', '/my_cors/2': 'c' };
+
+  test.each([
+    ['["x", 12345678901234567890]', '/my_cors/0=x /my_cors/1=12345678901234567890'],
+    ['[{"host": "x"}]', '/my_cors/0/host=x'],
+    ['[]', ''],
+    ['x,y', '/my_cors/0=a /my_cors/1=b /my_cors/2=c'],
+    ['[::1]:80', '/my_cors/0=a /my_cors/1=b /my_cors/2=c'],
+  ])('%s gives %j', async (value, expected) => {
+    const source = new LayeredSource([local(LIST), new EnvSource({ MY_CORS: value })], undefined);
+    const { pairs } = await source.load(['/my_cors'], signal);
+    expect(pairs.map((pair) => `${pair.key}=${pair.value}`).join(' ')).toBe(expected);
+  });
+
+  test('replaces the list for as long as that exists', async () => {
+    const stack = new LayerStack(2, 0, ['/cors']);
+    stack.load(0, { origin: 'c1', revision: 1, pairs: [] });
+    stack.load(1, await new EnvSource({ CORS: '["x", "y"]' }).load(['']));
+    const apply = (...changes: KeyUpdate[]) =>
+      stack.apply(0, { revision: 2, changes, committedAtMs: 0 }).changes.map(describeChange).sort();
+    const put = (key: string): KeyUpdate => ({ type: 'put', pair: { key, value: 'a', modRevision: 2 } });
+    const remove = (key: string): KeyUpdate => ({ type: 'delete', key, modRevision: 2 });
+    expect(apply(put('/cors/0'))).toEqual(['-/cors@2', '/cors/0=x@2', '/cors/1=y@2']);
+    expect(apply(put('/cors/2'))).toEqual([]);
+    expect(apply(remove('/cors/0'), remove('/cors/2'))).toEqual([
+      '-/cors/0@2',
+      '-/cors/1@2',
+      '/cors=["x", "y"]@2',
+    ]);
+  });
+});
+
 describe('a load', () => {
   test('has the value of the highest layer, at the position of the store', async () => {
     const store = sourceOf({ '/a': 'store', '/b': 'store' }, 5);

@@ -7,6 +7,7 @@ import { readOnlyDisk } from '../../templates/support.ts';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 
 const SERVERS = '{{range validGets "/web/*" "ip:port"}}{{.Value}}{{end}}';
+const FIELDS = '{{range validGets "/web/*" "address=ip:port weight=1..9"}}{{.Value}}{{end}}';
 const PORT = '{{validGetv "/port" "port" "80"}}';
 
 /** Starts a renderer with a file for each template. `rejecting` names the templates that reject a value. */
@@ -40,6 +41,8 @@ test.each([
     'x',
     'a.hbs,b.hbs',
   ],
+  ['an invalid field of a directory', { a: FIELDS }, '/web/a/address', '10.0.0.1', 'a.hbs'],
+  ['the first of two fields', { a: FIELDS }, '/web/a/weight', '3', ''],
   ['a valid value', { a: SERVERS }, '/web/a', '10.0.0.1:80', ''],
   ['a key beside the pattern', { a: SERVERS }, '/web/a/b', 'x', ''],
   ['a key that templates never see', { a: SERVERS }, '/web/..', 'x', ''],

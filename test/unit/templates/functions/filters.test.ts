@@ -18,6 +18,11 @@ const keys = {
   '/items/1/up': 'yes',
   '/nodes/a': '{"zone":"eu","weight":3}',
   '/nodes/b': '{"zone":"us"}',
+  '/svc/a': '{"labels":{"app.io/name":"x"},"tags":["prod"]}',
+  '/dots/a/app.name': 'x',
+  '/dots/b/app.name': 'w',
+  '/both/a/host': 'a.example',
+  '/both/host/host': 'host.example',
   '/flags/a': 'on',
   '/flags/b': 'off',
 };
@@ -48,6 +53,14 @@ describe.each([
     ['len (where "value.zone" "us" (validGets "/nodes/*" "zone=name"))', 1],
     ['pluck "host" $t', ['a.example', 'b.example', 'c.example']],
     ['pluck "host" (where "live" true $t)', ['a.example', 'b.example']],
+    ['pluck "zone" $nodes', ['eu', 'us']],
+    ['pluck "zone" (where "weight" 3 $nodes)', ['eu']],
+    ['pluck "value.zone" (gets "/nodes/*")', ['eu', 'us']],
+    ['pluck "zone" (sortBy "zone" (reverse (values $nodes)))', ['eu', 'us']],
+    ['pluck "labels.app.io/name" $svc', ['x']],
+    ['keys (where "app.name" "x" $dots)', ['a']],
+    ['pluck "app.name" (sortBy "app.name" $dots)', ['w', 'x']],
+    ['pluck "host" (values $both)', ['a.example', 'host.example']],
     ['pluck "readme" $t', ['text']],
     ['pluck "host" $t (dict)', []],
     ['typed (where "port" true $t)', { b: { host: 'b.example', live: true, port: 80 }, d: { port: 81 } }],
@@ -57,10 +70,27 @@ describe.each([
 
   test.each([
     ['where "live" $t true', 'write the field, the value, and then the items'],
+    ['where "tags" "prod" $svc', "is a list, which can't be compared"],
+    ['where "meta" "eu" $t', "is a map, which can't be compared"],
+    ['pluck "host" $both', 'both the map and its entries have the field host'],
     ['where "live" true "x"', 'a list or a map was expected'],
     ['where "zone" "eu" (gets "/nodes/*")', 'write "value.zone"'],
   ])('%s is an error', async (call, message) => {
     expect(await engine.renderError(tag(`toJson (${call})`), { keys })).toContain(message);
+  });
+
+  test.each([
+    ['pluck "hots" $t', ['host']],
+    ['where "hots" "a" $t', ['host']],
+    ['where "meta.zoen" "eu" $t', ['zone']],
+    ['where "wieght" 3 $nodes', ['weight']],
+    ['where "hots" true $t', []],
+    ['where "region" "eu" $t', []],
+    ['where "host" "z" $t', []],
+  ])('%s misspells %j', async (call, expected) => {
+    const context = handlebars.renderContext({ keys });
+    (await engine.compile(tag(`toJson (${call})`))).render(context);
+    expect(context.keys.dependencies.misspelledFields.map(({ found }) => found)).toEqual(expected);
   });
 
   test('typed converts only what prints back unchanged', async () => {
