@@ -115,7 +115,7 @@ export class Example {
   async shows(label: string): Promise<void> {
     const block = this.block(label);
     const commands = block.match(/(?<=^\$ ).*\n/gm)?.join('') ?? '';
-    const stdout = block.replace(/^\$ .*\n/gm, '');
+    const stdout = block.replace(/^\$ .*\n/gm, '').replaceAll('…', this.directory);
     await eventually(async () => expect(await this.run(commands)).toMatchObject({ code: 0, stdout }));
   }
 
