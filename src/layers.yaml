@@ -103,8 +103,9 @@ layers:
     - near-miss.ts
     - lists.ts
     - definitions/ certificates/
-    - keys/ sensitive/
-    - deps.ts drift.ts guards.ts inputs.ts visible-keys.ts
+    - sensitive/
+    - keys/
+    - deps.ts drift.ts guards.ts input-secrecy.ts inputs.ts visible-keys.ts
 
   services/:
     - index.ts

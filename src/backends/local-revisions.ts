@@ -23,7 +23,11 @@ export class LocalRevisions {
   }
 
   /** Replaces the current keys, which creates a new revision if they differ, and returns the differences. */
-  update(keys: ReadonlyMap<string, string>, converted?: ReadonlySet<string>): readonly KeyUpdate[] {
+  update(
+    keys: ReadonlyMap<string, string>,
+    converted?: ReadonlySet<string>,
+    privateKeys?: ReadonlySet<string>,
+  ): readonly KeyUpdate[] {
     const revision = this.#revision + 1;
     const pairs = new Map<string, Pair>();
     const changes: KeyUpdate[] = [];
@@ -31,8 +35,10 @@ export class LocalRevisions {
     for (const [key, value] of [...keys].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const before = this.#pairs.get(key);
       const isConverted = converted?.has(key) || undefined;
-      const isSame = before?.value === value && before.isConverted === isConverted;
-      const pair = isSame ? before : this.#createPair(key, value, isConverted);
+      const isPrivate = privateKeys?.has(key) || undefined;
+      const isSame =
+        before?.value === value && before.isConverted === isConverted && before.isPrivate === isPrivate;
+      const pair = isSame ? before : this.#createPair(key, value, isConverted, isPrivate);
       pairs.set(pair.key, pair);
       if (pair !== before) changes.push({ type: 'put', pair });
     }
@@ -58,8 +64,19 @@ export class LocalRevisions {
    * A substring keeps its whole string in memory, so each changed key would keep another version of the file that it was
    * parsed from. The keys of the first revision share one version, and aren't worth the time of a copy.
    */
-  #createPair(key: string, value: string, isConverted: Pair['isConverted']): Pair {
-    const pair = { key, value, modRevision: this.#revision + 1, ...(isConverted && { isConverted }) };
+  #createPair(
+    key: string,
+    value: string,
+    isConverted: Pair['isConverted'],
+    isPrivate: Pair['isPrivate'],
+  ): Pair {
+    const pair = {
+      key,
+      value,
+      modRevision: this.#revision + 1,
+      ...(isConverted && { isConverted }),
+      ...(isPrivate && { isPrivate }),
+    };
     return this.#revision === 0 ? pair : structuredClone(pair);
   }
 }

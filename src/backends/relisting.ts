@@ -37,6 +37,8 @@ export interface Listing extends Pick<Snapshot, 'unfiltered' | 'emptyDirectories
   readonly keys: ReadonlyMap<string, string>;
   /** The keys to mark with `Pair.isConverted`. */
   readonly converted?: ReadonlySet<string> | undefined;
+  /** The keys to mark with `Pair.isPrivate`. */
+  readonly private?: ReadonlySet<string> | undefined;
   /** Undefined if all subtrees were read. */
   readonly denials?: readonly Denial[] | undefined;
   /** For messages: the node that responded, and how changes are detected. */
@@ -116,7 +118,7 @@ export class RelistingSource implements Source {
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     const revisions = new LocalRevisions(localOrigin(this.#store), this.#store.filter);
     const listing = await this.#list(subtrees, false, signal);
-    revisions.update(listing.keys, listing.converted);
+    revisions.update(listing.keys, listing.converted, listing.private);
     return snapshotOf(revisions, listing);
   }
 
@@ -176,7 +178,7 @@ export class RelistingSource implements Source {
     listener: SourceListener,
   ): void {
     const { denials, unfiltered, emptyDirectories } = listing;
-    const changes = revisions.update(listing.keys, listing.converted);
+    const changes = revisions.update(listing.keys, listing.converted, listing.private);
     const startsOver =
       previous === undefined ||
       !isDeepStrictEqual([previous.listing.denials, previous.listing.unfiltered], [denials, unfiltered]) ||

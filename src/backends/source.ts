@@ -15,6 +15,8 @@ export interface Pair {
   readonly lease?: PairLease;
   /** Set if the value differs from its unquoted text in YAML or JSON, as `511` does from `0777`. */
   readonly isConverted?: true;
+  /** Set if the value is the content of a file whose own mode keeps other accounts from reading it. */
+  readonly isPrivate?: true;
   /** Set if several environment variables give this key, as `A_B` and `a__b` do: the value of each, by its name. */
   readonly variables?: ReadonlyMap<string, string>;
 }

@@ -49,6 +49,7 @@ export const RENDER_FLAGS = {
   syntax: flag.string('with --template: the syntax of the result, such as nginx or json', {
     oneOf: SYNTAXES,
   }),
+  mode: flag.string('with --template IN:OUT: the permissions of OUT, such as 0640'),
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
   between: flag.string('compare each file at two revisions, as in --between 5 9'),

@@ -216,8 +216,9 @@ export const EXCEPTIONS: readonly Exception[] = [
   // A note is no sign of a mistake.
   { when: ({ isExpected }) => isExpected, cells: { gauge: no } },
   // The note is about today's keys, such as a 0 in a condition. A template that has passed must not refuse them.
+  // Nor may the mode of an existing file keep the secrets that it reads from being rotated.
   {
-    codes: ['TemplateMistake'],
+    codes: ['TemplateMistake', 'SecretReadable'],
     when: ({ isExpected }) => isExpected,
     cells: { wait: no, change: no, check: no, drain: no, once: no },
   },

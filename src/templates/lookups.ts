@@ -40,7 +40,8 @@ export interface LookupResults {
   interface: readonly string[];
   hostname: string;
   'file-exists': boolean;
-  file: string;
+  /** The text is wrapped if the file's own mode keeps other accounts from reading it. */
+  file: string | { readonly privateText: string };
 }
 
 export type LookupResult = LookupResults[Lookup['type']];
@@ -118,12 +119,12 @@ export function isSameOutcome(known: LookupOutcome | undefined, found: LookupOut
 function comparable(outcome: LookupOutcome): string | boolean | undefined {
   if ('failure' in outcome) return undefined;
   const { value } = outcome;
-  return typeof value === 'object'
-    ? value
-        .map((one) => JSON.stringify(one))
-        .sort()
-        .join()
-    : value;
+  if (typeof value !== 'object') return value;
+  if ('privateText' in value) return JSON.stringify(value);
+  return value
+    .map((one) => JSON.stringify(one))
+    .sort()
+    .join();
 }
 
 export function asksDns({ type }: Lookup): boolean {

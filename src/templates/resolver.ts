@@ -8,7 +8,7 @@ import { ConfetdError, defer, systemCode } from '../lib/index.ts';
 import { byteText } from '../lib/text/index.ts';
 import { FunctionError } from './function.ts';
 import { findAddresses, findServices, type NameSources } from './host-names.ts';
-import { type Lookup, type LookupResult, type Resolver, serviceName } from './lookups.ts';
+import { type Lookup, type LookupResult, type LookupResults, type Resolver, serviceName } from './lookups.ts';
 import { plain } from './phrase.ts';
 import type { SrvRecord } from './values.ts';
 
@@ -114,8 +114,9 @@ function exists(path: string): boolean {
   }
 }
 
-async function readContents(path: string, signal: AbortSignal): Promise<string> {
-  const { file } = openFile(path, constants.O_RDONLY);
+async function readContents(path: string, signal: AbortSignal): Promise<LookupResults['file']> {
+  const { file, stats } = openFile(path, constants.O_RDONLY);
   using _ = defer(() => closeSync(file));
-  return byteText(await readToEnd(file, MAX_FILE_BYTES, signal));
+  const text = byteText(await readToEnd(file, MAX_FILE_BYTES, signal));
+  return (stats.mode & constants.S_IROTH) === 0 ? { privateText: text } : text;
 }

@@ -158,8 +158,8 @@ export interface Dependencies {
   readonly foundDirectories: ReadonlySet<string>;
   /** The names and patterns that lack a leading slash, and so never match a key, as the template wrote them. */
   readonly relative: ReadonlySet<string>;
-  /** `private` if a value from Vault was read, and `suspected` if another one that looks like a secret. */
-  readonly secrecy?: 'private' | 'suspected' | undefined;
+  /** `private` if a value from Vault was read, `inherited` for a private key or file, `suspected` for a likely secret. */
+  readonly secrecy?: 'private' | 'inherited' | 'suspected' | undefined;
   /** Whether any of the lookups found a key. */
   readonly found: boolean;
   /** The newest revision of the values that were read; 0 if the source has no revisions per key. */

@@ -2,7 +2,7 @@ import { computed, signal } from '@preact/signals';
 import { cleanKey, containsSubtree, inSubtrees } from '../backends/index.ts';
 import { sensitiveSubtrees } from '../fleet/index.ts';
 import { type ByteString, isInRange, RESERVED, TEMPLATES_DIRECTORY } from '../lib/index.ts';
-import { hasPrivateKey, isSecretName } from '../lib/text/index.ts';
+import { isSecretName, isSecretValue } from '../lib/text/index.ts';
 import { decodeUtf8 } from './api/bytes.ts';
 import { cluster, fleet, localStatus, session } from './state.ts';
 
@@ -23,7 +23,7 @@ type Values = readonly (ByteString | undefined)[];
 /** `values` are those that would be shown for the key, such as the old and the new one. */
 export function isSensitive(key: ByteString, ...values: Values): boolean {
   const name = cleanKey(decodeUtf8(key) ?? key);
-  return inSubtrees(sensitive.value, name) || isSecretName(name) || values.some(hasPrivateKey);
+  return inSubtrees(sensitive.value, name) || isSecretName(name) || values.some(isSecretValue);
 }
 
 /** Whether a key's values are masked on the screen. This is not access control: the browser still receives them. */

@@ -28,7 +28,7 @@ const TEMPLATE_WITHOUT_CONFD = section(
     "The template sees all keys, and finds its partials and includes next to IN, or in the working directory if IN is `-`. If no template reads a key, confetd contacts no backend. If you name no backend, it reads this host's store, and fails at once if that isn't running.",
   ),
   paragraph(
-    'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. If it has a private key or a value from Vault, only its owner gets permissions. With --diff or --exit-code, confetd only compares OUT with the result.',
+    'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. If its template has read a private key, a value from Vault or a file that not every account may read, only its owner gets permissions. --mode sets the mode of each OUT instead. With --diff or --exit-code, confetd only compares OUT with the result.',
   ),
   paragraph(
     "If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs`, `.tmpl` or `.template`. A `.template` that has only envsubst's placeholders, such as `$PORT`, is refused. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.",

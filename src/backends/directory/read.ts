@@ -24,6 +24,8 @@ export interface ReadOptions {
   readonly onDirectory: (handle: string, isRead: (name: string) => boolean) => void;
   /** Called before a file or a directory below the root is read. */
   readonly onEntry?: (path: string, stats: Stats) => void;
+  /** Gets the key of each file whose own mode keeps other accounts from reading it. */
+  readonly onPrivate?: (key: string) => void;
   /** If set, gets the path of each skipped backup, and no file is opened. */
   readonly onBackup?: (path: string) => void;
   readonly signal: AbortSignal;
@@ -86,6 +88,7 @@ class DirectoryReader {
       }
       const stats = inspect(entry);
       if (stats?.isDirectory() || stats?.isFile()) this.#options.onEntry?.(entry, stats);
+      if (stats?.isFile() && (stats.mode & constants.S_IROTH) === 0) this.#options.onPrivate?.(entryKey);
       if (stats?.isDirectory()) pairs.push(await this.read(entry, entryKey, depth + 1, isInVolume));
       // Sockets, pipes and devices have no content.
       else if (stats?.isFile() && this.#options.onBackup === undefined)

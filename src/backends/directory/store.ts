@@ -37,15 +37,18 @@ export class DirectoryStore implements KeyStore {
       const stats = statSync(root);
       const { dev, ino } = stats;
       watch?.versions.set(root, stats);
+      const privateKeys = new Set<string>();
       const keys = await readDirectory(root, {
         isWanted: (key) => inSubtrees(subtrees, key) || subtrees.some((one) => one.startsWith(`${key}/`)),
         onDirectory: (handle, isRead) => watch?.add(handle, isRead),
         onEntry: (path, found) => watch?.versions.set(path, found),
+        onPrivate: (key) => privateKeys.add(key),
         signal,
       });
       watch?.compareLater();
       return {
         keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
+        private: privateKeys,
         description: root,
         changed: watch && ((stop) => watch.changes.after(0, stop).finally(() => this.#end(watch))),
         causeOfDeletion: () => 'deleted',

@@ -38,7 +38,7 @@ export { lastLinesOf } from './last-lines.ts';
 export { oneLine, plural } from './phrases.ts';
 export { invalidUtf8Position, positionAt, type TextPosition } from './position.ts';
 export { printable, printableData, printableJson, printableLine, printableLines } from './printable.ts';
-export { hasPrivateKey, isSecretName, isSecretPair } from './secrets.ts';
+export { hasPrivateKey, isKeyMaterial, isSecretName, isSecretPair, isSecretValue } from './secrets.ts';
 export { shellOperand, shellQuote } from './shell-quote.ts';
 export { snakeName } from './snake-name.ts';
 export { TRIGGER_TEXT } from './trigger-text.ts';

@@ -16,6 +16,7 @@ import {
   importHelpers,
   nodeResolver,
 } from '../../templates/index.ts';
+import { initialUmask } from './umask.ts';
 
 /** The renderer's dependencies other than services, whose code a short run loads only if it needs it. */
 export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
@@ -32,6 +33,7 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     makeTemporaryDirectory,
     createLocks: (lockLog) => new NodeLocks(lockLog),
     isWorldReadable,
+    umask: initialUmask(),
     accounts: hostAccounts,
     resolver: nodeResolver,
     run,

@@ -14,6 +14,7 @@ import {
 } from '../../render/confdir/index.ts';
 import { type RenderDeps, Templates, TextDisk } from '../../render/index.ts';
 import type { TemplateDisk } from '../../templates/index.ts';
+import { initialUmask } from '../adapters/umask.ts';
 
 /** That of a template file. */
 const MAX_INPUT_BYTES = 4 * 1024 * 1024;
@@ -26,7 +27,10 @@ const GO_SYNTAX = /\{\{(-\s|\/\*|\s*end\b|\.\w|[^#{}]*([\s(][.$]\w|\|))/;
  * @throws `usage`, or `template` if standard input isn't Handlebars although it should be.
  */
 export async function loadTemplateArguments(
-  { flags, commandFlags: { template: args, language, syntax } }: PreviewCommandLine<typeof RENDER_FLAGS>,
+  {
+    flags,
+    commandFlags: { template: args, language, syntax, mode },
+  }: PreviewCommandLine<typeof RENDER_FLAGS>,
   hostDeps: RenderDeps,
 ): Promise<{ readonly resources: readonly Resource[]; readonly deps: RenderDeps }> {
   const stdinPath = resolve(language === 'go' ? '<stdin>.tmpl' : '<stdin>.hbs');
@@ -37,9 +41,10 @@ export async function loadTemplateArguments(
     const { template } = await templates.compile(resource);
     return (template?.namedFiles ?? template?.files ?? []).filter((path) => path !== resource.srcPath);
   };
-  const options = { ...confdirOptions(flags), stdinPath, umask: process.umask(), includesOf };
+  const options = { ...confdirOptions(flags), stdinPath, umask: initialUmask(), includesOf };
   const resources = await resourcesFromArguments(args, {
     ...options,
+    mode: mode === '' ? undefined : Number.parseInt(mode, 8),
     syntax: SYNTAXES.find((name) => name === syntax),
   });
   const piped = resources.find(({ srcPath }) => srcPath === stdinPath);

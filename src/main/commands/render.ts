@@ -96,6 +96,10 @@ function rejectConflictingFlags({ commandFlags, args, command }: RenderCommandLi
     );
   if (commandFlags.syntax && commandFlags.template.length === 0)
     throw new ConfetdError('usage', '--syntax is only for --template: in conf.d, write syntax = "…"');
+  if (commandFlags.mode && commandFlags.template.length === 0)
+    throw new ConfetdError('usage', '--mode is only for --template: in conf.d, write mode = "…"');
+  if (!/^(0?[0-7]{3,4})?$/.test(commandFlags.mode))
+    throw new ConfetdError('usage', `--mode ${commandFlags.mode}: expected octal permissions, such as 0640`);
   if (commandFlags.template.length === 0) return;
   if (commandFlags.resource !== '') throw conflict('--template', '--resource');
   if (args[0] !== undefined) throw conflict('--template', `the argument ${args[0]}`);

@@ -151,6 +151,11 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"diff_is_foreign","jsonName":"diffIsForeign","number":13,"type":"bool"},
     {"name":"warnings","number":14,"type":"string","repeated":true},
     {"name":"note","number":15,"type":"string","oneof":"_note"},
+    {"name":"keys","number":16,"type":"message","typeName":"confetdpb.FileKeys"},
+  ],
+  "confetdpb.FileKeys": [
+    {"name":"read","number":1,"type":"string","repeated":true},
+    {"name":"masked","number":2,"type":"string","repeated":true},
   ],
   "confetdpb.FileCheck": [
     {"name":"result","number":1,"type":"enum","typeName":"confetdpb.FileCheck.Result"},

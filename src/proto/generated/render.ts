@@ -365,7 +365,11 @@ export interface PreviewedFile {
   /** The warnings of its render that fail --strict, such as a mistake in its template. */
   warnings: string[];
   /** Like one of `warnings`, but without a sign of a mistake. See `Reason.is_expected`. */
-  note?: string | undefined;
+  note?:
+    | string
+    | undefined;
+  /** Absent from release 0.2.0, for which `subtrees` has to stand for both lists. */
+  keys: FileKeys | undefined;
 }
 
 export const PreviewedFile_Effect = {
@@ -392,6 +396,14 @@ export namespace PreviewedFile_Effect {
   export type BLOCKED = typeof PreviewedFile_Effect.BLOCKED;
   export type FAILED = typeof PreviewedFile_Effect.FAILED;
   export type UNCHANGED = typeof PreviewedFile_Effect.UNCHANGED;
+}
+
+/** Each entry stands for a key and all keys below it. */
+export interface FileKeys {
+  /** The keys that the file has read or would list, with the change or without it. */
+  read: string[];
+  /** The keys whose values are masked because of the file. */
+  masked: string[];
 }
 
 export interface FileCheck {
@@ -2750,6 +2762,7 @@ function createBasePreviewedFile(): PreviewedFile {
     diffIsForeign: false,
     warnings: [],
     note: undefined,
+    keys: undefined,
   };
 }
 
@@ -2793,6 +2806,9 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     if (message.note !== undefined) {
       writer.uint32(122).string(message.note);
+    }
+    if (message.keys !== undefined) {
+      FileKeys.encode(message.keys, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -2888,6 +2904,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.note = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 130) throw wrongWireType(tag);
+
+            message.keys = FileKeys.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -2922,6 +2944,68 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     message.diffIsForeign = object.diffIsForeign ?? false;
     message.warnings = object.warnings?.map((e) => e) || [];
     message.note = object.note ?? undefined;
+    message.keys = (object.keys !== undefined && object.keys !== null) ? FileKeys.fromPartial(object.keys) : undefined;
+    return message;
+  },
+};
+
+function createBaseFileKeys(): FileKeys {
+  return { read: [], masked: [] };
+}
+
+export const FileKeys: MessageFns<FileKeys> = {
+  encode(message: FileKeys, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    for (const v of message.read) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.masked) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileKeys {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileKeys();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.read.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.masked.push(reader.string());
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FileKeys>, I>>(base?: I): FileKeys {
+    return FileKeys.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FileKeys>, I>>(object: I): FileKeys {
+    const message = createBaseFileKeys();
+    message.read = object.read?.map((e) => e) || [];
+    message.masked = object.masked?.map((e) => e) || [];
     return message;
   },
 };

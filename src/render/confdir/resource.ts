@@ -177,9 +177,13 @@ function readRole(fields: Fields, recipe: Recipe | undefined, isInGroup: boolean
 function secrecyOf(
   configured: boolean | undefined,
   context: FileContext,
-): Pick<Resource, 'sensitive' | 'isRevealed'> {
+): Pick<Resource, 'sensitive' | 'isRevealed' | 'isMarked'> {
   const isRevealed = context.secrets === 'none' && configured !== false;
-  return { sensitive: sensitivityOf(configured, context), ...(isRevealed && { isRevealed }) };
+  return {
+    sensitive: sensitivityOf(configured, context),
+    ...(isRevealed && { isRevealed }),
+    ...(isRevealed && configured && { isMarked: true }),
+  };
 }
 
 /** Applies {@link Secrets} to the `sensitive` of a template or a hook. */

@@ -21,6 +21,8 @@ export interface ArgumentOptions extends LoadOptions {
   /** The path that stands for standard input. */
   readonly stdinPath: string;
   readonly umask: number;
+  /** From --mode, for each OUT. */
+  readonly mode?: number | undefined;
   /** From --syntax, for all templates. */
   readonly syntax?: Syntax | undefined;
   /** The files that a template includes by name. */
@@ -125,7 +127,7 @@ function resourceFor(
   if (dest === undefined) return { ...resource, dest: srcPath };
   const isScript = ((inspect(srcPath)?.mode ?? 0) & 0o100) !== 0;
   const newMode = inspect(dest) === undefined ? (isScript ? 0o777 : 0o666) & ~options.umask : undefined;
-  return { ...resource, dest, newMode, groupName: '--template' };
+  return { ...resource, dest, mode: options.mode, newMode, groupName: '--template' };
 }
 
 /** Images such as nginx's pass `*.template` to envsubst. confetd would copy such a file with its variables unreplaced. */

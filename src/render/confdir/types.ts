@@ -43,6 +43,8 @@ export interface Resource extends Values<typeof PLAIN_FILE>, ReloadSettings {
   readonly sensitive: boolean | undefined;
   /** Set if only --reveal has turned `sensitive` off. That shows the file to the user, but not to other accounts. */
   readonly isRevealed?: boolean;
+  /** Set with `isRevealed` if the resource has `sensitive = true`. */
+  readonly isMarked?: boolean;
   /**
    * The working directory if `dest` was written as a relative path, otherwise the templates directory. Its mode, and
    * those of the directories above it, don't make the file sensitive: in a home or temporary directory, everything is

@@ -14,6 +14,8 @@ export interface DesiredDeps {
    * be found out. The directory `workspace` and those above it count as open to all.
    */
   readonly isWorldReadable: (dest: string, workspace: string) => Promise<boolean>;
+  /** If it excludes other accounts, new sensitive files are private. Undefined counts as 022. */
+  readonly umask?: number | undefined;
   readonly resolver: Resolver;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**

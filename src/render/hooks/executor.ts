@@ -2,7 +2,7 @@ import { maskCredentials } from '../../lib/credentials/index.ts';
 import { messageOf } from '../../lib/index.ts';
 import type { Log } from '../../lib/io/index.ts';
 import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.ts';
-import { hasPrivateKey, isSecretPair, shellOperand } from '../../lib/text/index.ts';
+import { isSecretPair, isSecretValue, shellOperand } from '../../lib/text/index.ts';
 import { CHANGE_VARIABLES, type Hook, isWebhook, needsKeyVariable } from '../confdir/index.ts';
 import { explain } from '../model/index.ts';
 import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.ts';
@@ -97,7 +97,7 @@ export class Executor {
   #mayPrintSecrets(hook: Hook, { events }: HookInput): boolean {
     return (
       this.#hasSecrets() ||
-      events.some((event) => isSecretPair(event) || hasPrivateKey(event.previous)) ||
+      events.some((event) => isSecretPair(event) || isSecretValue(event.previous)) ||
       this.#deps.sensitiveSubtrees().some((subtree) => mayShareKeys(hook, subtree))
     );
   }

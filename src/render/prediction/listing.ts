@@ -10,6 +10,7 @@ import {
   type RenderPreviewResponse,
   FileCheck_Result as Result,
 } from '../../proto/generated/render.ts';
+import { pathsOfReadSet, readSetOf } from '../desired/index.ts';
 import { describeReason } from '../model/index.ts';
 import { encodeReason, unifiedDiff } from '../status/index.ts';
 import type { ForeseenFile } from './foresee.ts';
@@ -56,6 +57,7 @@ export function describeFile(predicted: ForeseenFile, context: Context): ListedF
   const file: PreviewedFile = {
     dest,
     subtrees: [...subtrees],
+    keys: { read: keysRead(predicted), masked: [...after.masked] },
     effect,
     diff: hasDiff ? unifiedDiff(dest, replaced.content, after.content) : '',
     diffIsPrivate: after.isPrivate || current?.renderer.inputs.isPrivate === true,
@@ -69,6 +71,15 @@ export function describeFile(predicted: ForeseenFile, context: Context): ListedF
     check,
   };
   return { file, findings: check?.detail === OUTDATED ? [...findings, 'unchecked'] : findings };
+}
+
+function keysRead({ after: { resource, dependencies }, current }: ForeseenFile): string[] {
+  if (dependencies === undefined) return [...resource.subtrees];
+  const sets = [
+    readSetOf(resource.prefix, dependencies),
+    current?.record.value.applied?.readSet ?? [],
+  ].flat();
+  return [...new Set(sets.flatMap(pathsOfReadSet))];
 }
 
 function checkOf({ verdict }: ForeseenFile, effect: Effect, isOutdated: boolean): FileCheck {

@@ -180,13 +180,16 @@ function findInvalid(
 
 /** The warnings of the render, without those about other keys' values. */
 function findWarnings(
-  { warnings }: PreviewFile,
+  { warnings, hasPrivateInput }: PreviewFile,
   { current }: ConcernedFile,
   written: readonly string[],
 ): readonly PredictedProblem[] {
   return warnings.flatMap(({ message: general, messageFor, ...reason }) => {
     const message = messageFor === undefined ? general : messageFor(written);
     const isOld = messageFor === undefined && current?.warnings.some(({ code }) => code === reason.code);
+    // The daemon writes such a file even with --strict, so the warning is no reason to refuse the change.
+    if (reason.code === 'SecretReadable' && hasPrivateInput)
+      return { reason: { ...reason, isExpected: true }, message: general };
     const counts = reason.isExpected === true || fails({ reason }, 'check', { strict: true });
     return message === undefined || reason.code === 'KeysSkipped' || !counts
       ? []

@@ -62,9 +62,10 @@ export const environmentFunctions = [
    * placed.
    * @example file "/etc/region"
    */
-  define('file', ['string'], 'string', (context, path) =>
-    requestLookup<'file'>(context, { type: 'file', path }, '', { isRequired: true }),
-  ),
+  define('file', ['string'], 'string', (context, path) => {
+    const content = requestLookup<'file'>(context, { type: 'file', path }, '', { isRequired: true });
+    return typeof content === 'string' ? content : content.privateText;
+  }),
   /**
    * `include NAME DATA`: Renders another file below `templates/`. The name must be a literal.
    * @example include "item" "shop"

@@ -22,6 +22,21 @@ const CREDENTIAL = `${MARKER}-credential`;
 const privateKey = (version: string): string =>
   `  -----BEGIN EC PRIVATE KEY-----\n${MARKER}-key-${version}\n-----END EC PRIVATE KEY-----\n`;
 
+/** These are recognized like a password, so only that goes through every failure. */
+const OTHER_KINDS = [
+  { name: 'named', key: '/named/API_KEY', value: (version: string) => `${MARKER}-api-${version}` },
+  {
+    name: 'url',
+    key: '/url/main',
+    value: (version: string) => `postgres://shop:${MARKER}-url-${version}@db/shop`,
+  },
+  {
+    name: 'field',
+    key: '/field/main',
+    value: (version: string) => `{"db_pass": "${MARKER}-field-${version}"}`,
+  },
+];
+
 const VAULT: readonly Exchange[] = [
   {
     request: 'GET /v1/sys/internal/ui/mounts/kv/db',
@@ -85,11 +100,13 @@ test.skipIf(!CAN_ISOLATE).each(['with', 'without'])(
     const secrets = [
       { name: 'tls', key: '/tls/pem', value: privateKey },
       { name: 'db', key: '/db/password', value: (version: string) => `${MARKER}-password-${version}` },
+      ...(hasVault ? [] : OTHER_KINDS),
       ...(hasVault ? [{ name: 'app', key: '/app/version', value: (version: string) => version }] : []),
     ];
     const cwd = confdirWith({
       tls: '{{getv "/tls/pem"}}\n',
       db: 'password = {{getv "/db/password"}}\n',
+      ...(!hasVault && Object.fromEntries(OTHER_KINDS.map(({ name, key }) => [name, `{{getv "${key}"}}\n`]))),
       ...(hasVault && { app: '{{getv "/kv/db/dsn"}} {{getv "/app/version"}}\n' }),
     });
     const vault = await replayServer(VAULT, 404);
@@ -150,6 +167,11 @@ test.skipIf(!CAN_ISOLATE).each(['with', 'without'])(
       expect(good).toContain(MARKER);
       // The run without Vault takes the other files through the failures.
       if (hasVault && name !== 'app') continue;
+      if (OTHER_KINDS.some((kind) => kind.name === name)) {
+        expect(await put('bad-check', '--check')).toMatch(/exit code 1$/);
+        expect(await ctl('history', key)).toContain('created');
+        continue;
+      }
       const { header } = JSON.parse((await daemon.confetctl('get', '-w', 'json', key)).stdout);
 
       expect(await put('bad-check', '--check')).toMatch(/exit code 1$/);
@@ -191,7 +213,10 @@ test.skipIf(!CAN_ISOLATE).each(['with', 'without'])(
     expect.soft(read('readable')).toBe('');
     expect(readdirSync(cwd, { recursive: true }).join()).toContain('tls.2');
     // The search works, and the name of a key changes no mode.
-    expect(await asNobody('grep', '-rls', `${MARKER}-[a-z]`, cwd)).toBe(`${cwd}/db\n`);
+    const readable = (await asNobody('grep', '-rls', `${MARKER}-[a-z]`, cwd)).trim().split('\n').sort();
+    expect(readable).toEqual(
+      (hasVault ? ['db'] : ['db', 'field', 'named', 'url']).map((name) => join(cwd, name)),
+    );
   },
   180_000,
 );

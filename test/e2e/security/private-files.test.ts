@@ -79,6 +79,60 @@ describe('a file with a private key', () => {
   });
 });
 
+describe('a file that has read something private', () => {
+  test('is created private, and says so, but is never narrowed or held back', async () => {
+    const { cwd, run } = oneShot('{{base64Encode (getv "/k")}}');
+    expect(await run({ k: KEY }, WITH_STATE)).toMatch(
+      /private: mode 0600; for a program under another account/,
+    );
+    expect(modeOf(cwd, 'a')).toBe('600');
+
+    const old = oneShot('{{base64Encode (getv "/k")}}');
+    await old.run({ k: 'plain' }, WITH_STATE);
+    expect(await old.run({ k: KEY }, `${WITH_STATE} --strict`)).toContain(EXPOSED);
+    expect([modeOf(old.cwd, 'a'), readFileSync(join(old.cwd, 'a'), 'utf8')]).toEqual(['644', btoa(KEY)]);
+  });
+
+  test("goes by the input's own mode, through `file` and the backend `directory`", async () => {
+    const names = ['a', 'b', 'c', 'd'];
+    const cwd = directoryWith({
+      'in/closed': MARKER,
+      'in/open': 'x',
+      'templates/a.tmpl': '{{file "in/closed"}}',
+      'templates/b.tmpl': '{{getv "/closed"}}',
+      'templates/c.tmpl': '{{file "in/open"}}',
+      'templates/d.tmpl': '{{getv "/open"}}',
+      'conf.d/a.toml': names.map((name) => resource(name)).join(''),
+    });
+    chmodSync(join(cwd, 'in/closed'), 0o640);
+    chmodSync(join(cwd, 'in'), 0o700);
+    await runConfetd(['--onetime', '--confdir', '.', '--backend', 'env', '--backend', 'directory=in'], {
+      cwd,
+    });
+    expect(names.map((name) => modeOf(cwd, name))).toEqual(['600', '600', '644', '644']);
+    expect(readFileSync(join(cwd, 'a'), 'utf8')).toBe(MARKER);
+  });
+
+  test('gets the mode of --mode', async () => {
+    const { cwd, run } = oneShot('{{base64Encode (getv "/k")}}');
+    const line = 'render --template templates/a.tmpl:out --mode';
+    expect(await run({ k: KEY }, `${line} 0644`)).not.toMatch(/private|every account/);
+    expect(modeOf(cwd, 'out')).toBe('644');
+    expect(await run({ k: KEY }, `${line} rw`)).toContain('expected octal permissions');
+  });
+});
+
+test.each(['--onetime', '--onetime --reveal'])(
+  'under umask 027, %s makes only sensitive files private',
+  async (line) => {
+    const { cwd, run } = oneShot('{{getv "/api_key"}}');
+    writeFiles(cwd, { 'templates/b.tmpl': 'b', 'conf.d/b.toml': resource('b') });
+    const umask = process.umask(0o027);
+    await run({ api_key: MARKER }, line).finally(() => process.umask(umask));
+    expect([modeOf(cwd, 'a'), modeOf(cwd, 'b')]).toEqual(['600', '644']);
+  },
+);
+
 test('of the files beside a layer of Vault, those that read it are private', async () => {
   const vault = await replayServer([
     {
@@ -145,10 +199,12 @@ test('a daemon hides secrets, and nothing else', async () => {
     `[[hook]]\nkeys = ["${keys}"]\ncommand = "echo said $CONFETD_VALUE"\n`;
   const confdir = directoryWith({
     'templates/db.tmpl': '{{getv "/db/password" ""}} {{getv "/web/port" ""}}',
+    'templates/kube.tmpl': '{{base64Encode (getv "/kube/pem" "none")}}',
     'templates/tls.tmpl': '{{getv "/tls/pem" ""}}',
     'conf.d/a.toml':
       resource('db') +
-      resource('tls', 'keys = ["/tls"]\nverify_cmd = "cat tls; ! grep -q bad tls"') +
+      resource('kube') +
+      resource('tls', 'verify_cmd = "cat tls; ! grep -q bad tls"') +
       hook('/db') +
       hook('/db/host') +
       hook('/web'),
@@ -170,6 +226,8 @@ test('a daemon hides secrets, and nothing else', async () => {
   expect(modeOf(confdir, 'tls')).toBe('600');
   await daemon.confetctl('put', '--wait', '--check=false', '/tls/pem', 'bad');
   expect([modeOf(confdir, 'tls'), readFileSync(join(confdir, 'tls'), 'utf8')]).toEqual(['600', KEY]);
+  await ctl('put', '--check', '--wait', '--strict', '--', '/kube/pem', KEY);
+  expect([modeOf(confdir, 'kube'), readFileSync(join(confdir, 'kube'), 'utf8')]).toEqual(['644', btoa(KEY)]);
   await ctl('put', '--check', '/db/password', MARKER);
   await ctl('put', '--wait', '/db/password', MARKER);
   await ctl('put', '--check', '/web/port', '8080');

@@ -345,12 +345,12 @@ describe('which files are sensitive', () => {
     const out = join(directory, 'out');
     mkdirSync(out, { mode: 0o755 });
     writeFiles(directory, {
-      'templates/a.tmpl': '{{getv "/dsn"}}\n',
-      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${out}/a"\nkeys = ["/dsn"]\ncheck_cmd = "! cat {{.src}}"\n${settings}\n`,
+      'templates/a.tmpl': '{{getv "/value"}}\n',
+      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${out}/a"\nkeys = ["/value"]\ncheck_cmd = "! cat {{.src}}"\n${settings}\n`,
     });
     prepare(out);
     const result = await runConfetd(['env', '--onetime', '--confdir', directory], {
-      env: { DSN: MARKER },
+      env: { VALUE: MARKER },
     });
     expect(combinedOutput(result)).toContain(checkFailed('exit 1'));
     return !combinedOutput(result).includes(MARKER);

@@ -22,7 +22,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
       `[[template]]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.conf"\nkeys = ["/${name}"]\n${more}\n`;
     writeFiles(directory, {
       'templates/db.tmpl': 'password {{base64Encode (getv "/db/password" "")}}\n',
-      'templates/shared.tmpl': 'token {{getv "/shared/dsn" ""}}\n',
+      'templates/shared.tmpl': 'token {{getv "/shared/url" ""}}\n',
       'conf.d/all.toml': resource('db', 'mode = "0600"') + resource('shared'),
     });
     // The only reports are those of the test.
@@ -32,7 +32,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     await put(daemon, '/other/apiToken', MARKER);
     await put(daemon, '/other/pem', `${MARKER} -----BEGIN PRIVATE KEY-----`);
     for (const version of ['old', 'new']) {
-      await put(daemon, '/shared/dsn', `${MARKER}-token-${version}`);
+      await put(daemon, '/shared/url', `${MARKER}-token-${version}`);
       await put(daemon, '/db/password', `${MARKER}-${version}\nsecond line`);
     }
     await writeReports(daemon, [
@@ -59,7 +59,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     const row = (key: string) => page.getByRole('row').filter({ hasText: key }).first();
     await row('/db/password').getByRole('button', { name: 'Diff' }).click();
     await page.getByText('Not shown: the file is sensitive').waitFor({ timeout: 60_000 });
-    await row('/shared/dsn').getByRole('button', { name: 'Diff' }).click();
+    await row('/shared/url').getByRole('button', { name: 'Diff' }).click();
     await page.getByRole('button', { name: 'Show diff' }).waitFor();
     await row('/db/password').getByRole('button', { name: 'Undo…' }).click();
     await page.getByText('will be restored to').waitFor();

@@ -12,6 +12,7 @@ import type { Report } from '../invocation/report.ts';
 import { maskedSubtrees, masking, readHostResources } from '../keys/masking.ts';
 import type { PlannedKeyChange } from '../keys/plan.ts';
 import { enforceContract } from '../wait/judge.ts';
+import { withoutValues } from './masked-check.ts';
 import {
   type CheckOutcome,
   changesJson,
@@ -58,14 +59,25 @@ export async function review(
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
     ...(await maskedSubtrees(client, hosts)),
-    ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
+    ...files.flatMap((file) => (file.sensitive ? (file.keys?.masked ?? file.subtrees) : [])),
   ];
   const isMasked = reveal ? () => false : masking(sensitive);
   const colors = colorsOf(invocation.deps);
-  const text = changesText(changes, isMasked, colors) + checkText(outcome, colors);
+  // The text of a masked template doesn't hide the files of its set.
+  const masked = changes.filter(
+    ({ key, before, value }) => !templateName(key) && isMasked(key, before?.value, value),
+  );
+  const shown =
+    outcome.type === 'checked'
+      ? {
+          ...outcome,
+          response: { ...outcome.response, files: files.map((file) => withoutValues(file, masked)) },
+        }
+      : outcome;
+  const text = changesText(changes, isMasked, colors) + checkText(shown, colors);
   await report(colors.isColorSupported ? Buffer.from(text) : text, {
     keys: changesJson(changes, isMasked),
-    check: checkJson(outcome),
+    check: checkJson(shown),
   });
   for (const repair of repairs) await invocation.deps.stderr(repair);
   const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';

@@ -4,7 +4,7 @@ import { cleanKey, inSubtrees } from '../../../backends/index.ts';
 import type { Client } from '../../../client/index.ts';
 import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.ts';
 import { codeOf } from '../../../lib/index.ts';
-import { byteText, hasPrivateKey, isSecretName } from '../../../lib/text/index.ts';
+import { byteText, isSecretName, isSecretValue } from '../../../lib/text/index.ts';
 
 export const MASK = '(sensitive)';
 
@@ -15,7 +15,11 @@ export type IsMasked = (key: Buffer, ...values: readonly (Buffer | undefined)[])
 export function masking(subtrees: readonly string[]): IsMasked {
   return (key, ...values) => {
     const name = cleanKey(byteText(key));
-    return inSubtrees(subtrees, name) || isSecretName(name) || values.some(hasPrivateKey);
+    return (
+      inSubtrees(subtrees, name) ||
+      isSecretName(name) ||
+      values.some((value) => isSecretValue(value && byteText(value)))
+    );
   };
 }
 

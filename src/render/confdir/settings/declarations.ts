@@ -314,7 +314,7 @@ export const PLAIN_HOOK = {
   }),
   sensitive: setting('sensitive', BOOLEAN, {
     description:
-      'Hides the output of the command. By default, it is hidden if the keys come from Vault, if one of its keys holds a private key or is named like a secret, or if its `keys` overlap those of a sensitive file.',
+      'Hides the output of the command. By default, it is hidden if the keys come from Vault, if one of its keys [looks like a secret](#sensitive), or if its `keys` overlap those that a sensitive file masks.',
   }),
   once: setting('once', choice(['host', 'cluster']), {
     default: 'host',

@@ -126,7 +126,7 @@ export class Definitions {
       .of(resource.dest)
       .load()
       .catch(() => undefined);
-    sensitivity.onRecord(resource, records.of(resource.dest).value.applied?.secrecy);
+    sensitivity.onRecord(resource, records.of(resource.dest).value.applied);
     return {
       resource,
       template,

@@ -307,8 +307,8 @@ export class FileRenderer {
       }
       if (template.names !== undefined) view.onComplete(template.names);
       const content = bytesOf(result.text);
-      const secrecy = secrecyOfRender(view.dependencies, inputs, env, content);
-      sensitivity.onRendered(resource, secrecy, false);
+      const secrecy = secrecyOfRender(view.dependencies, inputs, env, this.lookups, content);
+      sensitivity.onRendered(resource, secrecy, view.dependencies, false);
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
       this.#complete = { lookups: view.dependencies, template };
       this.#skipped = markOverwrites(result.skipped ?? NONE_SKIPPED, this.#validated, keys, resource.prefix);
@@ -317,7 +317,8 @@ export class FileRenderer {
       return { ...withNotes(result, view.hiddenVariableNotes()), content, stamp: this.#stamp, secrecy };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
-      sensitivity.onRendered(resource, secrecyOfRender(view.dependencies, inputs, env, undefined), true);
+      const secrecy = secrecyOfRender(view.dependencies, inputs, env, this.lookups, undefined);
+      sensitivity.onRendered(resource, secrecy, view.dependencies, true);
       const error = sensitivity.redactError(resource, thrown);
       if (hasTimedOut) this.#timeout = { error };
       throw error;

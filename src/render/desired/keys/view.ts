@@ -18,7 +18,7 @@ import {
   variableOverList,
 } from '../../../backends/index.ts';
 import { compileGlob, type Glob, TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
-import { goQuote, isSecretName, isSecretPair, sortAsBytes } from '../../../lib/text/index.ts';
+import { goQuote, isSecretName, sortAsBytes } from '../../../lib/text/index.ts';
 import {
   canMatch,
   type Dependencies,
@@ -35,6 +35,7 @@ import {
   type Validation,
 } from '../../../templates/index.ts';
 import { isVault } from '../../key-loss/index.ts';
+import { secrecyOfInput, strictest } from '../input-secrecy.ts';
 
 /** The part of the mirror that a resource's template may see. */
 export interface Visible {
@@ -600,7 +601,8 @@ class RecordedLookups implements Dependencies {
   read(pair: Pair): void {
     const { key, value, modRevision, isConverted } = pair;
     for (const vault of this.#vaults) if (vault.get(key)?.value === value) this.secrecy = 'private';
-    if (this.secrecy === undefined && isSecretPair(pair)) this.secrecy = 'suspected';
+    const secrecy = secrecyOfInput(pair);
+    if (secrecy !== undefined) this.secrecy = strictest(this.secrecy, secrecy);
     if (isConverted) this.converted = (this.converted ?? new Set<string>()).add(key);
     this.found = true;
     this.newest = Math.max(this.newest, modRevision);

@@ -1,9 +1,10 @@
 // Finds out which secrets a render has read, and which a file on disk has.
 
 import { inSubtrees, type Mirror, type Pair } from '../../../backends/index.ts';
-import { bytesOf, hasPrivateKey, isSecretName, isSecretPair } from '../../../lib/text/index.ts';
-import type { Dependencies, RenderContext } from '../../../templates/index.ts';
+import { bytesOf, hasPrivateKey, isSecretPair } from '../../../lib/text/index.ts';
+import type { Dependencies, LookupCache, RenderContext } from '../../../templates/index.ts';
 import type { Secrecy } from '../../model/index.ts';
+import { secrecyOfInput, strictest } from '../input-secrecy.ts';
 import type { Inputs } from '../inputs.ts';
 
 type Environment = RenderContext['env'];
@@ -11,22 +12,25 @@ type Environment = RenderContext['env'];
 /** A shorter value would be found in many files by chance. */
 const MIN_SEARCHED_LENGTH = 4;
 
-export function strictest(...all: readonly (Secrecy | undefined)[]): Secrecy | undefined {
-  return all.includes('private') ? 'private' : all.includes('suspected') ? 'suspected' : undefined;
-}
-
 /** `content` is undefined if the render has failed. */
 export function secrecyOfRender(
   { secrecy }: Dependencies,
   { variables, lookups }: Inputs,
   env: Environment,
+  cache: LookupCache,
   content: Buffer | undefined,
 ): Secrecy | undefined {
   if (hasPrivateKey(content)) return 'private';
-  const hasSecretInput =
-    [...variables].some((key) => env[key] !== undefined && isSecretPair({ key, value: env[key] })) ||
-    lookups.some((lookup) => lookup.type === 'file' && isSecretName(lookup.path));
-  return secrecy ?? (hasSecretInput ? 'suspected' : undefined);
+  const ofVariables = [...variables].map((key) =>
+    env[key] === undefined ? undefined : secrecyOfInput({ key, value: env[key] }),
+  );
+  const ofFiles = lookups.map((lookup) => {
+    if (lookup.type !== 'file') return undefined;
+    const outcome = cache.get(lookup);
+    const value = outcome !== undefined && 'value' in outcome ? outcome.value : '';
+    return typeof value === 'string' ? secrecyOfInput({ key: lookup.path, value }) : 'inherited';
+  });
+  return strictest(secrecy, ...ofVariables, ...ofFiles);
 }
 
 /** Searches files for the values of secret keys and variables, where no record says what a file was rendered from. */
@@ -41,11 +45,12 @@ export class SecretSearch {
   }
 
   findsAny(content: Buffer, keys: Mirror, subtrees: readonly string[]): boolean {
-    const pairs = this.#pairs.get(keys) ?? keys.withPrefix('').filter(({ key }) => isSecretName(key));
+    const pairs = this.#pairs.get(keys) ?? keys.withPrefix('').filter(isSecretPair);
     this.#pairs.set(keys, pairs);
-    this.#variables ??= Object.keys(this.#env).flatMap((name) =>
-      isSecretName(name) ? (this.#env[name] ?? []) : [],
-    );
+    this.#variables ??= Object.keys(this.#env).flatMap((key) => {
+      const value = this.#env[key] ?? '';
+      return isSecretPair({ key, value }) ? value : [];
+    });
     const values = pairs.flatMap(({ key, value }) => (inSubtrees(subtrees, key) ? value : []));
     return [...values, ...this.#variables]
       .map((value) => value.trim())

@@ -1,13 +1,16 @@
-import type { Mirror } from '../../../backends/index.ts';
+import { inSubtree, type Mirror } from '../../../backends/index.ts';
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.ts';
 import { substituteDest } from '../../../lib/subprocess/index.ts';
 import { hasPrivateKey } from '../../../lib/text/index.ts';
+import type { Dependencies } from '../../../templates/index.ts';
 import { type Configuration, isPrinted, type Resource } from '../../confdir/index.ts';
 import { OTHERS_READ, sha256 } from '../../disk/index.ts';
-import type { Secrecy } from '../../model/index.ts';
+import type { FileVersion, ReadSet, Secrecy } from '../../model/index.ts';
 import type { DesiredDeps } from '../deps.ts';
+import { strictest } from '../input-secrecy.ts';
+import { pathsOfReadSet, readSetOf } from '../keys/read-set.ts';
 import { discard, type Redact, type Redactions } from './redactions.ts';
-import { type SecretSearch, strictest } from './secrecy.ts';
+import type { SecretSearch } from './secrecy.ts';
 
 const unchanged: Redact = (text) => text;
 
@@ -20,6 +23,10 @@ interface Findings {
   readonly rendered?: Secrecy | undefined;
   readonly applied?: Secrecy | undefined;
   readonly inPlace?: Secrecy | undefined;
+  /** What the last complete render, a failed one after it, and the version in the record have read. */
+  readonly lookups?: Dependencies | undefined;
+  readonly failedLookups?: Dependencies | undefined;
+  readonly readSet?: ReadSet | undefined;
   /** The digest of the content in which the search for values has found one; '' if it has found none. */
   readonly searched?: string;
 }
@@ -36,7 +43,11 @@ export class Sensitivity {
   /** By destination. */
   readonly #assessed = new Map<
     string,
-    Findings & { readonly isSensitive: boolean; readonly groups: readonly string[] }
+    Findings & {
+      readonly isSensitive: boolean;
+      readonly groups: readonly string[];
+      readonly masked: readonly string[];
+    }
   >();
   /** The number of sensitive files in each of the groups that {@link sharingGroups} and {@link maskGroup} name. */
   readonly #counts = new Map<string, number>();
@@ -66,14 +77,20 @@ export class Sensitivity {
   }
 
   /** Notes the secrets of the version in a file's record. */
-  onRecord(resource: Resource, applied: Secrecy | undefined): void {
-    this.#update({ resource, applied });
+  onRecord(resource: Resource, applied: Pick<FileVersion, 'secrecy' | 'readSet'> | undefined): void {
+    this.#update({ resource, applied: applied?.secrecy, readSet: applied?.readSet });
   }
 
   /** Notes the secrets of a render. One that has failed may not have reached those of the last one. */
-  onRendered(resource: Resource, secrecy: Secrecy | undefined, hasFailed: boolean): void {
+  onRendered(
+    resource: Resource,
+    secrecy: Secrecy | undefined,
+    lookups: Dependencies,
+    hasFailed: boolean,
+  ): void {
     const earlier = hasFailed ? this.#assessed.get(resource.dest)?.rendered : undefined;
-    this.#update({ resource, rendered: strictest(secrecy, earlier) });
+    const reads = hasFailed ? { failedLookups: lookups } : { lookups, failedLookups: undefined };
+    this.#update({ resource, rendered: strictest(secrecy, earlier), ...reads });
   }
 
   /**
@@ -98,10 +115,12 @@ export class Sensitivity {
     const isKnown = this.#daemon?.isKnownSensitive(resource) === true;
     const isSensitive = findings.isRestricted !== false || hasSecrets || isKnown;
     const groups = isSensitive ? [...sharingGroups(resource)] : [];
-    if (isSensitive && (findings.isRestricted !== false || secrecy === 'private'))
-      groups.push(maskGroup(resource));
+    const masks =
+      isSensitive && (findings.isRestricted !== false || (secrecy ?? 'suspected') !== 'suspected');
+    if (masks) groups.push(maskGroup(resource));
+    const masked = masks ? keysToMask(findings) : [];
     this.forget(resource.dest);
-    this.#assessed.set(resource.dest, { ...findings, isSensitive, groups });
+    this.#assessed.set(resource.dest, { ...findings, isSensitive, groups, masked });
     for (const group of groups) this.#counts.set(group, (this.#counts.get(group) ?? 0) + 1);
   }
 
@@ -170,16 +189,32 @@ export class Sensitivity {
     return new ConfetdError(codeOf(error) ?? 'template', shown, { position: positionOf(error) });
   }
 
+  /** The keys whose values are masked because of one file. */
+  maskedBy({ dest, subtrees }: Resource): readonly string[] {
+    return this.#assessed.get(dest)?.masked ?? subtrees;
+  }
+
   /**
-   * The keys that sensitive files and hooks may read. A `for_each` counts with the keys of its future items. A file whose
-   * secrets are only suspected is left out: those keys are recognized by themselves.
+   * The keys that sensitive files and hooks mask: see {@link keysToMask}. A `for_each` counts with the keys of its future
+   * items. A file whose secrets are only suspected is left out: those keys are recognized by themselves.
    */
   subtrees({ resources, hooks }: Pick<Configuration, 'resources' | 'hooks'>): string[] {
-    const sensitive = [
-      ...resources.filter((one) => declaredAs(one) === true || this.#counts.has(maskGroup(one))),
-      ...hooks.filter((hook) => hook.sensitive),
-    ];
-    return [...new Set(sensitive.flatMap(({ subtrees }) => subtrees))].sort();
+    const ofFiles = resources
+      .filter((one) => declaredAs(one) === true || this.#counts.has(maskGroup(one)))
+      .flatMap((one) =>
+        one.forEach === undefined ? this.maskedBy(one) : this.#maskedByItems(one, one.forEach.root),
+      );
+    const ofHooks = hooks.flatMap(({ sensitive, subtrees }) => (sensitive ? subtrees : []));
+    return [...new Set([...ofFiles, ...ofHooks])].sort();
+  }
+
+  #maskedByItems({ name, subtrees }: Resource, root: string): readonly string[] {
+    if (!subtrees.includes('')) return subtrees;
+    const masked = [root, ...subtrees.filter((subtree) => subtree !== '')];
+    for (const file of this.#assessed.values())
+      if (file.resource.item?.of === name)
+        masked.push(...file.masked.filter((path) => !inSubtree(root, path)));
+    return masked;
   }
 
   /**
@@ -208,7 +243,20 @@ function declaredAs({ sensitive, newMode, mode = newMode }: Resource): boolean |
   return sensitive ?? (mode !== undefined && (mode & OTHERS_READ) === 0 ? true : undefined);
 }
 
-/** Stands for the files of a resource that mask all of its keys. */
+/**
+ * A file masks all that it may read. If that is the whole store, it masks only its template set, and the keys that it has
+ * read or would list, as soon as those are known.
+ */
+function keysToMask({ resource, lookups, failedLookups, readSet }: Findings): readonly string[] {
+  const { subtrees, prefix, absent, templateRoot } = resource;
+  if (!subtrees.includes('')) return subtrees;
+  const sets = [lookups, failedLookups].flatMap((one) => (one ? readSetOf(prefix, one) : []));
+  if (readSet !== undefined) sets.push(readSet);
+  if (sets.length === 0 && !absent) return subtrees;
+  return [...new Set([...sets.flatMap(pathsOfReadSet), ...(templateRoot ? [templateRoot] : [])])];
+}
+
+/** Stands for the files of a resource that mask their keys. */
 function maskGroup({ name, item }: Resource): string {
   return `masks ${item?.of ?? name}`;
 }

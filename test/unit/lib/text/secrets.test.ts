@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasPrivateKey, isSecretName } from '../../../../src/lib/text/index.ts';
+import { hasPrivateKey, isKeyMaterial, isSecretName, isSecretValue } from '../../../../src/lib/text/index.ts';
 
 test.each(['/db/password', 'db_password', 'DB_PASSWORD', 'apiToken', 'APIToken', 'client-secret', 'token'])(
   '%s names a secret',
@@ -10,6 +10,40 @@ test.each(['/tokens/a', '/token/ttl', 'secretary', '/tokens', 'password_file', '
   '%s names none',
   (name) => expect(isSecretName(name)).toBe(false),
 );
+
+test.each(
+  `API_KEY /api/key apiKey apikey SECRET_KEY SECRET_KEY_BASE JWT_SIGNING_KEY AWS_SECRET_ACCESS_KEY PGPASSWORD DB_PASS
+  /db/pass /db/passwd MYSQL_PWD dsn SENTRY_DSN private_key APP_KEY /gcp/credentials`.split(/\s+/),
+)('%s is a usual name of a credential', (name) => expect(isSecretName(name)).toBe(true));
+
+test.each(
+  'proxy_pass /proxy/pass fastcgi_pass uwsgi_pass bypass sort_key public_key /key /app/key monkey PWD database'.split(
+    ' ',
+  ),
+)('%s is harmless', (name) => expect(isSecretName(name)).toBe(false));
+
+test.each([
+  ['postgres://shop:pw@db/shop', true],
+  ['redis://:pw@cache', true],
+  ['jdbc:postgresql://db/shop?user=a&password=pw', true],
+  ['{"sort_key": "a", "db": {"apiKey": "k"}}', true],
+  ['[{"password":1234}]', true],
+  ['postgres://shop@db:5432/shop', false],
+  ['{"url":"http://a:80","mail":"a@b"}', false],
+  ['{"public_key": "k", "password": "", "token": null, "kind": "secret"}', false],
+  ['{"password": "{{db.password}}", "url": "pg://{{user}}:{{pw}}@db"}', false],
+])('the value %s is a secret: %s', (value, expected) => expect(isSecretValue(value)).toBe(expected));
+
+test.each([
+  ['-----BEGIN PRIVATE KEY-----\nAAAA', true],
+  ['-----BEGIN PGP PRIVATE KEY BLOCK-----\nAAAA', true],
+  // The beginning of a PKCS #12 store, and the identifier of an encrypted key or of a certificate.
+  ['0\x82\t\0\x02\x01\x03*\x86H\x86\xf7\r\x01\f\n\x01\x02', true],
+  ['0\x82\t\0\x02\x01\x03*\x86H\x86\xf7\r\x01\f\n\x01\x03', false],
+  ['-----BEGIN CERTIFICATE-----\nAAAA', false],
+])('%j has a private key, also in Base64: %s', (value, expected) => {
+  expect([isKeyMaterial(value), isKeyMaterial(btoa(value))]).toEqual([expected, expected]);
+});
 
 test.each(['', 'RSA ', 'EC ', 'ENCRYPTED ', 'OPENSSH '])('a %sPRIVATE KEY is found in any layout', (kind) => {
   const pem = `-----BEGIN ${kind}PRIVATE KEY-----\nAAAA\n-----END ${kind}PRIVATE KEY-----\n`;

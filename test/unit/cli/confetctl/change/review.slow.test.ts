@@ -78,7 +78,7 @@ async function apply({ check, sensitiveSubtrees = [], hidesReports }: Daemon, ..
   closeLater(server);
   const run = await confetctl(
     ['apply', '-', '--endpoints', server.endpoint, ...flags],
-    'app: {port: 80, db: {dsn: hunter2}}',
+    'app: {port: 80, db: {url: hunter2}}',
   );
   return { ...run, writes };
 }
@@ -97,7 +97,7 @@ test('shows each file, the host that has checked it, and what stayed unchecked',
     writes: 1,
     stderr: '',
     stdout: `+ /app/port  "80"
-+ /app/db/dsn  "hunter2"
++ /app/db/url  "hunter2"
 
 /etc/a would change
     @@ -1 +1 @@
@@ -148,6 +148,21 @@ test('does not say that nothing was checked when it has found a template error',
   expect(stdout).toMatch(/can't be rendered\n$/);
 });
 
+test('a masked value is in no diff and no message of another file', async () => {
+  const file = (dest: string, read: string) => ({
+    ...changed(dest, Result.PASSED),
+    diff: `--- ${dest}\n+++ ${dest}\n@@ -1 +1 @@\n-a\n+${read === '/app/port' ? 80 : btoa('hunter2')}\n`,
+    warnings: read === '/app/port' ? [] : ['"hunter2" is odd'],
+    subtrees: [''],
+    keys: { read: [read] },
+  });
+  const secret = { dest: '/etc/c', sensitive: true, subtrees: [''], keys: { masked: ['/app/db'] } };
+  const check = { files: [file('/etc/a', '/app/port'), file('/etc/b', '/app/db'), secret] };
+  for (const format of ['simple', 'json'])
+    expect((await apply({ check }, '-w', format)).stdout).not.toMatch(/hunter2|aHVudGVy/);
+  expect((await apply({ check })).stdout).toMatch(/port {2}"80".*\+80.*\(sensitive\) is odd/s);
+});
+
 test.each<[string, Daemon]>([
   ['a sensitive file reads it', { check: {}, sensitiveSubtrees: ['/app/db'] }],
   [
@@ -157,11 +172,11 @@ test.each<[string, Daemon]>([
   ["the user can't see the files of other hosts", { check: {}, hidesReports: true }],
 ])('masks a value if %s', async (_name, daemon) => {
   const { stdout } = await apply(daemon);
-  expect(stdout).toContain('+ /app/db/dsn  (sensitive)\n');
+  expect(stdout).toContain('+ /app/db/url  (sensitive)\n');
   expect(stdout).not.toContain('hunter2');
   expect(JSON.parse((await apply(daemon, '-w', 'json')).stdout).keys[1]).toEqual({
     type: 'put',
-    key: btoa('/app/db/dsn'),
+    key: btoa('/app/db/url'),
     sensitive: true,
   });
 });
