@@ -42,6 +42,13 @@ test('names a deletion with its author and message, and --strict stores nothing'
   expect([plain.exitCode, namedIn(plain)]).toEqual([0, ['/d/b']]);
 });
 
+test('finds a deletion among many new keys', async () => {
+  await apply({ '/many/k100': '1', '/many/stays': '1' });
+  await ctl('del', '/many/k100');
+  const keys = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`/many/k${index}`, '1']));
+  expect(namedIn(await apply({ ...keys, '/many/stays': '1' }, '--dry-run'))).toEqual(['/many/k100']);
+});
+
 /** A step is a file of keys to apply, or a command. The last file's warnings count. */
 test.each<[string, readonly string[], ...(Record<string, string> | string)[]]>([
   ['a first apply', [], 'put @a 1', 'put @a 2', 'put @x 1', { a: '1' }],

@@ -2,7 +2,13 @@
 // else has changed it. The file then hasn't touched that key, so its author may not know of the repair.
 
 import type { Client } from '../../../../../client/index.ts';
-import { codeOf, groupsOf, mapConcurrently } from '../../../../../lib/index.ts';
+import {
+  codeOf,
+  groupsOf,
+  lacksPermission,
+  mapConcurrently,
+  TEMPLATES_DIRECTORY,
+} from '../../../../../lib/index.ts';
 import { authorText, byteText, printableLine } from '../../../../../lib/text/index.ts';
 import type { KeyValue } from '../../../../../proto/generated/etcd_kv.ts';
 import {
@@ -16,6 +22,7 @@ import { asLines } from '../../../../output/text.ts';
 import { localTime } from '../../../../output/time.ts';
 import { quotedIfNeeded } from '../../../../output/value-change.ts';
 import { findUndone } from '../../../change/followed.ts';
+import { keyAfter } from '../../../keys/bulk.ts';
 import type { Plan } from '../../../keys/plan.ts';
 import type { PlannedChange } from '../../../wait/change.ts';
 import { namedAuthor, UNKNOWN_AUTHOR } from '../history-filter.ts';
@@ -23,6 +30,8 @@ import { namedAuthor, UNKNOWN_AUTHOR } from '../history-filter.ts';
 const CONCURRENT_READS = 64;
 /** How many changes of one key are searched for the last `apply`. */
 const MAX_CHANGES = 100;
+/** A page of a range's history is taken to cost as much as the histories of this many new keys. */
+const KEYS_PER_PAGE = 100;
 
 /** Returns a warning for each revision with such repairs, the oldest first. */
 export async function describeRepairs(
@@ -52,7 +61,13 @@ async function findRepairs(client: Client, { changes, unchanged }: Plan): Promis
   if (changes[0] === undefined || !(await recordsAuthors(client, changes[0].key))) return [];
   const replaced = changes.flatMap(({ before }) => before ?? []);
   const applied = await appliedRevisions(client, replaced);
-  const suspects = changes.filter(({ before }) => !applied.has(before?.modRevision ?? 0));
+  const added = changes.flatMap(({ key, before }) => (before === undefined ? key : []));
+  // A role for both needn't cover the keys in between.
+  const kinds = groupsOf(added, (key) => byteText(key).startsWith(TEMPLATES_DIRECTORY));
+  const deleted = new Set((await Promise.all(kinds.map((keys) => mayHaveHistory(client, keys)))).flat());
+  const suspects = changes.filter(({ key, before }) =>
+    before === undefined ? deleted.has(key) : !applied.has(before.modRevision),
+  );
   let appliedToOthers: Promise<ReadonlySet<number>> | undefined;
   const found = await mapConcurrently(suspects, CONCURRENT_READS, async ({ key, value }) => {
     const { changes: history } = await readChanges(client, { key, limit: MAX_CHANGES });
@@ -75,6 +90,31 @@ async function findRepairs(client: Client, { changes, unchanged }: Plan): Promis
     return [];
   });
   return found.flat();
+}
+
+/**
+ * Leaves out the keys that have no history, if that of their range says so with far fewer requests than one for each key.
+ */
+async function mayHaveHistory(
+  client: Client,
+  keys: readonly [Buffer, ...Buffer[]],
+): Promise<readonly Buffer[]> {
+  const sorted = keys.toSorted((a, b) => a.compare(b));
+  const [key = keys[0], last = key] = [sorted[0], sorted.at(-1)];
+  const changed = new Set<string>();
+  let next: ChangesRequest['next'];
+  for (let pages = 1; pages <= keys.length / KEYS_PER_PAGE; pages++) {
+    const page = await readChanges(client, { key, rangeEnd: keyAfter(last), next }).catch(
+      (error: unknown) => {
+        if (!lacksPermission(error)) throw error;
+      },
+    );
+    if (page === undefined) break;
+    for (const change of page.changes) changed.add(byteText(change.key));
+    next = page.next;
+    if (next === undefined) return keys.filter((one) => changed.has(byteText(one)));
+  }
+  return keys;
 }
 
 /** False for etcd, also behind a store proxy, which would search its whole history for each key. */
