@@ -52,6 +52,7 @@ export {
   parseChangeMessage,
   withoutApplyMark,
 } from './change-message.ts';
+export { commonPrefixes } from './common-prefixes.ts';
 export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.ts';
 export { crc32c } from './crc32c.ts';
 export { defer, deferAsync } from './defer.ts';

@@ -1,4 +1,4 @@
-import { type ByteString, type KeyRange, withoutReserved } from '../lib/index.ts';
+import { type ByteString, commonPrefixes, type KeyRange, withoutReserved } from '../lib/index.ts';
 import { fetchHistory, type HistoryChange } from './api/history.ts';
 import { commonDirectory, groupByRevision, MAX_TXN_KEYS } from './model/transactions.ts';
 
@@ -71,6 +71,8 @@ export interface RevisionSize {
   readonly isComplete: boolean;
   /** The deepest directory that contains all keys; '' if there is none, or if that isn't known. */
   readonly directory: ByteString;
+  /** What a rollback has to name; empty if that isn't known. */
+  readonly prefixes: readonly ByteString[];
 }
 
 /** The history has no counts, so the changes have to be read. */
@@ -89,10 +91,15 @@ export async function measureRevision(
       keys.push(...page.changes.map(({ key }) => key));
       cursor = page.cursor;
       if (page.compactRevision >= revision || (cursor !== undefined && ++pages === MAX_COUNTED_PAGES))
-        return { count: keys.length, isComplete: false, directory: '' };
+        return { count: keys.length, isComplete: false, directory: '', prefixes: [] };
     } while (cursor !== undefined);
   }
-  return { count: keys.length, isComplete: true, directory: commonDirectory(keys) };
+  return {
+    count: keys.length,
+    isComplete: true,
+    directory: commonDirectory(keys),
+    prefixes: commonPrefixes(keys),
+  };
 }
 
 function newestRevisions(changes: readonly HistoryChange[], count: number): readonly HistoryChange[] {

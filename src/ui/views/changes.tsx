@@ -192,7 +192,9 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
                 ))}
               {isTruncated && <li class="muted">confetctl history lists all of them.</li>}
             </ul>
-            {isTruncated && kind !== 'lease ended' && <LargeUndo directory={directory} revision={revision} />}
+            {size !== undefined && kind !== 'lease ended' && (
+              <LargeUndo prefixes={size.prefixes} revision={revision} />
+            )}
           </td>
         </tr>
       )}
@@ -216,18 +218,22 @@ function describeSize(size: RevisionSize | undefined): string {
 }
 
 /** Says how to undo a revision that has too many changes for one transaction. */
-function LargeUndo({ directory, revision }: { readonly directory: string; readonly revision: number }) {
-  const prefix = directory.length > 1 ? decodeUtf8(directory) : undefined;
+function LargeUndo({
+  prefixes,
+  revision,
+}: {
+  readonly prefixes: readonly string[];
+  readonly revision: number;
+}) {
+  const operands = prefixes.map((prefix) => shellOperand(decodeUtf8(prefix) ?? 'PREFIX')).join(' ');
   const flags = connectionFlags().map(shellQuote).join(' ');
   return (
     <>
       <p class="muted">
         The page undoes at most {MAX_TXN_KEYS} keys at once. To undo this change, and all later ones below the
-        prefix:
+        same prefixes:
       </p>
-      <Commands
-        lines={[`confetctl rollback ${flags} --revision ${revision - 1} ${shellOperand(prefix ?? 'PREFIX')}`]}
-      />
+      <Commands lines={[`confetctl rollback ${flags} --revision ${revision - 1} ${operands || 'PREFIX'}`]} />
     </>
   );
 }
