@@ -77,7 +77,7 @@ export const waitForHosts = command({
         return await judgeWait(
           daemon,
           report,
-          await awaitRevision(daemon, { ...target, strict }, timeoutMs),
+          await awaitRevision(daemon, { ...target, strict, templateSet }, timeoutMs),
           strictness,
         );
       const asked = store ?? (await findStore(invocation));

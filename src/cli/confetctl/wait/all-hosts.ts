@@ -3,8 +3,10 @@ import {
   type FleetRequest,
   type Host,
   type HostDetails,
+  type HostWithResources,
   type Replies,
   readDetails,
+  readResources,
 } from '../../../fleet/index.ts';
 import type { Strictness } from '../../../grading/index.ts';
 import { byteText } from '../../../lib/text/index.ts';
@@ -21,6 +23,7 @@ import { absentHostsAdvice, type RepeatedWait, waitForOthersCommand } from './ag
 import { keyTestOf, type RequestedChange, waitRequestOf } from './change.ts';
 import { EarlyFailures } from './early-failures.ts';
 import { hostLines } from './host-lines.ts';
+import { otherConfigurationAdvice } from './other-configuration.ts';
 import { describeAnswer, type HostResult, type WaitResult } from './report.ts';
 
 /** How much is read to explain why hosts haven't answered. */
@@ -82,11 +85,14 @@ async function describeReplies(
   const client = await invocation.client();
   const { answered, silent, uncounted } = replies;
   const revision = request.revision ?? replies.revision - 1;
-  const late = await readLateHosts(client, silent).catch(() => undefined);
+  const late = await readLateHosts(client, silent, request).catch(() => undefined);
   const { compare } = new Intl.Collator('en', { numeric: true });
   const hosts = [
     ...describeAnswers(replies),
-    ...silent.map((host) => ({ name: host.name, ...describeSilence(host, late?.get(host.name), request) })),
+    ...silent.map((host) => ({
+      name: host.name,
+      ...describeSilence(host, late?.get(host.name), request, checkout?.templateSet),
+    })),
   ].sort((a, b) => compare(a.name, b.name));
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
   const task = change?.since === undefined ? `applied revision ${revision}` : 'applied it';
@@ -112,35 +118,45 @@ async function describeReplies(
 interface LastReport {
   readonly summary: Host['summary'];
   readonly details: HostDetails | undefined;
+  /** Only if the wait is for a configuration. */
+  readonly resources: HostWithResources['resources'];
 }
 
 /** By name, the reports of the hosts that run, but haven't answered. */
 async function readLateHosts(
   client: Client,
   silent: readonly Host[],
+  { digest }: FleetRequest<'wait'>,
 ): Promise<ReadonlyMap<string, LastReport>> {
   const names = new Set(silent.filter(({ presence }) => presence === 'running').map(({ name }) => name));
   if (names.size === 0) return new Map();
   const fleet = await readHosts(client);
   const hosts = fleet.hosts.filter(({ name }) => names.has(name));
   const details = await readDetails(client, { ...fleet, hosts }, DETAILS_LIMIT);
-  return new Map(hosts.map((host) => [host.name, { summary: host.summary, details: details.of(host) }]));
+  const resources = digest === undefined ? undefined : await readResources(client, { ...fleet, hosts });
+  return new Map(
+    hosts.map((host) => [
+      host.name,
+      { summary: host.summary, details: details.of(host), resources: resources?.of(host) },
+    ]),
+  );
 }
 
 function describeSilence(
   host: Host,
   report: LastReport | undefined,
   { digest }: FleetRequest<'wait'>,
+  templateSet: string | undefined,
 ): Omit<HostResult, 'name'> {
   const { presence } = host;
   if (presence === 'stopped')
     return { state: 'offline', message: 'stopped: the services may still run with the old files' };
   if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
-  const { summary, details } = report ?? {};
+  const { summary, details, resources } = report ?? {};
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)
     return {
       state: 'pending',
-      message: `pending: has the configuration ${summary.digest}, not ${digest}; files that no resource uses count too`,
+      message: `pending: has the configuration ${summary.digest}, not ${digest}: ${otherConfigurationAdvice(resources?.files ?? [], templateSet)}`,
     };
   const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
   const pending = [...(details?.files ?? []), ...hooks].find(

@@ -26,6 +26,7 @@ import {
 } from '../invocation/suggestions.ts';
 import { type RequestedChange, waitRequestOf } from './change.ts';
 import { CLAUSES } from './judge.ts';
+import { otherConfigurationAdvice } from './other-configuration.ts';
 import { type Answer, describeAnswer, type WaitResult } from './report.ts';
 
 /** How often the daemon is asked whether it has the configuration of --confdir. */
@@ -61,7 +62,13 @@ export async function awaitRevision(
     revision: wanted,
     digest,
     strict = false,
-  }: { readonly revision?: number; readonly digest?: string; readonly strict?: boolean },
+    templateSet,
+  }: {
+    readonly revision?: number;
+    readonly digest?: string;
+    readonly strict?: boolean;
+    readonly templateSet?: string;
+  },
   timeoutMs: number,
 ): Promise<WaitResult> {
   const { clock } = invocation.deps;
@@ -97,7 +104,7 @@ export async function awaitRevision(
   const whyFailed =
     response.otherDigest === undefined
       ? result.whyFailed
-      : () => `${late}: compare the two directories; files that no resource uses count too`;
+      : () => `${late}: ${otherConfigurationAdvice(status.resources, templateSet)}`;
   return { ...result, whyFailed, revision, text: heading + result.text };
 }
 
