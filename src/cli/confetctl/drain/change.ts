@@ -1,4 +1,5 @@
 import { fails, type Strictness } from '../../../grading/index.ts';
+import { TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
 import { addressesInValue, byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
 import { failure } from '../../exit-error.ts';
@@ -30,9 +31,12 @@ export interface DrainSettings extends HostFlags {
 export async function prepareDrain(
   invocation: Invocation,
   { named, list, timeoutMs, strictness, ...selection }: DrainSettings,
-  readPrevious: ReadPrevious,
+  readReplaced: ReadPrevious,
   prepareWait: () => Promise<WaitForChange>,
 ): Promise<WaitForChange> {
+  // A stored template names no server.
+  const readPrevious: ReadPrevious = async (revision) =>
+    (await readReplaced(revision)).filter(({ key }) => !byteText(key).startsWith(TEMPLATES_DIRECTORY));
   const given = named === undefined ? undefined : parseAddressList('--drain', named);
   const expected = await readPrevious(0);
   const addressesIn = (pairs: readonly KeyValue[]) => given ?? limited(compareAddresses(pairs, list).gone);
