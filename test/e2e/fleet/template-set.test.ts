@@ -46,6 +46,8 @@ test('nothing is stored while a host has other templates, another set or another
   expect(await apply('--wait')).toMatchObject(prints('2 added'));
   expect((await ctl('status')).stdout).not.toMatch(/different templates|templates? differ/i);
   const before = await stored();
+  const { stdout } = await ctl(`wait --confdir ${checkout} --hosts m1 --timeout 1s`);
+  expect(stdout).toMatch(/add\s+--template-set\s+prod/);
 
   writeFiles(checkout, template('two'));
   expect(await apply('--timeout 100ms', '/web/a: 2')).toMatchObject(
@@ -92,6 +94,9 @@ test('a single daemon gets whole commits, and is compared even if nothing is lef
   expect(await apply('--wait')).toMatchObject(prints('revision 2: 3 added'));
   expect(await apply('--wait')).toMatchObject(prints('nothing to do: 1 key and 2 templates unchanged'));
   expect(await wait('30s')).toMatchObject({ exitCode: 0 });
+  expect(await ctl(`wait --confdir ${checkout} --timeout 1s`)).toMatchObject(
+    fails(/add --template-set prod/),
+  );
 
   writeFiles(checkout, template('two'));
   rmSync(join(checkout, 'templates/unused.hbs'));
@@ -135,22 +140,27 @@ test('a single daemon gets whole commits, and is compared even if nothing is lef
       stderr: expect.stringMatching(/^Error: --template-set/m),
     });
 
-  expect(await stored()).toBe(before);
-
   // A new resource whose template isn't in the commit.
   copy(resource('new'));
   expect(await apply('--wait')).toMatchObject({ exitCode: 1 });
-  expect(await apply('--wait', '/web/a: 2')).toMatchObject({ exitCode: 1 });
+  expect(await apply('--wait', '/web/a: 2')).toMatchObject(fails(/nothing was written/));
+  expect(await stored()).toBe(before);
   rmSync(join(checkout, 'conf.d/new.toml'));
   expect(await apply('--wait --timeout 100ms')).toMatchObject(fails(/has other files in conf.d/));
   rmSync(join(host, 'conf.d/new.toml'));
+
+  // A template is no server.
+  writeFiles(checkout, { 'templates/unused.hbs': 'unused\n' });
+  await apply('--wait');
+  rmSync(join(checkout, 'templates/unused.hbs'));
+  expect(await apply('--drain --strict')).toMatchObject({ exitCode: 0, stderr: '' });
 
   // A sensitive file masks the texts of its set.
   copy(resource('web', 'sensitive = true'));
   await wait('30s');
   writeFiles(checkout, template('three'));
   expect(await apply('--dry-run')).toMatchObject(prints('~ template prod/web.hbs  (sensitive)\n\n'));
-  expect(JSON.parse((await apply('--dry-run -w json', '/web/a: 2')).stdout).keys).toEqual([
+  expect(JSON.parse((await apply('--dry-run -w json')).stdout).keys).toEqual([
     { type: 'put', key: btoa('/_templates/prod/web.hbs'), template: 'prod/web.hbs', sensitive: true },
   ]);
 

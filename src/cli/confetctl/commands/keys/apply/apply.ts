@@ -87,6 +87,7 @@ export const apply = command({
       defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
       propose: async () => (isEmpty ? undefined : { ...proposePlan(invocation, flags, plan), repairs }),
       mark: APPLY_MARK,
+      templateDirectory: deployment && bytesOf(`${deployment.set.root}/`),
       dryRun: flags['dry-run'] ? dryRun : undefined,
       confirm: async () => await deployment?.confirmHosts(plan),
       async store(writer, transactions) {
