@@ -157,6 +157,11 @@ export class Mirror {
     return own === undefined ? below : [own, ...below];
   }
 
+  /** Whether a stored template was written after a revision. */
+  hasTemplateAfter(revision: number): boolean {
+    return this.templates(TEMPLATES_DIRECTORY.slice(0, -1)).some(({ modRevision }) => modRevision > revision);
+  }
+
   /** The revision since which a key has had its value, as far as this mirror has seen. */
   valueRevision(name: string): number | undefined {
     const pair = this.get(name);

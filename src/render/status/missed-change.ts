@@ -18,7 +18,7 @@ interface MissedChange {
 
 /**
  * Finds the first change that a file didn't get before confetd was started. Undefined if it isn't known: a key that was
- * deleted can't be seen any more.
+ * deleted can't be seen any more, and a rollback of only a part of a deployment would mix two commits.
  */
 export function missedChange(
   resource: Resource,
@@ -36,9 +36,7 @@ export function missedChange(
         missed.push(pair);
       return --left > 0;
     });
-  for (const name of dependencies?.sources ?? [])
-    missed.push(...mirror.templates(name).filter(({ modRevision }) => modRevision > since));
-  if (missed.length === 0 || left <= 0) return undefined;
+  if (missed.length === 0 || left <= 0 || mirror.hasTemplateAfter(since)) return undefined;
   const { key, modRevision: revision } = missed.reduce((a, b) => (b.modRevision < a.modRevision ? b : a));
   const pathsOf = (pairs: readonly Pair[]) => coveringPaths(pairs.map((pair) => pair.key));
   return {

@@ -1,7 +1,7 @@
 // Removes from the renderer's responses what `maySee` denies to their caller.
 
 import { caveatOf, isWarning, problemsOfStatus, sortedBySeverity } from '../../grading/index.ts';
-import { REPORTS_PERMISSION } from '../../lib/index.ts';
+import { REPORTS_PERMISSION, TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import {
   type CommandStatus,
   FileText,
@@ -202,7 +202,14 @@ export class Redactor {
     return isShared ? noteFor(this.#viewer, SHARED) : this.#quoteNote(dest);
   }
 
-  #reason(reason: Reason, dest: string): Reason {
+  /** The rollback of a deployment also names the keys of other files. */
+  #showsStep({ operands }: Reason['steps'][number]): boolean {
+    const keys = operands.filter((key) => !key.startsWith(TEMPLATES_DIRECTORY));
+    return keys.length === operands.length || keys.every((key) => this.#showsPrefix(key));
+  }
+
+  #reason(whole: Reason, dest: string): Reason {
+    const reason = { ...whole, steps: whole.steps.filter((step) => this.#showsStep(step)) };
     const { code, summary, steps, caveat, quotes, by, rolledBack, service, rollout, host, since } = reason;
     if (quotes === Quotes.NOTHING || quotes === Quotes.NAMES) return reason;
     const note =

@@ -1,3 +1,4 @@
+import { TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
 import type { ChangedKey, RenderCause } from '../../../proto/generated/render.ts';
 import type { ChangeFacts, Undo } from '../../model/index.ts';
 import type { KeysChanged, Range } from '../keys/changes.ts';
@@ -32,7 +33,10 @@ export interface Dirty {
   readonly isForced?: boolean | undefined;
   /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
-  /** Paths for all of those changes, also the ones that `cause` only counts, and the revision before the first. */
+  /**
+   * Paths for all of those changes, also the ones that `cause` only counts and the rest of their deployments, and the
+   * revision before the first.
+   */
   readonly extent?: Undo | undefined;
   /** The revisions of the changes in `cause`; 'unknown' if there are too many, or if something other than keys has changed too. */
   readonly revisions?: readonly number[] | 'unknown' | undefined;
@@ -54,10 +58,27 @@ export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
   return {
     range,
     revisions,
-    extent: newest.some(isClientWrite) ? { keys: coveringPaths(names), revision: first - 1 } : undefined,
+    extent: newest.some(isClientWrite) ? { keys: pathsToUndo(keys, names), revision: first - 1 } : undefined,
     cause: { revision: range.to, at, count: names.length, keys: newest },
     commits: { firstAtMs: committedAtMs, lastAtMs: committedAtMs, keys: names.slice(0, MAX_FIRST) },
   };
+}
+
+/** The revisions that have changed a stored template. Thousands of files may ask about one change. */
+const deployments = new WeakMap<
+  KeysChanged,
+  readonly { names: ReadonlySet<string>; paths: readonly string[] }[]
+>();
+
+/** A revision that has changed a template is undone as a whole, or else another file would mix two commits. */
+function pathsToUndo(keys: KeysChanged, names: readonly string[]): readonly string[] {
+  const all = deployments.getOrInsertComputed(keys, () =>
+    [...(keys.namesByRevision?.values() ?? [keys.names ?? new Set<string>()])]
+      .filter((some) => some.values().some((name) => name.startsWith(TEMPLATES_DIRECTORY)))
+      .map((some) => ({ names: some, paths: coveringPaths([...some]) })),
+  );
+  const own = all.filter((one) => names.some((name) => one.names.has(name)));
+  return coveringPaths([...names, ...own.flatMap(({ paths }) => paths)]);
 }
 
 /**

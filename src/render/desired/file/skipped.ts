@@ -29,8 +29,10 @@ export function markOverwrites(
   for (const { key, reason, revision } of skipped.values()) {
     const isNew =
       revision > previous.revision && !previous.skipped.has(key) && valid.has(key.slice(prefix.length));
+    const extent = { keys: [key], revision: revision - 1 };
+    // A rollback of one key of a deployment would mix two commits.
     const overwrite = isNew
-      ? { undo: undoOf({ extent: { keys: [key], revision: revision - 1 } }, keys) }
+      ? { undo: keys.hasTemplateAfter(extent.revision) ? undefined : undoOf({ extent }, keys) }
       : previous.skipped.get(key)?.overwrite;
     if (overwrite !== undefined)
       marked.set(key, {

@@ -47,6 +47,18 @@ describe('for a user who may read only /web', () => {
     },
   );
 
+  test("the rollback of a deployment is left out if it names another file's keys", () => {
+    const steps = ['/web/a', '/db/a'].map((key) => ({
+      command: 'rollback',
+      operands: ['/_templates/p/a', key],
+    }));
+    const reason = { code: 'TemplateFailed', steps };
+    const status = RenderStatusResponse.fromPartial({
+      resources: [{ dest: '/etc/web', subtrees: ['/web'], status: { reason } }],
+    });
+    expect(redactor.status(status).resources[0]?.status?.reason?.steps).toMatchObject(steps.slice(0, 1));
+  });
+
   const noticesFor = (dest: string, warning: Warning) =>
     redactor.wait(
       RenderWaitResponse.fromPartial({

@@ -178,3 +178,32 @@ test('a byte order mark is dropped, and all other bytes are kept', async () => {
   const rig = await rigOf(source).start(stored('a', { src: 'a.tmpl' }));
   expect((await rig.files.read('/out/a'))?.content).toEqual(Buffer.from('\xe9 80\r\n', 'latin1'));
 });
+
+const rollbacksOf = (rig: Rig) =>
+  (rig.renderer.status().resources[0]?.status?.reason?.steps ?? []).flatMap(({ command, operands }) =>
+    command === 'rollback' ? [operands] : [],
+  );
+
+test("a file's rollback undoes the whole commit, and no more for a later change", async () => {
+  const rig = await rigOf(sourceOf(KEYS), { options: { storeFlags: [] } }).start(stored('a'), stored('b'));
+  await rig.put({ '/web/port': null, '/web/listen': '81', [B]: '{{getv "/web/listen"}}' });
+  expect(rollbacksOf(rig)).toEqual([[B, '/web/listen', '/web/port']]);
+  await rig.put({ ...KEYS, '/web/listen': null });
+  await rig.put({ '/web/port': null, '/web/other': '1' });
+  expect(rollbacksOf(rig)).toEqual([['/web/port']]);
+});
+
+test('no part of a commit is advised as a rollback after a restart, which hides its deletions', async () => {
+  const source = sourceOf(KEYS);
+  const before = await rigOf(source).start(stored('a'));
+  await before.renderer.shutdown();
+  source.put({ '/web/port': null, '/web/listen': '81', [A]: '{{#if' });
+  const rig = await rigOf(source, { files: before.files, options: { storeFlags: [] } }).start(stored('a'));
+  expect([rig.status('a').state, rollbacksOf(rig)]).toEqual(['failed', []]);
+});
+
+test('a check of a whole set fails for a template that was missing before', async () => {
+  const rig = await rigOf(sourceOf(KEYS)).start(stored('a'), stored('new', { subtrees: ['/new', SET] }));
+  expect((await rig.predict({ '/web/port': '81' })).findings).not.toContain('failed');
+  expect((await rig.predict({ '/web/port': '81', [`${SET}/`]: null })).findings).toContain('failed');
+});
