@@ -195,6 +195,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"content","number":21,"type":"message","typeName":"confetdpb.FileText"},
     {"name":"templates","number":22,"type":"message","typeName":"confetdpb.FileText","repeated":true},
     {"name":"hook_output","jsonName":"hookOutput","number":30,"type":"string"},
+    {"name":"syntax","number":31,"type":"string"},
+    {"name":"syntax_reason","jsonName":"syntaxReason","number":32,"type":"string"},
   ],
   "confetdpb.FileText": [
     {"name":"path","number":1,"type":"string"},

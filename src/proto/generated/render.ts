@@ -497,6 +497,9 @@ export interface RenderWhyResponse {
   templates: FileText[];
   /** With `reveal`, `resource` may be the name of a hook. The response then has only its unredacted `last_output`. */
   hookOutput: string;
+  /** How the file is read, and why, as a clause that follows "because". Both are '' before the first render. */
+  syntax: string;
+  syntaxReason: string;
 }
 
 export const RenderWhyResponse_DiffOutcome = {
@@ -3199,6 +3202,8 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     content: undefined,
     templates: [],
     hookOutput: "",
+    syntax: "",
+    syntaxReason: "",
   };
 }
 
@@ -3278,6 +3283,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     }
     if (message.hookOutput !== "") {
       writer.uint32(242).string(message.hookOutput);
+    }
+    if (message.syntax !== "") {
+      writer.uint32(250).string(message.syntax);
+    }
+    if (message.syntaxReason !== "") {
+      writer.uint32(258).string(message.syntaxReason);
     }
     return writer;
   },
@@ -3445,6 +3456,18 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             message.hookOutput = reader.string();
             continue;
           }
+          case 31: {
+            if (tag !== 250) throw wrongWireType(tag);
+
+            message.syntax = reader.string();
+            continue;
+          }
+          case 32: {
+            if (tag !== 258) throw wrongWireType(tag);
+
+            message.syntaxReason = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3505,6 +3528,8 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
       : undefined;
     message.templates = object.templates?.map((e) => FileText.fromPartial(e)) || [];
     message.hookOutput = object.hookOutput ?? "";
+    message.syntax = object.syntax ?? "";
+    message.syntaxReason = object.syntaxReason ?? "";
     return message;
   },
 };

@@ -36,7 +36,7 @@ export async function why(
   const {
     resource,
     definition: { template },
-    renderer: { dependencies },
+    renderer: { dependencies, syntax },
     history,
   } = file;
   const { entries, caused } = history;
@@ -50,6 +50,8 @@ export async function why(
     file: resource.position.file,
     line: resource.position.line,
     templateFiles: [...(template?.files ?? [resource.srcPath])],
+    syntax: syntax?.name ?? '',
+    syntaxReason: syntax?.reason ?? '',
     item: resource.item?.key ?? '',
     known: dependencies !== undefined,
     subtrees: [...resource.subtrees],

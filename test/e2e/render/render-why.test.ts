@@ -42,6 +42,7 @@ describe('confetctl why', () => {
     expect(stdout).toContain(`  resource    web (${directory}/conf.d/web.toml:1)\n`);
     expect(stdout).toContain(`  template    ${directory}/templates/web.conf.hbs\n`);
     expect(stdout).toContain(`              ${directory}/templates/parts/servers.hbs\n`);
+    expect(stdout).toContain('  syntax      lines, because no other is known for this file\n');
     expect(stdout).toMatch(
       /^last change: revision 5, \d{4}-\d\d-\d\dT[\d:]+Z \(\d+s ago\)\n {2}delete {6}\/prod\/web\/servers\/a {2}revision 5, by account \S+ through default at \S+\n {2}then {8}written at revision 5, .*\n {2}lines {7}1 added, 1 removed\n/m,
     );

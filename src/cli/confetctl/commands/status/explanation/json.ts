@@ -51,6 +51,7 @@ export function fileJson(response: RenderWhyResponse): GoJsonObject {
     ...snakeCase(response, 'file', 'line'),
     template: response.templateFiles[0],
     template_files: response.templateFiles,
+    syntax: response.syntax === '' ? null : response.syntax,
     item: response.item === '' ? null : response.item,
     ...statusJson(status?.status),
     ...(status && snakeCaseExcept(status, ...CONVERTED, ...OMITTED)),

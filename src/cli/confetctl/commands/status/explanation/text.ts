@@ -83,7 +83,7 @@ function describeRevisions(applied: number, wanted: number): string {
 }
 
 function overviewLines(response: RenderWhyResponse, nowMs: number, connection: ConnectionContext): string[] {
-  const { status: resource, file, line, templateFiles, item } = response;
+  const { status: resource, file, line, templateFiles, item, syntax, syntaxReason } = response;
   if (resource === undefined) return [];
   const { name, dest } = resource;
   const [template = resource.src, ...partials] = templateFiles;
@@ -95,5 +95,6 @@ function overviewLines(response: RenderWhyResponse, nowMs: number, connection: C
       ? [field('sensitive', 'its content and the output of its commands are shown only with --reveal')]
       : []),
     ...fieldLines('template', [template, ...partials]),
+    ...(syntax === '' ? [] : [field('syntax', `${syntax}, because ${syntaxReason}`)]),
   ];
 }
