@@ -389,7 +389,7 @@ describe.skipIf(!peers('nginx')).each([[['--local']], [[]]])(
       writeFiles(dirname(gate), { gate: '' });
       expect(await wait()).toMatchObject({ code: 0 });
 
-      expect(await put('/a', '# wrong')).toMatchObject({ code: 1 });
+      expect(await put('/a', '# wrong', '--check=false')).toMatchObject({ code: 1 });
       const before = readFileSync(attempts, 'utf8');
       await expectIdleLoop(1);
       expect(readFileSync(attempts, 'utf8')).toBe(before);
