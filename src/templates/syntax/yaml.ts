@@ -48,8 +48,10 @@ function plain(part: 'whole' | 'start' | 'rest', isInFlow: boolean): Place {
       (asList(spot) !== undefined || (/^[[{][^\t]*$/.test(spot.text) && isJson(spot.text)))
     )
       return undefined;
-    const [text, before, after] = [withPlainSpaces(spot.text), withPlainSpaces(spot.before), spot.after];
-    const next = withPlainSpaces(after.charAt(0)) || ' ';
+    const { after } = spot;
+    const text = withPlainSpaces(spot.text);
+    const before = part === 'rest' ? withPlainSpaces(spot.before) : spot.before;
+    const next = after === '' ? ' ' : withPlainSpaces(after.charAt(0));
     const indicator = part === 'rest' ? null : INDICATOR.exec(text + next);
     const marker = before === '' ? /^(?:---|\.\.\.)/.exec(text + after) : null;
     // Another value may begin or end with a space. An empty value joins the characters around it.
