@@ -143,7 +143,9 @@ test('a single daemon gets whole commits, and is compared even if nothing is lef
   // A new resource whose template isn't in the commit.
   copy(resource('new'));
   expect(await apply('--wait')).toMatchObject({ exitCode: 1 });
-  expect(await apply('--wait', '/web/a: 2')).toMatchObject(fails(/nothing was written/));
+  expect(await apply('--wait', '/web/a: 2')).toMatchObject(
+    fails(/nothing was written.*correct the templates or keys/),
+  );
   expect(await stored()).toBe(before);
   rmSync(join(checkout, 'conf.d/new.toml'));
   expect(await apply('--wait --timeout 100ms')).toMatchObject(fails(/has other files in conf.d/));

@@ -30,6 +30,8 @@ export const DISABLED: SkippedCheck = { type: 'disabled', reason: '--check is fa
 
 export interface Proposal {
   readonly changes: readonly PlannedKeyChange[];
+  /** The directory of the set of templates that the changes deploy, all of which must compile afterwards. */
+  readonly templateDirectory?: Buffer | undefined;
   /** Why no check is run, if none is. */
   readonly skipped?: SkippedCheck | undefined;
   /** How to write the keys in spite of a failure; follows "or" in the error. */
@@ -47,14 +49,17 @@ type CheckFiles = (keys: readonly ProposedKey[]) => Promise<RenderPreviewRespons
 export async function review(
   invocation: Invocation,
   report: Report,
-  { changes, skipped, bypass = 'skip the checks with --check=false', repairs = [], warning }: Proposal,
+  proposal: Proposal,
   checkFiles: CheckFiles,
   strictness: Strictness,
   reveal = false,
 ): Promise<void> {
+  const { changes, skipped, bypass = 'skip the checks with --check=false', repairs = [], warning } = proposal;
+  const keys: ProposedKey[] = changes.map(({ key, value }) => ({ key, value }));
+  if (proposal.templateDirectory) keys.push({ key: proposal.templateDirectory, value: undefined });
   const client = await invocation.client();
   const hosts = await readHostResources(client);
-  const outcome = skipped ?? (await check(invocation, changes, hosts ?? [], checkFiles));
+  const outcome = skipped ?? (await check(invocation, keys, hosts ?? [], checkFiles));
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
@@ -85,7 +90,7 @@ export async function review(
     if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
     if (finding === 'edited')
       return `nothing was written, because ${clause}${where}: move the edit into the template, or omit --strict to overwrite it`;
-    const faulty = changes.some(({ key }) => templateName(key)) ? 'templates or keys' : 'keys';
+    const faulty = keys.some(({ key }) => templateName(key)) ? 'templates or keys' : 'keys';
     const advice =
       finding === 'unchecked' || finding === 'warned' ? 'see why above' : `correct the ${faulty}`;
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
@@ -126,13 +131,12 @@ export function tooLargeToCheck(
 
 async function check(
   invocation: Invocation,
-  changes: readonly PlannedKeyChange[],
+  keys: readonly ProposedKey[],
   hosts: readonly HostWithResources[],
   checkFiles: CheckFiles,
 ): Promise<CheckOutcome> {
   const progress = invocation.progress();
   progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
-  const keys = changes.map(({ key, value }) => ({ key, value }));
   const response = await checkFiles(keys).finally(() => progress.done());
   if (typeof response === 'string') return { type: 'unavailable', reason: response };
   const unreadKeys = response.unreadKeys.filter(

@@ -27,8 +27,6 @@ export interface Change<Reviewed extends Proposal> extends PlannedChange {
   readonly isMeantToLast?: boolean;
   /** Follows the message in the store: see `APPLY_MARK`. */
   readonly mark?: string;
-  /** The directory of the set that the change deploys. The check then fails for each template that is broken in it. */
-  readonly templateDirectory?: Buffer | undefined;
   /** Set if the keys were typed one by one, so that a leading slash may have been forgotten. */
   readonly hasTypedKeys?: boolean;
   /** Returns the keys of a change that a wait or a drain refuses if it would break a file. */
@@ -135,7 +133,7 @@ async function examine<Reviewed extends Proposal>(
   invocation: Invocation,
   report: Report,
   flags: WaitFlags & { readonly reveal?: boolean },
-  { propose, validated, allowsInvalid, dryRun, templateDirectory }: Change<Reviewed>,
+  { propose, validated, allowsInvalid, dryRun }: Change<Reviewed>,
 ): Promise<{ readonly proposal?: Reviewed | undefined; readonly turn?: Turn }> {
   const read = async () => ({
     proposal: await propose?.(),
@@ -149,9 +147,7 @@ async function examine<Reviewed extends Proposal>(
     await examination.validate(keys ?? [], { strict: flags.strict, allowsInvalid }).catch(nothingWasStored);
     if (proposal === undefined) return;
     const { review } = await import('./review.ts');
-    const set = templateDirectory === undefined ? [] : [{ key: templateDirectory, value: undefined }];
-    const check = (proposed: readonly ProposedKey[]) =>
-      examination.check([...proposed, ...set], dryRun === undefined);
+    const check = (proposed: readonly ProposedKey[]) => examination.check(proposed, dryRun === undefined);
     await review(invocation, report, proposal, check, flags, flags.reveal);
   };
   const names = (keys ?? (proposal?.skipped ? [] : proposal?.changes) ?? []).map(({ key }) => key);

@@ -156,7 +156,7 @@ function describeSilence(
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)
     return {
       state: 'pending',
-      message: `pending: has the configuration ${summary.digest}, not ${digest}: ${otherConfigurationAdvice(resources?.files ?? [], templateSet)}`,
+      message: `pending: has the configuration ${summary.digest}, not ${digest}; ${otherConfigurationAdvice(resources?.files ?? [], templateSet)}`,
     };
   const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
   const pending = [...(details?.files ?? []), ...hooks].find(

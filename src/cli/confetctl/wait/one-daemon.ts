@@ -104,7 +104,8 @@ export async function awaitRevision(
   const whyFailed =
     response.otherDigest === undefined
       ? result.whyFailed
-      : () => `${late}: ${otherConfigurationAdvice(status.resources, templateSet)}`;
+      : () =>
+          `${late}: compare the two directories; ${otherConfigurationAdvice(status.resources, templateSet)}`;
   return { ...result, whyFailed, revision, text: heading + result.text };
 }
 

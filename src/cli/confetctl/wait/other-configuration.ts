@@ -11,6 +11,6 @@ export function otherConfigurationAdvice(
     .find((subtree) => subtree.startsWith(TEMPLATES_DIRECTORY))
     ?.slice(TEMPLATES_DIRECTORY.length);
   return set === undefined || set === named
-    ? 'compare the two directories; files that no resource uses count too'
+    ? 'files that no resource uses count too'
     : `it uses stored templates, so add --template-set ${printableLine(set)}`;
 }

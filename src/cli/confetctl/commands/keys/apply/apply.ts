@@ -82,12 +82,14 @@ export const apply = command({
     };
     const repairs = await describeRepairs(client, plan, planned);
 
+    const templateDirectory = deployment && bytesOf(`${deployment.set.root}/`);
+
     await submitChange(invocation, { ...flags, check, list: file.keys }, origins, {
       ...planned,
       defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
-      propose: async () => (isEmpty ? undefined : { ...proposePlan(invocation, flags, plan), repairs }),
+      propose: async () =>
+        isEmpty ? undefined : { ...proposePlan(invocation, flags, plan), repairs, templateDirectory },
       mark: APPLY_MARK,
-      templateDirectory: deployment && bytesOf(`${deployment.set.root}/`),
       dryRun: flags['dry-run'] ? dryRun : undefined,
       confirm: async () => await deployment?.confirmHosts(plan),
       async store(writer, transactions) {
