@@ -45,7 +45,7 @@ import { writeOutputs } from './render-outputs.ts';
 import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.ts';
 import type { Subcommand } from './subcommand.ts';
 
-const USAGE = `confetd render previews the files that conf.d describes. With --template, it needs no conf.d, and can write the result and start a program.
+const USAGE = `confetd render previews the files of conf.d, or renders and writes templates without it.
 
 Usage:
   confetd render [flags] [DEST…]      print the rendered files
