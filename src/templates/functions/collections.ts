@@ -179,7 +179,7 @@ function pluck(
   const [own, values] = [name === '.' ? [] : from([only]), from(items)];
   if (own.length > 0 && values.length > 0)
     throw new FunctionError(
-      phrase`both the map and its entries have the field ${argument(context, name)}: pass (values …) for that of the entries, or (list …) for the map's own`,
+      phrase`both the map and its entries have the field ${argument(context, name)}: pass (values MAP) for that of the entries, or (list MAP) for the map's own`,
     );
   if (own.length > 0) useWhole(only);
   else field.useIn(only);

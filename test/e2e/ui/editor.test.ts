@@ -359,8 +359,9 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
 
   if (!hasUsers) return;
 
-  test('counts a file that the user may not see as unchecked, for Save and Undo', async () => {
+  test('checks a file that the user may not see too, for Save and Undo', async () => {
     await set('/other/x', '1');
+    await set('/web/a', '127.0.0.1:7');
     await set('/web/a', '127.0.0.1:8');
     await using opened = await open('web');
     const { page } = opened;
@@ -368,14 +369,14 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     await button(page, 'Undo…').first().click();
     await heading.waitFor();
     await button(page, 'Undo').click();
-    await button(page, 'Undo anyway').waitFor();
-    await button(page, 'Cancel').click();
+    await expect.poll(() => get('/web/a')).toBe('127.0.0.1:7');
+    await heading.waitFor({ state: 'detached' });
     await edit(page, '/web/a', '127.0.0.1:80002');
     await heading.waitFor();
     await button(page, 'Save').click();
     await button(page, 'Save anyway').waitFor();
-    await expectAccessible(page, 'unchecked');
-    expect(await get('/web/a')).toBe('127.0.0.1:8');
+    await expectAccessible(page, 'hidden failure');
+    expect(await get('/web/a')).toBe('127.0.0.1:7');
   });
 
   test('offers no write that will be denied', async () => {
