@@ -38,6 +38,8 @@ export interface Prediction {
   readonly description: RenderPreviewResponse;
   /** What was on the disk. */
   readonly texts: ReadonlyMap<ManagedFile, Text>;
+  /** What the programs ran with. A retry may have had a text on the disk that was about to be rolled back to this. */
+  readonly loaded: ReadonlyMap<ManagedFile, Text>;
   /** The files that weren't up to date. */
   readonly behind: ReadonlySet<ManagedFile>;
 }
@@ -92,6 +94,7 @@ export class PredictionCheck {
       refusals,
       description,
       texts: new Map(destinations.map((file) => [file, file.text])),
+      loaded: new Map(destinations.map((file) => [file, file.loaded])),
       behind: new Set(behind.map(({ dest }) => this.#world.file(dest))),
     };
   }
@@ -144,12 +147,13 @@ export class PredictionCheck {
   }
 
   #compareContent(file: ManagedFile, prediction: Prediction, hasSucceeded: boolean): void {
-    const { values, description, texts, behind } = prediction;
+    const { values, description, texts, loaded, behind } = prediction;
     const { dest, text, key } = file;
     const listed = description.files.find((one) => one.dest === dest && WRITES.includes(one.effect));
     const predicted = listed === undefined ? texts.get(file) : /^\+(?!\+)(.*)$/m.exec(listed.diff ?? '')?.[1];
     // A change that fails may leave any of its files as it was.
-    const isKept = !hasSucceeded && text === texts.get(file);
+    const isKept =
+      !hasSucceeded && (text === texts.get(file) || (behind.has(file) && text === loaded.get(file)));
     this.#world.check(
       'a file gets its predicted content',
       text === predicted || isKept,
