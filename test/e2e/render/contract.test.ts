@@ -166,7 +166,7 @@ describe('a daemon', () => {
   test('a change that has overwritten an edit fails --strict, but a later apply of the same keys passes', async () => {
     await run('put --wait /plain/v before');
     writeFileSync(join(directory, 'plain.out'), 'by hand\n');
-    expect(await run('put --wait --strict /plain/v after')).toMatchObject({ code: 1 });
+    expect(await run('put --wait --strict --check=false /plain/v after')).toMatchObject({ code: 1 });
     const keys = join(directory, 'same.yaml');
     writeFileSync(keys, 'plain: {v: after}');
     expect(await run(`apply --wait --strict ${keys}`)).toMatchObject({ code: 0 });
