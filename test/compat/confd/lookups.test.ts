@@ -249,8 +249,8 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
       stderr: expect.stringContaining('the last answer is used'),
     });
     expect((await put('2', '--strict')).code).toBe(1);
-    // The checks of proposed files have no last answers.
-    expect(await put('9', '--check')).toMatchObject({
+    // A check uses the daemon's last answers, and has the same warning.
+    expect(await put('9', '--check', '--strict')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining(DNS_UNANSWERED),
     });
