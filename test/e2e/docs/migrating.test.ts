@@ -157,6 +157,7 @@ describe('the description of the command line', () => {
     'color',
     'render-timeout',
     'max-output-bytes',
+    'template-set',
   ];
 
   test('lists exactly the flags of confd', () => {
