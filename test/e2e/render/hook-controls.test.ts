@@ -42,7 +42,7 @@ describe('hooks have the controls of files', () => {
 
   test('after_files: a hook sees the new file, and never a rejected value', async () => {
     expect((await ctl('put', '--wait', '/app/v', 'one')).code).toBe(0);
-    expect(await ctl('put', '--wait', '/app/v', 'bad')).toMatchObject({
+    expect(await ctl('put', '--wait', '--check=false', '/app/v', 'bad')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('after#1: blocked: hook held'),
     });
