@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Mutex, messageOf } from '../lib/index.ts';
-import { unlessAborted, withDeadline } from '../lib/io/index.ts';
+import { unlessAborted, withDeadline, withTimeout } from '../lib/io/index.ts';
 import { activate } from './activation/activate.ts';
 import { DeferredCheck, REFUSED } from './activation/deferred-check.ts';
 import { Interference } from './activation/interference.ts';
@@ -338,7 +338,11 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
     });
   }
 
-  async predict(files: readonly FileChange[]): Promise<Prediction> {
+  async predict(files: readonly FileChange[], waitMs?: number): Promise<Prediction> {
+    if (waitMs !== undefined) {
+      const ended = this.#locks.of(this.#spec).run(async () => true);
+      if (!(await withTimeout(this.#os.clock, waitMs, ended))) return { rejections: new Map() };
+    }
     const deps = { os: this.#os, inspector: this.#inspector };
     const predict = async (signal: AbortSignal) => {
       const found = (await this.#os.processes.visible()) ? await this.#find(signal) : undefined;
