@@ -286,7 +286,7 @@ export const EXCEPTIONS: readonly Exception[] = [
   { when: (_, { hasGoodRevision }) => hasGoodRevision, cells: { once: strict } },
   // A repair may take several changes. Only a check insists that the file works afterwards.
   { when: (_, { isOld }) => isOld, cells: { change: no } },
-  // These blocks end with an operator's command, and the keys have to be right by then.
+  // Only an operator's command ends such a block, and the keys have to be right by then.
   {
     codes: ['Modified', 'SourceBehind', 'SourceChanged', 'SourceCorrupt', 'KeysMissing'],
     when: (_, { isOld }) => isOld,

@@ -34,7 +34,7 @@ export interface PredictedFile extends ConcernedFile {
   readonly before: () => Promise<PreviewFile | undefined>;
   /** Whether the daemon would try to replace or remove the file because of the change. */
   readonly isChanged: boolean;
-  /** It reads a key of the change, or has one in its version on disk. */
+  /** The file reads a key of the change, or has one in its version on disk. */
   readonly readsChange: boolean;
   readonly replaced: ReplacedFile;
   /** Why it would keep its old version. */

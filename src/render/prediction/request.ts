@@ -40,7 +40,7 @@ export interface Context {
   readonly signal: AbortSignal;
 }
 
-/** Those of the files whose keys the caller may not read. */
+/** Returns the files whose keys the caller may not read. */
 export async function findHidden<File extends { readonly subtrees: readonly Subtree[] }>(
   files: readonly File[],
   { mayRead }: PredictionRequest,

@@ -20,7 +20,7 @@ const MAX_ERRORS = 50;
 const MAX_REFUSALS = 20;
 
 export interface Refusal extends RejectedValue {
-  /** These decide who may see the text. */
+  /** What the file is made from, which decides who may see the text. */
   readonly origin: { readonly subtrees: readonly string[]; readonly isPrivate: boolean };
   readonly quotesNothing: boolean;
 }

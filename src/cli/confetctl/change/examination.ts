@@ -131,7 +131,7 @@ export class Examination {
         } catch (error) {
           if (codeOf(error) !== 'deadline_exceeded' && !isBusy(error)) throw error;
           left.delete(endpoint);
-          // It goes last: a member that is cut off takes seconds to say so, and would use up each turn.
+          // The endpoint goes last: a member that is cut off takes seconds to say so, and would use up each turn.
           if (isBusy(error)) left.add(endpoint);
           lastError = error;
         }

@@ -8,7 +8,7 @@ export interface Trial {
   readonly lookups: readonly Dependencies[];
   readonly hasFailed: boolean;
   readonly hasTimedOut: boolean;
-  /** It has failed because a key doesn't exist. */
+  /** The render has failed because a key doesn't exist. */
   readonly lacksKey: boolean;
   /** The values that would be read as syntax. Their errors aren't redacted. */
   readonly refused: readonly RefusedValue[];

@@ -18,7 +18,7 @@ export class Deployment {
   readonly set: TemplateSet;
   readonly #invocation: Invocation;
   readonly #flags: ApplyFlags;
-  /** Those of a host that has the checkout's configuration: with the set, or with the same templates on its disk. */
+  /** The digests of a host that has the checkout's configuration: with the set, or with the same templates on its disk. */
   readonly #digests: readonly string[];
 
   private constructor(

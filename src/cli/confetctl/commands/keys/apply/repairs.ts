@@ -65,11 +65,11 @@ async function findRepairs(client: Client, { changes, unchanged }: Plan): Promis
   // A role for both needn't cover the keys in between.
   const kinds = groupsOf(added, (key) => byteText(key).startsWith(TEMPLATES_DIRECTORY));
   const deleted = new Set((await Promise.all(kinds.map((keys) => mayHaveHistory(client, keys)))).flat());
-  const suspects = changes.filter(({ key, before }) =>
+  const candidates = changes.filter(({ key, before }) =>
     before === undefined ? deleted.has(key) : !applied.has(before.modRevision),
   );
   let appliedToOthers: Promise<ReadonlySet<number>> | undefined;
-  const found = await mapConcurrently(suspects, CONCURRENT_READS, async ({ key, value }) => {
+  const found = await mapConcurrently(candidates, CONCURRENT_READS, async ({ key, value }) => {
     const { changes: history } = await readChanges(client, { key, limit: MAX_CHANGES });
     const own = history.find(({ origin }) => origin?.byApply)?.revision ?? 0;
     const later = history.filter(({ revision }) => revision > own);
@@ -126,7 +126,7 @@ async function recordsAuthors(client: Client, key: Buffer): Promise<boolean> {
   return response?.timePosition !== undefined;
 }
 
-/** Those of the keys' revisions that `apply` has written. It takes one request for each revision, not for each key. */
+/** The keys' revisions that `apply` has written. This takes one request for each revision, not for each key. */
 async function appliedRevisions(client: Client, pairs: readonly KeyValue[]): Promise<ReadonlySet<number>> {
   const keys = new Map(pairs.map(({ key, modRevision }) => [modRevision, key]));
   const found = await mapConcurrently([...keys.values()], CONCURRENT_READS, async (key) => {
