@@ -75,11 +75,10 @@ function renewOnStream(
   const endpoint = connection.endpoint.text;
   return new Promise((resolve, reject) => {
     const stream = connection.duplex(LeaseService.leaseKeepAlive);
-    let renewalTimer: Timer | undefined;
-    let responseTimer: Timer | undefined;
+    /** Waits for the response, and then for the next renewal. */
+    let timer: Timer | undefined;
     const stop = (): void => {
-      renewalTimer?.cancel();
-      responseTimer?.cancel();
+      timer?.cancel();
       signal.removeEventListener('abort', stop);
       stream.cancel();
     };
@@ -89,27 +88,21 @@ function renewOnStream(
     };
     const send = (): void => {
       const timeoutMessage = `${endpoint} did not respond within ${requestTimeoutMs / 1000}s`;
-      responseTimer = clock.schedule(requestTimeoutMs, () =>
+      timer = clock.schedule(requestTimeoutMs, () =>
         fail(new ConfetdError('deadline_exceeded', timeoutMessage)),
       );
       stream.write({ ID: id });
     };
     signal.addEventListener('abort', stop, { once: true });
     stream.on('data', (response: LeaseKeepAliveResponse) => {
-      responseTimer?.cancel();
-      if (response.TTL <= 0) {
+      timer?.cancel();
+      const isAlive = response.TTL > 0;
+      if (isAlive) options.renewed?.(response);
+      if (isAlive && once !== true) timer = clock.schedule((response.TTL * 1000) / 3, send);
+      else {
         stop();
-        resolve('expired');
-        return;
+        resolve(isAlive ? 'renewed' : 'expired');
       }
-      options.renewed?.(response);
-      if (once === true) {
-        stop();
-        resolve('renewed');
-        return;
-      }
-      renewalTimer?.cancel();
-      renewalTimer = clock.schedule((response.TTL * 1000) / 3, send);
     });
     stream.on('error', (error: Error) => fail(callError(error, endpoint)));
     stream.on('end', () => fail(new ConfetdError('unavailable', `${endpoint} ended the stream`)));

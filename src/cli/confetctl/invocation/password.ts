@@ -10,11 +10,9 @@ interface PasswordInput {
 
 /** Returns the credentials from --user and --password; prompts for the password if neither contains it. */
 export async function resolveCredentials(
-  flags: { readonly user: string; readonly password: string },
+  { user, password }: { readonly user: string; readonly password: string },
   input: PasswordInput,
-): Promise<UserCredentials | undefined> {
-  const { user, password } = flags;
-  if (user === '') return undefined;
+): Promise<UserCredentials> {
   if (password !== '') return { username: user, password };
   const parsed = splitUser(user);
   return { username: parsed.name, password: parsed.password ?? (await promptPassword(input, 'Password: ')) };

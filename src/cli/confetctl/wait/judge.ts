@@ -30,11 +30,11 @@ export async function judgeWait(
   result: WaitResult,
   strictness: Strictness,
 ): Promise<void> {
-  const { daemon, isInconclusive, isUnverified } = result;
+  const { daemon, isUnverified } = result;
   const { hosts, unread } = judgeUnread({ ...result, hosts: judgeExcluded(result.hosts) });
   await printWait(invocation, report, { ...result, hosts }, unread);
 
-  if (isInconclusive || hosts.length === 0 || !hosts.every(isDone)) throw failure(await result.whyFailed());
+  if (!isSuccess(result)) throw failure(await result.whyFailed());
   if (isUnverified && fails('unconfirmed', 'change', strictness))
     throw failure('the drain is unverified (--strict)');
   const findings: Finding[] = hosts.flatMap(({ answer }) => answer?.findings ?? []);
@@ -120,10 +120,9 @@ function judgeUnread(result: WaitResult): {
   };
   const everywhere = uncounted.length === 0 ? 'on any host' : 'on any host that was counted';
   const where = daemon === undefined ? everywhere : 'on this host';
+  const all = result.parts ? [...found, readsOf(result)] : found;
   const meant = hosts.map(({ name }) => {
-    const lists = [...found, ...(result.parts ? [readsOf(result)] : [])].map(({ meantOn }) =>
-      meantOn.get(name),
-    );
+    const lists = all.map(({ meantOn }) => meantOn.get(name));
     return lists.some(Boolean) ? lists.flatMap((some) => some ?? []) : undefined;
   });
   if (!meant.some(Boolean)) {

@@ -24,6 +24,7 @@ import {
   storeConnection,
   suggest,
 } from '../invocation/suggestions.ts';
+import type { RepeatedWait } from './again.ts';
 import { type RequestedChange, waitRequestOf } from './change.ts';
 import { CLAUSES } from './judge.ts';
 import { otherConfigurationAdvice } from './other-configuration.ts';
@@ -55,20 +56,12 @@ export async function awaitChange(
   return { ...describe({ name, daemon }, answerOf(response, unread), late, unchanged), revision, change };
 }
 
+type Target = Pick<RepeatedWait, 'revision' | 'strict' | 'templateSet'> & { readonly digest?: string };
+
 /** Waits for all files and hooks. Fails if the daemon can't confirm the newest revision, even if another one is wanted. */
 export async function awaitRevision(
   invocation: Invocation,
-  {
-    revision: wanted,
-    digest,
-    strict = false,
-    templateSet,
-  }: {
-    readonly revision?: number;
-    readonly digest?: string;
-    readonly strict?: boolean;
-    readonly templateSet?: string;
-  },
+  { revision: wanted, digest, strict = false, templateSet }: Target,
   timeoutMs: number,
 ): Promise<WaitResult> {
   const { clock } = invocation.deps;
