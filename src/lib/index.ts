@@ -54,6 +54,7 @@ export {
 } from './change-message.ts';
 export { commonPrefixes } from './common-prefixes.ts';
 export { coalesced, collecting, Mutex, mapConcurrently } from './concurrency.ts';
+export { addCount } from './counts.ts';
 export { crc32c } from './crc32c.ts';
 export { defer, deferAsync } from './defer.ts';
 export { formatDuration, formatSeconds, parseDuration } from './duration.ts';

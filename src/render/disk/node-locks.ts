@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { closeSync, constants, lstatSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isolate, type PathOperation, withEntry } from '../../lib/fs/index.ts';
-import { messageOf, systemCode } from '../../lib/index.ts';
+import { addCount, messageOf, systemCode } from '../../lib/index.ts';
 import type { Log } from '../../lib/io/index.ts';
 import { lockByte, unlockByte } from '../../lib/linux/index.ts';
 import type { Holder, HostLocks } from './locks.ts';
@@ -53,7 +53,7 @@ export class NodeLocks implements HostLocks {
       return { pid };
     }
     this.#offsets.set(path, offset);
-    this.#counts.set(offset, (this.#counts.get(offset) ?? 0) + 1);
+    addCount(this.#counts, offset, 1);
     return undefined;
   }
 
@@ -80,12 +80,7 @@ export class NodeLocks implements HostLocks {
     const offset = this.#offsets.get(path);
     if (offset === undefined) return;
     this.#offsets.delete(path);
-    const others = (this.#counts.get(offset) ?? 1) - 1;
-    if (others > 0) {
-      this.#counts.set(offset, others);
-      return;
-    }
-    this.#counts.delete(offset);
+    if (addCount(this.#counts, offset, -1) > 0) return;
     for (const file of this.#filesOf(offset)) unlockByte(file, offset);
   }
 

@@ -1,3 +1,4 @@
+import { addCount } from '../../../lib/index.ts';
 import { commonEnds } from './common-ends.ts';
 
 /** Larger files would take too long. */
@@ -17,14 +18,9 @@ export function countLines(
   if (left.length === 0) return { added: numberOfLines(right), removed: 0 };
   const [was, is] = withoutCommonLines(left, right);
   const surplus = new Map<string, number>();
-  for (const line of linesOf(was)) surplus.set(line, (surplus.get(line) ?? 0) + 1);
-  let added = 0;
-  for (const line of linesOf(is)) {
-    const count = surplus.get(line) ?? 0;
-    if (count === 0) added++;
-    else surplus.set(line, count - 1);
-  }
-  return { added, removed: surplus.values().reduce((sum, count) => sum + count, 0) };
+  for (const line of linesOf(was)) addCount(surplus, line, 1);
+  const added = linesOf(is).filter((line) => addCount(surplus, line, -1) < 0).length;
+  return { added, removed: surplus.values().reduce((sum, count) => sum + Math.max(0, count), 0) };
 }
 
 /** Cuts off the lines at the start and at the end that both texts have. */

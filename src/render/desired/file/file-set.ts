@@ -1,6 +1,6 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { inSubtree } from '../../../backends/index.ts';
-import { ConfetdError } from '../../../lib/index.ts';
+import { addCount, ConfetdError } from '../../../lib/index.ts';
 import { filesNamed, truncatedList } from '../../../lib/text/index.ts';
 import type { ResourceCounters } from '../../../proto/index.ts';
 import type { Resource } from '../../confdir/index.ts';
@@ -187,16 +187,14 @@ export class PendingRevisions<File> {
     this.delete(file);
     if (revision === Number.POSITIVE_INFINITY) return;
     this.#byFile.set(file, revision);
-    this.#counts.set(revision, (this.#counts.get(revision) ?? 0) + 1);
+    addCount(this.#counts, revision, 1);
   }
 
   delete(file: File): void {
     const revision = this.#byFile.get(file);
     if (revision === undefined) return;
     this.#byFile.delete(file);
-    const others = (this.#counts.get(revision) ?? 0) - 1;
-    if (others > 0) this.#counts.set(revision, others);
-    else this.#counts.delete(revision);
+    addCount(this.#counts, revision, -1);
   }
 }
 

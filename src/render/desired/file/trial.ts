@@ -1,5 +1,6 @@
 // Decides whether a change is the cause of a value that would be read as syntax. Somebody else's bad value must refuse
 // no change, or a file with two of them could never be repaired.
+import { addCount } from '../../../lib/index.ts';
 import type { Dependencies, RefusedValue } from '../../../templates/index.ts';
 
 /** The result of running a file's template. */
@@ -52,11 +53,6 @@ function added(
   idOf: (value: RefusedValue) => string,
 ): readonly RefusedValue[] {
   const counts = new Map<string, number>();
-  const count = (value: RefusedValue, step: number): number => {
-    const sum = (counts.get(idOf(value)) ?? 0) + step;
-    counts.set(idOf(value), sum);
-    return sum;
-  };
-  for (const value of before) count(value, 1);
-  return after.filter((value) => count(value, -1) < 0);
+  for (const value of before) addCount(counts, idOf(value), 1);
+  return after.filter((value) => addCount(counts, idOf(value), -1) < 0);
 }

@@ -1,3 +1,5 @@
+import { addCount } from '../../../lib/index.ts';
+
 /** Selects keys by their exact name, or by the text that their name begins with. */
 export interface Selector {
   readonly keys: readonly string[];
@@ -19,7 +21,7 @@ export class KeyIndex<Value> {
     for (const key of selector.keys) link(this.#byKey, key, value);
     for (const prefix of selector.prefixes) {
       link(this.#byPrefix, prefix, value);
-      this.#countLength(prefix, 1);
+      addCount(this.#lengths, prefix.length, 1);
     }
   }
 
@@ -30,7 +32,7 @@ export class KeyIndex<Value> {
     for (const key of selector.keys) unlink(this.#byKey, key, value);
     for (const prefix of selector.prefixes) {
       unlink(this.#byPrefix, prefix, value);
-      this.#countLength(prefix, -1);
+      addCount(this.#lengths, prefix.length, -1);
     }
   }
 
@@ -45,12 +47,6 @@ export class KeyIndex<Value> {
       }
     }
     return found;
-  }
-
-  #countLength({ length }: string, change: number): void {
-    const count = (this.#lengths.get(length) ?? 0) + change;
-    if (count > 0) this.#lengths.set(length, count);
-    else this.#lengths.delete(length);
   }
 }
 

@@ -1,5 +1,5 @@
 import { inSubtree, type Mirror } from '../../../backends/index.ts';
-import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.ts';
+import { addCount, ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.ts';
 import { substituteDest } from '../../../lib/subprocess/index.ts';
 import { hasPrivateKey } from '../../../lib/text/index.ts';
 import type { Dependencies } from '../../../templates/index.ts';
@@ -112,7 +112,8 @@ export class Sensitivity {
     const findings = { ...this.#assessed.get(resource.dest), ...update };
     const secrecy = strictest(findings.rendered, findings.applied, findings.inPlace);
     const hasSecrets = resource.sensitive !== false && secrecy !== undefined;
-    const isKnown = this.#daemon?.isKnownSensitive(resource) === true;
+    const isKnown =
+      this.#daemon !== undefined && this.#daemon.#assessed.get(resource.dest)?.isSensitive === true;
     const isSensitive = findings.isRestricted !== false || hasSecrets || isKnown;
     const groups = isSensitive ? [...sharingGroups(resource)] : [];
     const masks =
@@ -121,7 +122,7 @@ export class Sensitivity {
     const masked = masks ? keysToMask(findings) : [];
     this.forget(resource.dest);
     this.#assessed.set(resource.dest, { ...findings, isSensitive, groups, masked });
-    for (const group of groups) this.#counts.set(group, (this.#counts.get(group) ?? 0) + 1);
+    for (const group of groups) addCount(this.#counts, group, 1);
   }
 
   async #isRestricted(resource: Resource): Promise<boolean> {
@@ -136,21 +137,13 @@ export class Sensitivity {
 
   /** For a file that was removed. One that is only no longer declared may still be quoted by its service. */
   forget(dest: string): void {
-    for (const group of this.#assessed.get(dest)?.groups ?? []) {
-      const count = (this.#counts.get(group) ?? 0) - 1;
-      if (count > 0) this.#counts.set(group, count);
-      else this.#counts.delete(group);
-    }
+    for (const group of this.#assessed.get(dest)?.groups ?? []) addCount(this.#counts, group, -1);
     this.#assessed.delete(dest);
   }
 
   /** A file that hasn't been assessed is sensitive. */
   isSensitive({ dest }: Pick<Resource, 'dest'>): boolean {
     return this.#assessed.get(dest)?.isSensitive ?? true;
-  }
-
-  isKnownSensitive({ dest }: Pick<Resource, 'dest'>): boolean {
-    return this.#assessed.get(dest)?.isSensitive === true;
   }
 
   /** Whether commands and services may quote a sensitive file when they run for these files. */

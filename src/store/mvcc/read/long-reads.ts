@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../../lib/index.ts';
+import { addCount, ConfetdError } from '../../../lib/index.ts';
 
 /** Tracks reads that span several event loop iterations, and the revisions that they still need. */
 export class LongReads {
@@ -31,7 +31,7 @@ export class LongReads {
     work: { readonly done: () => boolean; readonly slice: () => void },
   ): Promise<void> {
     const epoch = this.#epoch;
-    this.#pins.set(pinned, (this.#pins.get(pinned) ?? 0) + 1);
+    addCount(this.#pins, pinned, 1);
     try {
       while (!work.done()) {
         await pause();
@@ -41,9 +41,7 @@ export class LongReads {
         work.slice();
       }
     } finally {
-      const readers = (this.#pins.get(pinned) ?? 1) - 1;
-      if (readers === 0) this.#pins.delete(pinned);
-      else this.#pins.set(pinned, readers);
+      addCount(this.#pins, pinned, -1);
     }
   }
 }

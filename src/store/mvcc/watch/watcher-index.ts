@@ -1,4 +1,4 @@
-import { type ByteString, FROM_KEY_END, prefixEnd } from '../../../lib/index.ts';
+import { addCount, type ByteString, FROM_KEY_END, prefixEnd } from '../../../lib/index.ts';
 import type { StoreEvent, WatchBatch } from '../types.ts';
 import type { EventSource, EventView } from './event-view.ts';
 import type { HubWatcher } from './watcher.ts';
@@ -35,7 +35,7 @@ export class WatcherIndex {
     if (group === undefined) {
       group = { key, end, watchers: new Set(), events: [] };
       groups.set(name, group);
-      if (groups === this.#prefixes) this.#countLength(name.length, 1);
+      if (groups === this.#prefixes) addCount(this.#prefixLengths, name.length, 1);
     }
     group.watchers.add(watcher);
   }
@@ -45,7 +45,7 @@ export class WatcherIndex {
     const group = groups.get(name);
     if (group?.watchers.delete(watcher) !== true || group.watchers.size > 0) return;
     groups.delete(name);
-    if (groups === this.#prefixes) this.#countLength(name.length, -1);
+    if (groups === this.#prefixes) addCount(this.#prefixLengths, name.length, -1);
   }
 
   get isEmpty(): boolean {
@@ -113,12 +113,6 @@ export class WatcherIndex {
     if (end === FROM_KEY_END && key === '\0') return { groups: this.#prefixes, name: '' };
     if (key !== '' && end === prefixEnd(key)) return { groups: this.#prefixes, name: key };
     return { groups: this.#ranges, name: `${key.length}:${key}${end}` };
-  }
-
-  #countLength(length: number, delta: 1 | -1): void {
-    const count = (this.#prefixLengths.get(length) ?? 0) + delta;
-    if (count === 0) this.#prefixLengths.delete(length);
-    else this.#prefixLengths.set(length, count);
   }
 }
 
