@@ -20,7 +20,7 @@ import { isLeftover, REASONS, stateOf, type Warning } from '../model/index.ts';
 import { type ConfigFailure, configFailureOfHook, heldBack, isLoadError, toldBy } from './config-failure.ts';
 import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.ts';
 import { encodeProblem, type RawProblem } from './encode.ts';
-import { ErrorConcern } from './error-concern.ts';
+import { concernsWait, possibleReadsOf } from './error-concern.ts';
 import { lastAppliedRevision } from './file-status.ts';
 import { columnOf, listNotes } from './sum-up.ts';
 import { isExempt, problemsIn, type RevisionReport, type WaitRequest } from './waits.ts';
@@ -99,7 +99,7 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   const { controller, loader, feed } = deps;
   const { affected, change } = report;
   const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean => subtrees.some(change.hasKeyIn);
-  const errorConcern = new ErrorConcern(change, request, (subtrees) => feed.covers(subtrees));
+  const wait = { ...request, change, feed };
   const held = heldBack(affected, loader.errors);
   const told = toldBy([...held.values()]);
   const errors = loader.errors.filter(({ message }) => !told.has(message));
@@ -107,7 +107,7 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   const problems = [
     ...problemsOfFiles(report, held),
     ...skipped,
-    ...errors.filter((error) => errorConcern.concerns(error)).map(invalid),
+    ...errors.filter((error) => concernsWait(error, wait)).map(invalid),
   ];
   // A render that has failed may have stopped before it got to a key, so don't claim that no file reads the key.
   const unreadKeys = problems.length > 0 ? [] : report.unreadKeys;
@@ -115,7 +115,7 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
     // A file that was left behind can't hide a change from a service that doesn't include it.
     if (isLeftover(file.reason) && file.isExcluded) return [];
     const isAffected = affected.has(file);
-    const concern = { isRead: mayRead(file.resource), isAffected, names: change.names };
+    const concern = { isRead: mayRead(file.resource), isAffected };
     if (isAffected || request.mentions?.(file))
       return [...reasonsOf(file, deps), ...warningsOf(file, report, 'change', deps, concern)];
     const mayHideReader =
@@ -130,13 +130,13 @@ function selectForChange(report: RevisionReport, request: WaitRequest, deps: Sta
   ].filter((note) => !(skipping.has(note.subject) && isAboutSkippedKeys(note)));
 
   const unloadable = errors.filter(
-    (error) => (error.file ?? error.templates) !== undefined && !errorConcern.concerns(error),
+    (error) => (error.file ?? error.templates) !== undefined && !concernsWait(error, wait),
   );
   // One line is enough for all errors in a file.
   const mentioned = groupsOf(unloadable, (error) => error.file ?? error).map(([first]) => invalid(first));
   const unread = report.unread && problems.length === 0;
   const wanted = [...affected].filter(({ reason }) => !isLeftover(reason));
-  const possibleReads = errorConcern.possibleReads(unloadable, { unread, unreadKeys });
+  const possibleReads = possibleReadsOf(unloadable, { unread, unreadKeys }, wait);
   return {
     problems,
     notices: [...notices, ...mentioned],
@@ -165,22 +165,15 @@ function reasonsOf(file: ManagedFile, { controller }: StatusDeps): RawProblem[] 
     .map((reason) => ({ subject: file.dest, reason }));
 }
 
-/** The warnings that count, and those about keys. `isRead`: the file's `keys` include one of the change, which has the keys `names`. */
+/** The warnings that count, and those about keys. `isRead`: the file's `keys` include one of the change. */
 function warningsOf(
   file: ManagedFile,
   { question }: RevisionReport,
   column: Question,
   { controller, mirror }: StatusDeps,
-  {
-    isRead,
-    isAffected,
-    names,
-  }: {
-    readonly isRead: boolean;
-    readonly isAffected: boolean;
-    readonly names?: ReadonlySet<string> | undefined;
-  },
+  { isRead, isAffected }: Readonly<Record<'isRead' | 'isAffected', boolean>>,
 ): RawProblem[] {
+  const names = question.about === 'change' ? question.keys : undefined;
   return controller.assess(file, question).warnings.flatMap((warning) => {
     const reason = warningOfChange(warning, names, file.resource, file.renderer.dependencies, mirror);
     if (reason === undefined) return [];

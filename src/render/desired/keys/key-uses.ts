@@ -95,7 +95,7 @@ function isSpelled(path: readonly string[], { names, copies }: Listings): boolea
   return true;
 }
 
-function parentOf(name: string): string {
+export function parentOf(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('/')));
 }
 

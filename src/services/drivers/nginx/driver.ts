@@ -5,7 +5,7 @@ import type { Routing, RoutingQuery, ServerList, ServersQuery, Workers } from '.
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
 import { createProofStrategy } from '../../proof/select.ts';
 import type { Address, FileAddress } from '../../recipe/addresses.ts';
-import type { FileChange, KeyPair, ServiceSpec, ServiceWarning } from '../../types.ts';
+import type { FileChange, KeyPair, NewContent, ServiceSpec, ServiceWarning } from '../../types.ts';
 import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.ts';
 import { findUnreferenced, needsReference, withUnreferenced } from '../references.ts';
 import { ServedNames } from '../served-names.ts';
@@ -15,7 +15,7 @@ import { findEmptyUpstreams } from './empty-upstreams.ts';
 import { FileCache, Snapshot } from './files.ts';
 import { Instance, type NginxInvocation, pidFileOf } from './instance.ts';
 import { findKeyPairs } from './key-pairs.ts';
-import { addsListener, findListens, socketKey, socketsOf } from './listeners.ts';
+import { addsListener, findListens, type Listen, socketKey, socketsOf } from './listeners.ts';
 import { findMismatchedPairs } from './mismatched-pairs.ts';
 import { findTransition, isRetiredTitle, isStopping } from './processes.ts';
 import { nginxStrategy } from './proof.ts';
@@ -39,7 +39,9 @@ const NO_ANALYSIS: Analysis = {
   startupSettings: compareUnparsed,
 };
 
+type ServiceProcess = Pick<AnalyzedChange, 'spec' | 'main'>;
 type Versions = Readonly<Record<'before' | 'after', NginxConfiguration>>;
+type VersionedFile = NewContent & Partial<Pick<FileChange, 'before'>>;
 
 export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Driver {
   const cache = new FileCache(os);
@@ -69,12 +71,21 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
   /** Reads the configuration with the old or the new versions of some files. */
   async function readVersion(
     config: string,
-    files: readonly FileChange[],
+    files: readonly VersionedFile[],
     version: keyof Versions,
     snapshot: Snapshot,
   ): Promise<NginxConfiguration> {
     for (const { dest } of files) await snapshot.addDestination(dest);
     return readConfiguration(config, snapshot, new Map(files.map((file) => [file.dest, file[version]])));
+  }
+
+  /** Reads the configuration that a service would have with the `files`. */
+  async function readWith(
+    { spec, main }: ServiceProcess,
+    snapshot: Snapshot,
+    files: readonly NewContent[] = [],
+  ) {
+    return readVersion((await instance.invocation(spec, main)).config, files, 'after', snapshot);
   }
 
   /** `versions` are those that the caller has read already. */
@@ -148,13 +159,8 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
   }
 
   async function listenAddresses(spec: ServiceSpec): Promise<readonly Address[]> {
-    const { config } = await instance.invocation(spec, undefined);
-    const configuration = await readConfiguration(config, new Snapshot(os, cache), new Map());
-    return findListens(configuration).map(({ host, port, protocol }) => ({
-      host: host === '0.0.0.0' ? undefined : host,
-      port,
-      protocol,
-    }));
+    const configuration = await readWith({ spec, main: undefined }, new Snapshot(os, cache));
+    return findListens(configuration).map(addressOf);
   }
 
   async function expectedWorkers(spec: ServiceSpec, main: ProcessInfo): Promise<number | undefined> {
@@ -172,12 +178,11 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
     return { name: account.user.name, uid, groups: [gid, ...groups] };
   }
 
-  async function routing({ spec, main, targets }: RoutingQuery, signal: AbortSignal): Promise<Routing> {
-    const { config } = await instance.invocation(spec, main);
+  async function routing(query: RoutingQuery, signal: AbortSignal): Promise<Routing> {
     const snapshot = new Snapshot(os, routingCache, signal);
-    const configuration = await readConfiguration(config, snapshot, new Map());
+    const configuration = await readWith(query, snapshot);
     snapshot.trimCache();
-    return { routes: await findRoutes(configuration, targets, os.clock) };
+    return { routes: await findRoutes(configuration, query.targets, os.clock) };
   }
 
   async function servers({ spec, main, replaced }: ServersQuery, signal: AbortSignal): Promise<ServerList> {
@@ -198,13 +203,9 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
       const titles = await os.processes.commandLines(children.map(({ pid }) => pid));
       return children.filter((_child, at) => !isRetiredTitle(titles[at] ?? ''));
     },
-    async routesWith(files, { spec, main, targets }, signal) {
-      const { config } = await instance.invocation(spec, main);
-      const snapshot = new Snapshot(os, routingCache, signal);
-      for (const { dest } of files) await snapshot.addDestination(dest);
-      const contents = new Map(files.map(({ dest, after }) => [dest, after]));
-      const configuration = await readConfiguration(config, snapshot, contents);
-      return (await findRoutes(configuration, targets, os.clock)).length > 0;
+    async routesWith(files, query, signal) {
+      const configuration = await readWith(query, new Snapshot(os, routingCache, signal), files);
+      return (await findRoutes(configuration, query.targets, os.clock)).length > 0;
     },
   };
 
@@ -218,14 +219,11 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
     routing,
     servers,
     workers,
-    async keyPairs({ spec, files, main }, signal) {
-      const { config } = await instance.invocation(spec, main);
+    async keyPairs(change, signal) {
       const snapshot = new Snapshot(os, cache, signal);
-      const contents = new Map(files.map(({ dest, after }) => [dest, after]));
-      for (const dest of contents.keys()) await snapshot.addDestination(dest);
-      const configuration = await readConfiguration(config, snapshot, contents);
-      const reader = () => findWorkers(spec).catch(() => undefined);
-      return findKeyPairs(configuration, [...contents.keys()], snapshot, reader);
+      const dests = change.files.map(({ dest }) => dest);
+      const reader = () => findWorkers(change.spec).catch(() => undefined);
+      return findKeyPairs(await readWith(change, snapshot, change.files), dests, snapshot, reader);
     },
     async findPossiblyUnused({ spec, main }, files, signal) {
       if (main !== undefined) instance.remember(main);
@@ -251,14 +249,12 @@ export function nginxDriver(os: OperatingSystem, inspector: StartInspector): Dri
       ];
     },
     findEmptyBackends,
-    async configurationPaths({ spec, main }, signal) {
-      const { config } = await instance.invocation(spec, main);
-      return (await readConfiguration(config, new Snapshot(os, cache, signal), new Map())).paths;
+    async configurationPaths(service, signal) {
+      return (await readWith(service, new Snapshot(os, cache, signal))).paths;
     },
-    async findSyntaxes({ spec, main }) {
-      const { config } = await instance.invocation(spec, main);
+    async findSyntaxes(service) {
       const snapshot = new Snapshot(os, cache);
-      return findSyntaxes(await readConfiguration(config, snapshot, new Map()), snapshot);
+      return findSyntaxes(await readWith(service, snapshot), snapshot);
     },
     locate: (spec, main) => instance.locate(spec, main).catch(() => spec),
     workerUser: (spec) => instance.workerUser(spec),
@@ -293,18 +289,15 @@ async function keepsDirectives(
   return true;
 }
 
+function addressOf({ host, port, protocol }: Listen): Address {
+  return { host: host === '0.0.0.0' ? undefined : host, port, protocol };
+}
+
 function addressesOf(configuration: NginxConfiguration): readonly FileAddress[] {
   const addresses = new Map<string, FileAddress>();
   for (const listen of findListens(configuration, ({ dest }) => dest !== undefined)) {
-    const { host, port, protocol, statement } = listen;
-    const { dest = '', isIndirect } = statement;
-    addresses.set(`${socketKey(listen)} ${dest}`, {
-      host: host === '0.0.0.0' ? undefined : host,
-      port,
-      isIndirect,
-      protocol,
-      dest,
-    });
+    const { dest = '', isIndirect } = listen.statement;
+    addresses.set(`${socketKey(listen)} ${dest}`, { ...addressOf(listen), isIndirect, dest });
   }
   return [...addresses.values()];
 }
