@@ -16,10 +16,13 @@ export interface TagNote {
 const HANDLEBARS_TAG = /\{\{~?!--.*?--~?\}\}|(?<!\\)\{\{[~\s]*(.*?)[~\s]*\}\}/gs;
 const STRING = /"(?:\\.|[^"\\])*"|'[^']*'|`[^`]*`/g;
 const COMMENT = /^(?:!|\/\*|$)/;
-const PRINTS_NOTHING =
-  /^(?:[#/^>]|(?:if|else|end|range|with|define|block|template|break|continue)\b|\$\w*\s*:?=)/;
-/** A name, or a call that returns what it has read. */
-const PLAIN = /^(?:[\w.@$/[\]-]+|(?:getv|getenv|env|key|default|required)(?: +[\w.@$/"-]+)+)$/;
+const PRINTS_NOTHING = /^(?:[#/^>]|(?:if|else|end|range|with|define|block|template|break|continue)\b)/;
+const ASSIGNMENT = /^(\$\w*)\s*:?=\s*(.*)/s;
+/** A call that returns what it reads or gets, with all its punctuation. */
+const CALL = String.raw`(?:getv|getenv|env|key|default|required|trim)(?: +[\w.@$/"-]+)*`;
+const PLAIN = new RegExp(String.raw`^(?:[\w.@$/[\]-]+|${CALL})(?: *\| *${CALL})*$`);
+/** Any other text in quotes is a fallback or a message, and names nothing. */
+const BEFORE_NAME = /\b(?:getv|getenv|env|key) +$/;
 const ESCAPE = /(?:^\{?|[(|])\s*escape(?:\s|\)|$)/;
 const PUNCTUATION = String.raw`a;"'$&<\ #: b`;
 
@@ -39,20 +42,22 @@ export function tagNotes(
     notes.push({ line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1, message });
   };
   const parts: (string | Mark)[] = [];
+  const variables = new Map<string, boolean>();
   let [before, end] = ['', 0];
   for (const { 0: tag, 1: code = '', index } of text.matchAll(tags)) {
     before += text.slice(end, index);
     // A raw tag has a third brace at both ends.
     end = index + tag.length + Number(code.startsWith('{'));
     if (COMMENT.test(code)) continue;
-    const bare = code.replace(STRING, '""');
-    if (syntax.isUnknown && ESCAPE.test(bare))
+    if (syntax.isUnknown && ESCAPE.test(code.replace(STRING, '""')))
       note(
         index,
         `escape refuses most punctuation here, because the file's syntax is unknown: set syntax, or with "lines", let it change nothing`,
       );
-    if (PRINTS_NOTHING.test(code)) continue;
-    if (!PLAIN.test(bare) || !code.split(/[\s"[\]]+/).some(isSecretName)) before += 'x';
+    const [, variable, assigned = ''] = ASSIGNMENT.exec(code) ?? [];
+    if (variable !== undefined) variables.set(variable, isPlainSecret(assigned, variables));
+    if (variable !== undefined || PRINTS_NOTHING.test(code)) continue;
+    if (!isPlainSecret(code, variables)) before += 'x';
     else {
       const origin = { position: index, pair: undefined };
       const value = {
@@ -66,7 +71,8 @@ export function tagNotes(
       before = '';
     }
   }
-  const cure = delimiters ? '{{… | escape}}' : '{{escape …}}';
+  const where = syntax.isEnvFile ? ' as the whole value, without quotes' : '';
+  const cure = (delimiters ? '{{… | escape}}' : '{{escape …}}') + where;
   for (const { mark } of checkValues([...parts, before + text.slice(end)], syntax, delimiters !== undefined)
     .refusals)
     note(
@@ -74,4 +80,13 @@ export function tagNotes(
       `this tag prints a secret, and will fail once that has punctuation (syntax ${syntax.name}): write ${cure}`,
     );
   return notes;
+}
+
+/** Whether an expression yields a secret unencoded. `variables` has the answer for each variable of Go. */
+function isPlainSecret(code: string, variables: ReadonlyMap<string, boolean>): boolean {
+  if (!PLAIN.test(code.replace(STRING, '""'))) return false;
+  return code
+    .replace(STRING, (text, at: number) => (BEFORE_NAME.test(code.slice(0, at)) ? text : ''))
+    .split(/[\s"[\]|]+/)
+    .some((name) => variables.get(name) ?? isSecretName(name));
 }

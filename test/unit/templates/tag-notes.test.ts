@@ -16,6 +16,11 @@ test.each([
   ['go {"p": "{{getv "/db/password"}}"}', JSON_FILE, ['1:8 this']],
   ['{"a": "{{escape db.password}}", "b": {{toJson db.password}}, "c": "{{{db.password}}}"}', JSON_FILE, []],
   ['# {{password}}\n{{#if password}}a b;{{/if}}', NGINX, []],
+  ['a {{trim db.password}};\nb {{default "token" scheme}};', NGINX, ['1:3 this']],
+  ['go a {{getv "/token" | trim}};\nb {{getv "/token" | trim | escape}};', NGINX, ['1:3 this']],
+  ['go a {{getv "/mode" "password"}};\nb {{getv "/token" "a b"}};', NGINX, ['2:3 this']],
+  ['go {{$p := getv "/token"}}\na {{$p}};{{$p = escape $p}}\nb {{$p}};', NGINX, ['2:3 this']],
+  ['go {{$token := getv "/token" | escape}}a {{$token}};', NGINX, []],
 ])('the notes for %j', (source, syntax, expected) => {
   const notes = tagNotes(
     source.replace(/^go /, ''),
@@ -25,4 +30,9 @@ test.each([
   expect(notes.map(({ line, column, message }) => `${line}:${column} ${message.split(' ')[0]}`)).toEqual(
     expected,
   );
+});
+
+test('the cure in a .env file drops the quotes, between which escape would fail too', () => {
+  const [note] = tagNotes('A="{{password}}"', { name: 'shell', reason: '', isEnvFile: true }, undefined);
+  expect(note?.message).toContain('write {{escape …}} as the whole value, without quotes');
 });
