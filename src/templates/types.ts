@@ -38,9 +38,14 @@ export interface KeyView extends KeyDiagnostics {
   glob(pattern: string): readonly Pair[];
   /**
    * Returns all keys below each directory that matches `pattern`, has no value, and has a key that matches one of
-   * `fields`. If {@link glob} has read the pattern, the directories count as entries of that list.
+   * `fields` or misspells a `required` name. If {@link glob} has read the pattern, the directories count as entries of
+   * that list.
    */
-  globDirectories?(pattern: string, fields: readonly string[]): ReadonlyMap<string, readonly Pair[]>;
+  globDirectories?(
+    pattern: string,
+    fields: readonly string[],
+    required: readonly string[],
+  ): ReadonlyMap<string, readonly Pair[]>;
   /**
    * Returns the sorted names of the keys and directories directly under a path, and the base name of the path itself if
    * it is a key (confd's `ls`).

@@ -6,7 +6,7 @@ import type { FunctionContext } from '../function.ts';
 import { fieldsOfType, type OnNearMiss, parseDataType } from '../value-types.ts';
 import { newMap, type Value } from '../values.ts';
 
-/** A directory that has at least one of the type's fields. */
+/** A directory that has at least one of the type's fields, or a misspelling of a required one. */
 export interface FieldDirectory {
   readonly key: string;
   /** Its keys as a JSON object of texts. */
@@ -40,7 +40,8 @@ export function fieldDirectories(
   if (fields.length === 0) return [];
   const checkAll = parseDataType(type, isLiteral);
   const globs = fields.map(({ glob }) => glob);
-  return [...(context.keys.globDirectories?.(pattern, globs) ?? [])].map(([key, pairs]) => {
+  const required = fields.flatMap(({ name, isOptional }) => (isOptional ? [] : name));
+  return [...(context.keys.globDirectories?.(pattern, globs, required) ?? [])].map(([key, pairs]) => {
     context.tick();
     const keys = pairs.map((pair) => pair.key);
     const errors = pairs.flatMap((pair) => {

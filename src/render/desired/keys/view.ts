@@ -18,7 +18,7 @@ import {
   variableOverList,
 } from '../../../backends/index.ts';
 import { compileGlob, type Glob, TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
-import { goQuote, isSecretName, sortAsBytes } from '../../../lib/text/index.ts';
+import { closestMatch, goQuote, isSecretName, sortAsBytes } from '../../../lib/text/index.ts';
 import {
   canMatch,
   type Dependencies,
@@ -173,7 +173,11 @@ export class MirrorView implements KeyView {
     return this.#prefix === '' ? pairs : pairs.map((pair) => this.#trimmed(pair));
   }
 
-  globDirectories(pattern: string, fields: readonly string[]): ReadonlyMap<string, readonly Pair[]> {
+  globDirectories(
+    pattern: string,
+    fields: readonly string[],
+    required: readonly string[],
+  ): ReadonlyMap<string, readonly Pair[]> {
     const found = new Map<string, Pair[]>();
     if (!pattern.startsWith('/')) return found;
     const globs = fields.map((field) => {
@@ -190,7 +194,9 @@ export class MirrorView implements KeyView {
         found.getOrInsertComputed(pair.key.slice(from, end), () => []).push(pair);
     }
     for (const [directory, pairs] of found) {
-      const hasField = pairs.some(({ key }) => globs.some((glob) => glob.matches(key, from)));
+      const hasField =
+        pairs.some(({ key }) => globs.some((glob) => glob.matches(key, from))) ||
+        pairs.some(({ key }) => closestMatch(key.slice(from + directory.length + 1), required) !== undefined);
       // Consul stores a folder as a key without a value.
       if (!hasField || this.#mirror.get(this.#prefix + directory)?.value) found.delete(directory);
       else

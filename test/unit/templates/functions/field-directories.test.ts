@@ -37,6 +37,7 @@ test('an empty list waits for the first field, and knows its type', async () => 
 test.each([
   [{ ...A, '/shop/a/weight': '0' }, '/shop/a/weight', ['/shop/*']],
   [{ '/shop/a/weight': '3' }, '/shop/a/address', []],
+  [{ '/shop/a/adress': '10.0.0.1:80' }, '/shop/a/address', []],
   [{ '/shop/a;/address': '10.0.0.1:80' }, '/shop/a;/', ['/shop/*']],
 ])('%j is skipped because of %s', async (keys, cause, invalidLists) => {
   const result = await run(keys);
