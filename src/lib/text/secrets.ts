@@ -3,8 +3,10 @@
 /** Matches a name in lower case, with a `_` between its words. `key` and `pass` also end many harmless names. */
 const SECRET_NAME = new RegExp(
   `(?:password|(?:^|_)(?:${[
-    'secret|token|passwd|passphrase|dsn|credentials?|secret_key_base',
-    '(?<!(?:proxy|cgi|wsgi|grpc|memcached|first|second|by)_)(?:db|pg)?pass',
+    'secret|token|passwd|passphrase|dsn|secret_key_base',
+    // `allow_credentials` and its like are switches of CORS.
+    '(?<!(?:allow|with|supports)_)credentials?',
+    '(?<!(?:proxy|cgi|wsgi|grpc|memcached|first|second|by)_)(?:db|pg|require)?pass',
     '(?<=._)pwd',
     '(?:api|secret|private|signing|access|encryption|master|auth|session|hmac|jwt|client|account|shared|license)_?key',
   ].join('|')}))$`,

@@ -13,13 +13,12 @@ test.each(['/tokens/a', '/token/ttl', 'secretary', '/tokens', 'password_file', '
 
 test.each(
   `API_KEY /api/key apiKey apikey SECRET_KEY SECRET_KEY_BASE JWT_SIGNING_KEY AWS_SECRET_ACCESS_KEY PGPASSWORD DB_PASS
-  /db/pass /db/passwd MYSQL_PWD dsn SENTRY_DSN private_key APP_KEY /gcp/credentials`.split(/\s+/),
+  /db/pass /db/passwd MYSQL_PWD dsn SENTRY_DSN private_key APP_KEY /gcp/credentials requirepass`.split(/\s+/),
 )('%s is a usual name of a credential', (name) => expect(isSecretName(name)).toBe(true));
 
 test.each(
-  'proxy_pass /proxy/pass fastcgi_pass uwsgi_pass bypass sort_key public_key /key /app/key monkey PWD database'.split(
-    ' ',
-  ),
+  `proxy_pass /proxy/pass fastcgi_pass uwsgi_pass bypass sort_key public_key /key /app/key monkey PWD database
+  /cors/allow_credentials Access-Control-Allow-Credentials withCredentials`.split(/\s+/),
 )('%s is harmless', (name) => expect(isSecretName(name)).toBe(false));
 
 test.each([
