@@ -93,6 +93,20 @@ describe('a file that has read something private', () => {
     expect([modeOf(old.cwd, 'a'), readFileSync(join(old.cwd, 'a'), 'utf8')]).toEqual(['644', btoa(KEY)]);
   });
 
+  test('fails each run with --strict while it is open to all, but is written, until it has a mode', async () => {
+    const cwd = directoryWith({ in: MARKER, 'a.tmpl': '{{file "in"}}', out: 'old' });
+    chmodSync(join(cwd, 'in'), 0o600);
+    chmodSync(join(cwd, 'out'), 0o644);
+    const run = (...flags: string[]) =>
+      runConfetd(['render', 'env', '--template', 'a.tmpl:out', ...flags], { cwd });
+    const warned = { stderr: expect.stringContaining(EXPOSED) };
+    expect(await run('--strict')).toMatchObject({ code: 1, ...warned });
+    expect([modeOf(cwd, 'out'), readFileSync(join(cwd, 'out'), 'utf8')]).toEqual(['644', MARKER]);
+    expect(await run('--strict')).toMatchObject({ code: 1, ...warned });
+    expect(await run()).toMatchObject({ code: 0, ...warned });
+    expect(await run('--strict', '--mode', '0644')).toMatchObject({ code: 0 });
+  });
+
   test("goes by the input's own mode, through `file` and the backend `directory`", async () => {
     const names = ['a', 'b', 'c', 'd'];
     const cwd = directoryWith({
@@ -226,7 +240,9 @@ test('a daemon hides secrets, and nothing else', async () => {
   expect(modeOf(confdir, 'tls')).toBe('600');
   await daemon.confetctl('put', '--wait', '--check=false', '/tls/pem', 'bad');
   expect([modeOf(confdir, 'tls'), readFileSync(join(confdir, 'tls'), 'utf8')]).toEqual(['600', KEY]);
-  await ctl('put', '--check', '--wait', '--strict', '--', '/kube/pem', KEY);
+  expect(await ctl('put', '--check', '--wait', '--strict', '--', '/kube/pem', KEY)).toMatch(
+    /is stored, but a file has a warning/,
+  );
   expect([modeOf(confdir, 'kube'), readFileSync(join(confdir, 'kube'), 'utf8')]).toEqual(['644', btoa(KEY)]);
   await ctl('put', '--check', '/db/password', MARKER);
   await ctl('put', '--wait', '/db/password', MARKER);
