@@ -121,6 +121,7 @@ function isNear(key: string, path: string): boolean {
   return more.length === 0 && name.length <= MAX_NAME_LENGTH && closestMatch(name, [sought]) !== undefined;
 }
 
-function searchedDirectory(pattern: string): string {
+/** The directory in which a pattern searches: the part before its first segment with a wildcard. */
+export function searchedDirectory(pattern: string): string {
   return pattern.replace(/\/[^/]*[*?[].*/s, '');
 }

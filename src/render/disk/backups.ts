@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { ConfetdError, Mutex, messageOf, systemCode } from '../../lib/index.ts';
-import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.ts';
+import { type Attributes, type FileNow, type RenderFiles, unlessMissing, withoutSetId } from './files.ts';
 
 /** Edits by hand that are kept for each destination. */
 const MAX_EDITS = 5;
@@ -113,7 +113,7 @@ export class Backups {
     if ((await this.#files.read(path))?.content.equals(file.content) === true) return path;
     const temporary = await this.#write(`${path}.tmp`, file);
     for (let number = count - 1; number >= 1; number--)
-      await this.#renameIfExists(`${series}.${number}`, `${series}.${number + 1}`);
+      await this.#files.rename(`${series}.${number}`, `${series}.${number + 1}`).catch(unlessMissing);
     await this.#files.rename(temporary, path);
     await this.#files.syncDirectory(dirname(path));
     return path;
@@ -132,11 +132,5 @@ export class Backups {
       await files.create(path, { mode: withoutSetId(mode), uid: undefined, gid: undefined }, content);
     }
     return path;
-  }
-
-  async #renameIfExists(from: string, to: string): Promise<void> {
-    await this.#files.rename(from, to).catch((error: unknown) => {
-      if (systemCode(error) !== 'ENOENT') throw error;
-    });
   }
 }

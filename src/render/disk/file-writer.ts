@@ -5,7 +5,14 @@ import type { Log, Random } from '../../lib/io/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import type { Backups } from './backups.ts';
 import { decodeCopy, encodeCopy } from './commented-copy.ts';
-import { type Attributes, type CheckCopy, type FileNow, type RenderFiles, withoutSetId } from './files.ts';
+import {
+  type Attributes,
+  type CheckCopy,
+  type FileNow,
+  type RenderFiles,
+  unlessMissing,
+  withoutSetId,
+} from './files.ts';
 import { isPem } from './is-pem.ts';
 import { fingerprintOf, type Observed, sha256 } from './observe.ts';
 import { type StagingPlace, StaleFiles } from './stale-files.ts';
@@ -483,10 +490,6 @@ function isReadOnlyDirectory(error: unknown, { stageDir }: Pick<Resource, 'stage
 
 function isEncoded(copy: string, { path }: WriteTarget): boolean {
   return dirname(copy) === dirname(path);
-}
-
-function unlessMissing(error: unknown): undefined {
-  if (systemCode(error) !== 'ENOENT') throw error;
 }
 
 function hex(word: number): string {

@@ -1,3 +1,5 @@
+import { systemCode } from '../../lib/index.ts';
+
 /** The current state of a file. */
 export interface FileNow {
   readonly content: Buffer;
@@ -98,6 +100,11 @@ export interface RenderFiles {
   readonly isRoot: boolean;
   /** Whether a process is running on this host. If so, its staged files are still needed. */
   isRunning(process: number): boolean;
+}
+
+/** For `catch`: a file or directory that is missing gives undefined. */
+export function unlessMissing(error: unknown): undefined {
+  if (systemCode(error) !== 'ENOENT') throw error;
 }
 
 /** Maximum size of a configuration file. */

@@ -187,19 +187,12 @@ function decode(file: Buffer, path: string): Journal | undefined {
   refuseNewerFormat(path, versionOf(json), FORMAT);
   const header = v.safeParse(HeaderSchema, json);
   if (!header.success) return undefined;
-  const entries = header.output.entries.map(
-    ({ stageDir, copy, before, previous, ...entry }): JournalEntry => {
-      if (previous === undefined) return { ...entry, stageDir, copy, before, previous };
-      const { bytes, ...attributes } = previous;
-      end += bytes;
-      return {
-        ...entry,
-        stageDir,
-        copy,
-        before,
-        previous: { ...attributes, content: content.subarray(end - bytes, end) },
-      };
-    },
-  );
+  const withContent = ({ bytes, ...attributes }: Record<'bytes' | 'mode' | 'uid' | 'gid', number>) => {
+    end += bytes;
+    return { ...attributes, content: content.subarray(end - bytes, end) };
+  };
+  const entries = header.output.entries.map(({ stageDir, copy, before, previous, ...entry }) => {
+    return { ...entry, stageDir, copy, before, previous: previous && withContent(previous) };
+  });
   return end === content.length ? { group: header.output.group, entries } : undefined;
 }

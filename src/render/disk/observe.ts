@@ -4,7 +4,7 @@ import { ConfetdError, messageOf, systemCode } from '../../lib/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import type { FileRecord } from '../model/index.ts';
 import type { Accounts } from './accounts.ts';
-import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.ts';
+import { type Attributes, type FileNow, type RenderFiles, unlessMissing, withoutSetId } from './files.ts';
 
 /** The current state of a destination, and the attributes that its resource wants. */
 export interface Observed {
@@ -59,12 +59,8 @@ export async function observe(
 
 /** The file at a destination; undefined if there is none. Rejects if it can't be read. */
 export async function readDestination(dest: string, files: RenderFiles): Promise<FileNow | undefined> {
-  try {
-    return await files.read(await files.resolve(dest));
-  } catch (error) {
-    if (systemCode(error) === 'ENOENT') return undefined;
-    throw error;
-  }
+  const path = await files.resolve(dest).catch(unlessMissing);
+  return path === undefined ? undefined : files.read(path).catch(unlessMissing);
 }
 
 /** Like {@link readDestination}, but also undefined if the file can't be read, which doesn't show that there is none. */

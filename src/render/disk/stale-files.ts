@@ -63,14 +63,12 @@ export class StaleFiles {
   }
 
   #listingOf(directory: string): Promise<Listing> {
-    let listing = this.#listings.get(directory);
-    if (listing === undefined) {
+    return this.#listings.getOrInsertComputed(directory, () => {
       if (this.#listings.size >= MAX_DIRECTORIES) this.#listings.clear();
-      listing = this.#list(directory);
-      this.#listings.set(directory, listing);
+      const listing = this.#list(directory);
       listing.catch(() => this.#listings.delete(directory));
-    }
-    return listing;
+      return listing;
+    });
   }
 
   async #list(directory: string): Promise<Listing> {

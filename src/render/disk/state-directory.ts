@@ -10,7 +10,7 @@ import {
 } from '../../lib/index.ts';
 import type { Log } from '../../lib/io/index.ts';
 import { parseJson } from '../../lib/text/index.ts';
-import type { FileNow, RenderFiles } from './files.ts';
+import { type FileNow, type RenderFiles, unlessMissing } from './files.ts';
 import type { Locks } from './locks.ts';
 
 /** The files that outlive the process: records, journals, pauses and the like. Each is replaced atomically and durably. */
@@ -124,11 +124,8 @@ export class StateDirectory {
   }
 
   async sync(): Promise<void> {
-    if (this.path === undefined) return;
-    await this.#files.syncDirectory(this.path).catch((error: unknown) => {
-      // The next write creates it again.
-      if (systemCode(error) !== 'ENOENT') throw error;
-    });
+    // The next write creates a missing directory again.
+    if (this.path !== undefined) await this.#files.syncDirectory(this.path).catch(unlessMissing);
   }
 
   /**

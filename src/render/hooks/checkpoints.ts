@@ -22,12 +22,7 @@ export interface Checkpoint extends SourcePosition {
 }
 
 /** The first `count` changes of a revision. The digest of their keys shows whether a source repeats them in that order. */
-export interface PartialRevision {
-  readonly revision: number;
-  readonly count: number;
-  readonly digest: number;
-}
-
+export type PartialRevision = Readonly<v.InferOutput<typeof PartialSchema>>;
 const PartialSchema = v.object({ revision: v.number(), count: v.number(), digest: v.number() });
 
 export const AttemptCountSchema = v.object({

@@ -258,7 +258,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   #hasKeyAgain(cause: LossCause): boolean {
     const hook = this.#options.hook();
-    return countKeys(this.#layerOf(cause), hook.subtrees, 1, (key) => !isHookKey(hook, key)) > 0;
+    return countKeys(this.#layerOf(cause), hook.subtrees, 1, ({ key }) => !isHookKey(hook, key)) > 0;
   }
 
   /** Updates a saved blockage from the first snapshot: keys may have returned, and the sum of changes wasn't saved. */

@@ -135,23 +135,17 @@ export class HookSet {
 
   /** Retries a failed hook now, or all of them if `name` is undefined. Returns their names. */
   retry(name: string | undefined): readonly string[] {
-    return (this.#workers ?? [])
-      .filter((worker) => (name === undefined || worker.hook.name === name) && worker.retry())
-      .map(({ hook }) => hook.name);
+    return this.#applyTo(name, (worker) => worker.retry());
   }
 
   /** Resumes a hook whose keys seem lost, or all such hooks if `name` is undefined. Returns their names. */
   accept(name: string | undefined): readonly string[] {
-    return (this.#workers ?? [])
-      .filter((worker) => (name === undefined || worker.hook.name === name) && worker.acceptBlock())
-      .map(({ hook }) => hook.name);
+    return this.#applyTo(name, (worker) => worker.acceptBlock());
   }
 
   /** Ends the warning about a hook's gap, or all such warnings if `name` is undefined. Returns the names of the hooks. */
   async acceptGap(name: string | undefined): Promise<readonly string[]> {
-    const names = (this.#workers ?? [])
-      .filter((worker) => (name === undefined || worker.hook.name === name) && worker.acceptGap())
-      .map(({ hook }) => hook.name);
+    const names = this.#applyTo(name, (worker) => worker.acceptGap());
     if (names.length > 0) await this.#save();
     return names;
   }
@@ -187,12 +181,12 @@ export class HookSet {
           reads && (from === undefined || (await worker.mayHaveEventsIn(from, revision, signal)));
         return isConcerned ? [{ outcome: 'optional', report: worker.report() }] : [];
       }
-      const outcome = reads ? await worker.wait(revision, signal, from) : undefined;
+      const outcome = reads ? await worker.waits.wait(revision, signal, from) : undefined;
       const report = worker.report();
       if (outcome === undefined) return isStuck(report.state) ? [{ outcome: 'failedEarlier', report }] : [];
       // A block may have begun or ended between the decision and this continuation. Wait again, so that the outcome
       // agrees with the report.
-      if (outcome !== 'aborted' && worker.outcome(revision, from) !== outcome)
+      if (outcome !== 'aborted' && worker.waits.outcome(revision, from) !== outcome)
         return await outcomesOf(worker);
       // A hook that has started after the change has a checkpoint past it, although it never ran for it. That is no
       // success.
@@ -219,6 +213,12 @@ export class HookSet {
 
   #find(name: string): HookWorker | undefined {
     return this.#workers?.find(({ hook }) => hook.name === name);
+  }
+
+  /** Returns the names of the hooks on which the command has had an effect. */
+  #applyTo(name: string | undefined, command: (worker: HookWorker) => boolean): readonly string[] {
+    const named = this.#workers?.filter(({ hook }) => name === undefined || hook.name === name) ?? [];
+    return named.filter(command).map(({ hook }) => hook.name);
   }
 
   async #replace(

@@ -20,7 +20,7 @@ import { changesOf, exhaustionOf, failureOf, loopOf, situationOf } from './reaso
 import type { HookActivity, HookReport, HookRun, HookState } from './report.ts';
 import { SharedHook, sharedId } from './shared-hook.ts';
 import { type Delivery, splitDelivery } from './split.ts';
-import { HookWaits, type WaitOutcome } from './waits.ts';
+import { HookWaits } from './waits.ts';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** The backoff for requests to the coordinator while the store doesn't respond. */
@@ -121,13 +121,13 @@ interface FailedRuns {
  * - Revision 9 changes `/db/host`. Once the source reports that revision, the checkpoint moves to 9 without a run.
  */
 export class HookWorker {
+  readonly waits: HookWaits;
   readonly #deps: HookWorkerDeps;
   readonly #intake: Intake;
   readonly #gate: FileGate;
   readonly #backlog: Backlog;
   readonly #pacer: Pacer;
   readonly #executor: Executor;
-  readonly #waits: HookWaits;
   readonly #id: string;
   readonly #attempts: Attempts;
   /** Undefined unless the hook runs once in the cluster. */
@@ -188,7 +188,7 @@ export class HookWorker {
       ...common,
       queued: () => this.#backlog.queued,
       onBatch: (batch) => this.#onReceived(batch),
-      onLookahead: () => this.#waits.update(),
+      onLookahead: () => this.waits.update(),
       onChange: () => {
         if (this.#isFilling) this.#wakeUp.abort();
         this.#notify();
@@ -203,7 +203,7 @@ export class HookWorker {
     this.#executor = new Executor(deps, () => this.#intake.guard?.hasSecrets === true);
     this.#split = (delivery) =>
       splitDelivery(delivery, intake.canResume, this.#attempts.partial ?? checkpoint?.partial);
-    this.#waits = new HookWaits({
+    this.waits = new HookWaits({
       intake,
       gate: this.#gate,
       retry: () => this.#retryForWait(),
@@ -375,7 +375,7 @@ export class HookWorker {
   /** Like `hasEventsIn`, once the revisions have arrived. True if they don't arrive soon. Waits for no run. */
   async mayHaveEventsIn(from: number, to: number, signal: AbortSignal): Promise<boolean> {
     const hasArrived = await withDeadline(this.#deps.clock, ARRIVAL_MS, signal, (end) =>
-      this.#waits.arrival(to, end),
+      this.waits.arrival(to, end),
     );
     return !hasArrived || this.hasEventsIn(from, to);
   }
@@ -389,14 +389,6 @@ export class HookWorker {
     const own = { revision: startedAt, subtrees: this.#earlierSubtrees };
     const start = this.#sharedStart === undefined ? own : { revision: this.#sharedStart, subtrees: [] };
     return await precedesStart(change, this.#hook, start, history, signal);
-  }
-
-  wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
-    return this.#waits.wait(revision, signal, since);
-  }
-
-  outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
-    return this.#waits.outcome(revision, since);
   }
 
   /** Starts no new run, and terminates the current one after `graceMs`. */
@@ -423,7 +415,7 @@ export class HookWorker {
     timer?.cancel();
     await this.#intake.close();
     this.#idleSave?.cancel();
-    this.#waits.update();
+    this.waits.update();
   }
 
   get #undelivered(): number {
@@ -554,7 +546,7 @@ export class HookWorker {
     if (this.#activity.is === 'Starting' || this.#isFilling) this.#wakeUp.abort();
     // The reason of a failure says how many changes wait.
     if (this.#failure !== undefined && hasWork(batch)) this.#notify();
-    else this.#waits.update();
+    else this.waits.update();
   }
 
   #reportGap(gap: Gap): void {
@@ -801,11 +793,11 @@ export class HookWorker {
     const hasChanged = activity.is !== this.#activity.is;
     this.#activity = activity;
     if (hasChanged) this.#notify();
-    else this.#waits.update();
+    else this.waits.update();
   }
 
   #notify(run?: HookRun): void {
     this.#deps.onChange(this.report(), run);
-    this.#waits.update();
+    this.waits.update();
   }
 }

@@ -5,6 +5,7 @@ import {
   type LayerKeys,
   type Mirror,
   outermostSubtrees,
+  type Pair,
   textPrefix,
 } from '../../backends/index.ts';
 
@@ -33,15 +34,16 @@ export function countKeys(
   keys: LayerKeys,
   subtrees: readonly string[],
   limit: number,
-  isIgnored?: (key: string) => boolean,
+  isIgnored?: (pair: Pair) => boolean,
 ): number {
   let count = 0;
   for (const subtree of outermostSubtrees(subtrees)) {
     if (count >= limit) break;
-    if (subtree !== '' && keys.get(subtree) !== undefined && !isIgnored?.(subtree)) count++;
+    const root = subtree === '' ? undefined : keys.get(subtree);
+    if (root !== undefined && !isIgnored?.(root)) count++;
     keys.scan(
       subtree === '' ? '' : (textPrefix(subtree) ?? `${subtree}/`),
-      ({ key }) => isIgnored?.(key) === true || ++count < limit,
+      (pair) => isIgnored?.(pair) === true || ++count < limit,
     );
   }
   return count;

@@ -40,12 +40,10 @@ export class Recipes {
 
   /** Returns the recipe of a service; any systemd unit has the recipe `systemd`. */
   find(name: string): RecipeOrError {
-    const known = this.#found.get(name);
-    if (known !== undefined) return known;
-    const read = this.#read(name);
-    const recipe = 'error' in read ? read : withInstalledVersions(read, this.#findVersions);
-    this.#found.set(name, recipe);
-    return recipe;
+    return this.#found.getOrInsertComputed(name, () => {
+      const read = this.#read(name);
+      return 'error' in read ? read : withInstalledVersions(read, this.#findVersions);
+    });
   }
 
   #read(name: string): RecipeOrError {
