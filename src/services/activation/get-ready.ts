@@ -13,7 +13,7 @@ const RELOAD_POLL_MS = 10;
  * attempt can't go on.
  */
 export async function getReady(task: Attempt): Promise<Outcome | undefined> {
-  const { spec, change, state, steps, action, lookup, reloadCause, isFirst, signal } = task;
+  const { spec, change, state, steps, action, lookup, plan, isFirst, signal } = task;
   if (lookup.state !== 'running') return undefined;
   const { main } = lookup;
   state.lastMain = main;
@@ -28,8 +28,8 @@ export async function getReady(task: Attempt): Promise<Outcome | undefined> {
   if (change.purpose === 'change' && isFirst) {
     await recordPorts(task, main);
     state.pidBeforeChange = main.pid;
-    if (action.type === 'reload' && reloadCause !== undefined)
-      steps.add('update', { ok: false, text: `it takes a reload: ${quoted(reloadCause)}` });
+    if (action.type === 'reload' && plan.analysis.reloadCause !== undefined)
+      steps.add('update', { ok: false, text: `it takes a reload: ${quoted(plan.analysis.reloadCause)}` });
   }
   return undefined;
 }

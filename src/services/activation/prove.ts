@@ -72,11 +72,11 @@ async function runProof(
  * undefined if the service doesn't respond in time.
  */
 export async function captureBaseline(task: Attempt, main: ProcessInfo): Promise<ProofPoll | undefined> {
-  const { spec, strategy, change, workerCount } = task;
+  const { spec, strategy, change, plan } = task;
   if (spec.reload === undefined) return unverifiablePoll('it reads them by itself');
   try {
     const poll = await withTimeout(task, (deadline) =>
-      strategy.captureBaseline(main, deadline, { ...change, workerCount }),
+      strategy.captureBaseline(main, deadline, { ...change, workerCount: plan.analysis.workerCount }),
     );
     if (poll !== undefined || change.purpose === 'change') return poll;
   } catch (error) {

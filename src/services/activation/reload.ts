@@ -145,12 +145,12 @@ async function reloadUnit(task: Attempt, unit: Unit): Promise<ServiceResult> {
 
 /** Returns a result if the service has no room for new workers. Waits for that briefly, since idle old workers exit soon. */
 async function requireWorkerSlots(task: Attempt, main: ProcessInfo): Promise<ServiceResult | undefined> {
-  const { workerSlots, change, os, signal } = task;
+  const { plan, change, os, signal } = task;
   // A resumed change may be the rest of a rollback.
   const mayUseReserve = change.purpose === 'rollback' || change.isResumed === true;
   let slots: WorkerSlots | undefined;
   const hasRoom = async (): Promise<boolean> => {
-    slots = await workerSlots?.(main);
+    slots = await plan.analysis.workerSlots?.(main);
     return slots === undefined || slots.needed + (mayUseReserve ? 0 : rollbackReserve(slots)) <= slots.free;
   };
   if ((await pollUntil(hasRoom, proofTimeoutMs(task), os.clock, signal)) || slots === undefined)

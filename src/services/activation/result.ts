@@ -5,6 +5,7 @@ import { errorLines, reportsHostError } from '../os/errors.ts';
 import { withIgnoredPorts } from '../plan/socket-activation.ts';
 import { findUnit } from '../process/systemd.ts';
 import { isInStop } from '../process/transition.ts';
+import { ifAlive } from '../process/tree.ts';
 import { describeObservationError } from '../proof/prove.ts';
 import type { Load } from '../recipe/roles.ts';
 import type { StepRecorder } from '../report/steps.ts';
@@ -121,10 +122,8 @@ async function mayHeal(task: Activation, result: ServiceResult): Promise<boolean
 }
 
 /** Whether the main process from before the change still runs. */
-async function hasSurvived(task: Activation): Promise<boolean> {
-  const { os, lookup } = task;
-  if (lookup.state !== 'running') return false;
-  return (await os.processes.find(lookup.main.pid))?.started === lookup.main.started;
+async function hasSurvived({ os, lookup }: Activation): Promise<boolean> {
+  return lookup.state === 'running' && (await ifAlive(lookup.main, os.processes)) !== undefined;
 }
 
 /**

@@ -39,19 +39,9 @@ export async function start(
   { unit, exitedPid }: Pick<StartTask, 'unit' | 'exitedPid'>,
   signal: AbortSignal,
 ): Promise<Sent> {
-  const { spec, os, inspector, state, change, steps, isInOtherContainer } = task;
-  const request = {
-    spec,
-    os,
-    inspector,
-    driver: task.driver,
-    unit,
-    lastMain: state.lastMain,
-    exitedPid,
-    isInOtherContainer,
-    addresses: task.addresses.after,
-    find: () => findCurrent(task).then(mainProcess),
-  };
+  const { state, change, steps, addresses } = task;
+  const find = () => findCurrent(task).then(mainProcess);
+  const request = { ...task, unit, exitedPid, lastMain: state.lastMain, addresses: addresses.after, find };
   await task.logTail.mark();
   const started = await steps.record('start', () => startService(request, signal));
   const { ok, main, launched, text: reason, output } = started;

@@ -60,16 +60,13 @@ export interface Activation extends TrackedService, Pick<ActivationContext, 'onR
  */
 export interface Attempt
   extends HealthTask,
-    Pick<Activation, 'check' | 'onRestart' | 'inspector' | 'isInOtherContainer' | 'logTail'> {
+    Pick<Activation, 'plan' | 'check' | 'onRestart' | 'inspector' | 'isInOtherContainer' | 'logTail'> {
   readonly strategy: ProofStrategy;
   readonly action: Action;
   /** The service as it was last found. */
   readonly lookup: ProcessLookup;
-  /** See `Analysis`. The addresses are those of this attempt's files. */
+  /** Those of `plan.analysis` that are in this attempt's files. */
   readonly addresses: Analysis['addresses'];
-  readonly reloadCause: string | undefined;
-  readonly workerCount: number | undefined;
-  readonly workerSlots: Analysis['workerSlots'];
   /** `Analysis.graceMs`. Undefined for a service whose listening sockets aren't observed. */
   readonly graceMs: number | undefined;
   /**
@@ -164,9 +161,6 @@ export function attemptOf(task: Activation, load: Load, planned: AttemptPlan): A
     strategy: driver.proofStrategy(load.spec),
     preSwapPoll: baseline?.polls.get(loadKey(load.spec)),
     addresses: { before: ofLoad(before), after: ofLoad(after) },
-    reloadCause: plan.analysis.reloadCause,
-    workerCount: plan.analysis.workerCount,
-    workerSlots: plan.analysis.workerSlots,
     change: { ...change, files: load.files },
     graceMs: driver.listenAddresses && (plan.analysis.graceMs ?? 0),
     isPartial: isPartial(task, load),

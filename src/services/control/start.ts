@@ -174,21 +174,19 @@ export async function findStartCommand({
   return { command, context: { ...context, variables: Object.fromEntries(variables) } };
 }
 
-async function launch(
+async function startCommand(
   { command, context }: StartCommand,
-  { os }: StartTask,
-): Promise<{ readonly name: string; readonly launched: LaunchedCommand }> {
-  const launched = await os.launch(command, context);
+  task: StartTask,
+  signal: AbortSignal,
+): Promise<StartResult> {
+  const { spec, os } = task;
+  const name = commandTitle(command);
+  const started = await os.launch(command, context);
   const poll: LaunchedCommand['poll'] = async () => {
-    const { exitCode, output } = await launched.poll();
+    const { exitCode, output } = await started.poll();
     return { exitCode, output: hideSecrets(output, context?.secrets ?? {}, commandText(command)) };
   };
-  return { name: commandTitle(command), launched: { ...launched, poll } };
-}
-
-async function startCommand(found: StartCommand, task: StartTask, signal: AbortSignal): Promise<StartResult> {
-  const { spec } = task;
-  const { name, launched } = await launch(found, task);
+  const launched = { ...started, poll };
   const hasFailed = async (): Promise<boolean> => ((await launched.poll()).exitCode ?? 0) !== 0;
   const main = await waitForMain(task, spec.reloadTimeoutMs, signal, hasFailed);
   const { exitCode, output } = await launched.poll();

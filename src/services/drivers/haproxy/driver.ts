@@ -6,7 +6,7 @@ import { UNIT_USER } from '../../check/context.ts';
 import type { StartInspector } from '../../check/inspector.ts';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
 import { withoutReplacedMounts } from '../../process/copies.ts';
-import { processKey } from '../../process/tree.ts';
+import { ifAlive, processKey } from '../../process/tree.ts';
 import { createProofStrategy } from '../../proof/select.ts';
 import { addedAddresses, type FileAddress } from '../../recipe/addresses.ts';
 import type { ServiceSpec } from '../../types.ts';
@@ -70,12 +70,15 @@ const DEFAULT_PID_FILE = '/run/haproxy.pid';
 
 const INTERRUPTED = "an earlier change wasn't completed, so the state of the running process isn't known";
 
+type Instance = Pick<AnalyzedChange, 'spec' | 'main'>;
+
 /** `socket` is the one to use if the command line names no master socket. */
 export function haproxyDriver(socket: string, os: OperatingSystem, inspector: StartInspector): Driver {
   const { files, processes } = os;
   const reader = new ConfigurationReader(os);
   const connector = new Connector(socket, os);
   const draining = new DrainingServers(os.clock);
+  const deps = { os, connector };
   const planner = new UpdatePlanner(os, connector, draining);
   /** The variables that the files have changed in the last master that was seen. */
   let assigned = { process: '', names: new Set<string>() };
@@ -103,24 +106,24 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
       : { ...options, isRunning: true, root: hasOtherMounts ? `/proc/${main.pid}/root` : '', directory };
   }
 
-  /** Falls back on the files of the resource, because the paths of another user's process may lead nowhere for confetd. */
-  async function readVisible(
-    from: ConfigurationReader,
-    spec: ServiceSpec,
-    main: ProcessInfo | undefined,
-    changes: AnalyzedChange['files'],
-  ): Promise<HaproxyConfiguration> {
-    const running = await from.read(await findInvocation(spec, main), changes);
-    return running.after.length > 0 ? running : from.read(await findInvocation(spec, undefined), changes);
+  /** Reads the files of a process, with `changes` in their place. */
+  async function read({ spec, main }: Instance, changes: AnalyzedChange['files'] = [], from = reader) {
+    return from.read(await findInvocation(spec, main), changes);
   }
 
-  async function readEnvironment({ spec, main }: Pick<AnalyzedChange, 'spec' | 'main'>): Promise<Variables> {
+  /** Falls back on the files of the resource, because the paths of another user's process may lead nowhere for confetd. */
+  async function readVisible({ spec, main }: Instance, changes: AnalyzedChange['files'] = [], from = reader) {
+    const running = await read({ spec, main }, changes, from);
+    return running.after.length > 0 ? running : read({ spec, main: undefined }, changes, from);
+  }
+
+  async function readEnvironment({ spec, main }: Instance): Promise<Variables> {
     const { variables } = await inspector.context(spec, UNIT_USER, main);
     return (name) => (Object.hasOwn(variables, name) ? variables[name] : undefined);
   }
 
   async function readDeclared(spec: ServiceSpec, main: ProcessInfo): Promise<Declared> {
-    const configuration = await readVisible(reader, spec, main, []);
+    const configuration = await readVisible({ spec, main });
     const { after } = configuration;
     const environment = listenersHaveVariables(after)
       ? await readEnvironment({ spec, main }).catch(() => undefined)
@@ -261,7 +264,6 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     signal: AbortSignal,
   ): Promise<Pick<Analysis, 'resolvedServers' | 'reloadWarnings'>> {
     if (main === undefined) return {};
-    const deps = { os, connector };
     return {
       resolvedServers: await findResolvedServers(main, configuration, deps, signal),
       reloadWarnings: [
@@ -276,7 +278,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     spec: ServiceSpec,
     main: ProcessInfo | undefined,
   ): Promise<string | undefined> {
-    if (main !== undefined && (await processes.find(main.pid))?.started === main.started) {
+    if (main !== undefined && (await ifAlive(main, processes)) !== undefined) {
       const { pidFile, root, directory } = await findInvocation(spec, main);
       if (root !== '' || (await processes.untrustedUid(main.pid)) !== undefined) return undefined;
       if (pidFile !== undefined) return joinPath(directory, pidFile);
@@ -309,7 +311,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     isStopping: (spec, main, signal) => stops.isStopping(main, () => readDeclared(spec, main), signal),
 
     async listenAddresses(spec) {
-      const { after } = await stoppedReader.read(await findInvocation(spec, undefined), []);
+      const { after } = await read({ spec, main: undefined }, [], stoppedReader);
       return findListeners(after, () => undefined).network;
     },
 
@@ -325,11 +327,11 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     async keyPairs({ spec, files: changed, main }) {
       if (!changed.some(isHalf)) return [];
       const others = changed.filter((file) => !isHalf(file));
-      return findKeyPairs(await reader.read(await findInvocation(spec, main), others), changed, files);
+      return findKeyPairs(await read({ spec, main }, others), changed, files);
     },
 
     async findShadowed({ spec, main }, dests, signal) {
-      const configuration = await reader.read(await findInvocation(spec, main), []);
+      const configuration = await read({ spec, main });
       const describe = async (names: readonly string[]) => {
         const connection = main && (await connector.connectToWorker(main, configuration, signal));
         return connection ? describeCertificates(names, { socket: connection.socket, signal }) : new Map();
@@ -338,7 +340,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     },
 
     async findPossiblyUnused({ spec, main }, inPlace) {
-      const configuration = await reader.read(await findInvocation(spec, main), []);
+      const configuration = await read({ spec, main });
       const assumed = inPlace.filter(({ isInstanceAssumed }) => isInstanceAssumed);
       return [
         ...(await findPossiblyUnused(inPlace, configuration, files)),
@@ -347,46 +349,46 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     },
 
     async findEmptyBackends({ spec, main, files: changed }) {
-      return findEmptyBackends(await reader.read(await findInvocation(spec, main), changed), changed, os);
+      return findEmptyBackends(await read({ spec, main }, changed), changed, os);
     },
 
     async configurationPaths({ spec, main }) {
-      const { after, invocation } = await reader.read(await findInvocation(spec, main), []);
+      const { after, invocation } = await read({ spec, main });
       return after.map(({ name }) => invocation.root + name);
     },
 
     async findSyntaxes({ spec, main }) {
-      const configuration = await reader.read(await findInvocation(spec, main), []);
+      const configuration = await read({ spec, main });
       const { references } = await findReferences([], [], configuration, os);
       const syntaxes = new Map(references.map(({ path, syntax }) => [normalize(path), syntax]));
       return async (dest) => syntaxes.get(dest) ?? syntaxes.get(configuration.invocation.root + dest);
     },
 
     async readiness(query, signal) {
-      const { invocation } = await readVisible(routingReader, query.spec, query.main, []);
+      const { invocation } = await readVisible(query, [], routingReader);
       return readiness.observe(query, invocation, signal);
     },
 
     async backendResults(query, signal) {
-      const configuration = await readVisible(routingReader, query.spec, query.main, []);
-      return readBackendResults(query, configuration, { os, connector }, signal);
+      const configuration = await readVisible(query, [], routingReader);
+      return readBackendResults(query, configuration, deps, signal);
     },
 
     async downBackends({ spec, main }, signal) {
-      const configuration = await readVisible(routingReader, spec, main, []);
-      return findDownBackends(main, configuration, { os, connector }, signal);
+      const configuration = await readVisible({ spec, main }, [], routingReader);
+      return findDownBackends(main, configuration, deps, signal);
     },
 
     async routing(query, signal) {
-      const configuration = await routingReader.read(await findInvocation(query.spec, query.main), []);
-      return readRouting(query, configuration, { os, connector }, signal);
+      const configuration = await read(query, [], routingReader);
+      return readRouting(query, configuration, deps, signal);
     },
 
     async servers(query, signal) {
       const invocation = await findInvocation(query.spec, query.main);
       const before = await routingReader.read(invocation, query.replaced);
       const now = await routingReader.read(invocation, []);
-      return listServers(query, { now, before }, { os, connector }, signal);
+      return listServers(query, { now, before }, deps, signal);
     },
 
     workers: {
@@ -395,17 +397,15 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
         [...children].sort((a, b) => a.started - b.started || a.pid - b.pid).slice(-1),
       async routesWith(contents, { spec, main, targets }) {
         const changes = contents.map((content) => ({ ...content, before: undefined }));
-        const configuration = await new ConfigurationReader(os).read(
-          await findInvocation(spec, main),
-          changes,
-        );
+        const configuration = await read({ spec, main }, changes, new ConfigurationReader(os));
         return routesWith(contents, configuration, targets, os);
       },
       reports({ spec, main, targets }, signal) {
-        const read = async () => routingReader.read(await findInvocation(spec, main), []);
+        const readNow = () => read({ spec, main }, [], routingReader);
         const source: ReportSource = {
-          connect: async (deadline) => (await connector.connectToWorker(main, await read(), deadline)).socket,
-          canQueue: async () => canQueue(await read()),
+          connect: async (deadline) =>
+            (await connector.connectToWorker(main, await readNow(), deadline)).socket,
+          canQueue: async () => canQueue(await readNow()),
         };
         return new SocketReports(source, targets, os, signal);
       },
@@ -417,13 +417,13 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
         os,
         connector,
         draining,
-        readConfiguration: (main, changes = []) => readVisible(reader, spec, main, changes),
+        readConfiguration: (main, changes) => readVisible({ spec, main }, changes),
         readEnvironment: (main) => readEnvironment({ spec, main }),
       });
     },
 
     async analyze(change, signal) {
-      const configuration = await reader.read(await findInvocation(change.spec, change.main), change.files);
+      const configuration = await read(change, change.files);
       const method = await chooseMethod(change, configuration, signal);
       const { main } = change;
       const ofMaps = await findMapWarnings(configuration, change.files, os).catch(() => undefined);
@@ -433,12 +433,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
       return {
         ...method,
         ...(main && {
-          backendsAtRisk: await findBackendsAtRisk(
-            { ...change, main },
-            configuration,
-            { os, connector },
-            signal,
-          ),
+          backendsAtRisk: await findBackendsAtRisk({ ...change, main }, configuration, deps, signal),
         }),
         ...(method.update?.isLikelyToFail !== false && (await analyzeReload(change, configuration, signal))),
         ...(await analyzeListeners(change, configuration, method.update !== undefined)),
