@@ -29,17 +29,10 @@ import {
   type WatchResponse,
 } from '../proto/generated/etcd_rpc.ts';
 import type {
-  ProposedKey,
   RenderHostResponse,
-  RenderPreviewRequest,
-  RenderPreviewResponse,
   RenderRefreshResponse,
   RenderStatusRequest,
   RenderStatusResponse,
-  RenderTurnRequest,
-  RenderTurnResponse,
-  RenderValidateRequest,
-  RenderValidateResponse,
   RenderWaitRequest,
   RenderWaitResponse,
 } from '../proto/generated/render.ts';
@@ -54,9 +47,6 @@ import {
   type WatchListener,
   type WatchOptions,
 } from './watch.ts';
-
-/** Longer than the daemon lets a check wait and run, so that its own message arrives. */
-const CHECK_TIMEOUT_MS = 5 * 60_000;
 
 export interface ChangeMessage {
   readonly text: string;
@@ -194,23 +184,23 @@ export class Client {
 
   /** Returns the status of the member at this endpoint, without failover. */
   status(endpoint: string): Promise<StatusResponse> {
-    return this.#callEndpoint(endpoint, MaintenanceService.status, {});
+    return this.callAt(endpoint, MaintenanceService.status, {});
   }
 
   /** Returns the cluster as the member at this endpoint sees it, without failover. etcd doesn't implement this. */
   async clusterView(endpoint: string): Promise<ClusterViewResponse> {
     const { ClusterViewService } = await import('../proto/generated/cluster_view.ts');
-    return await this.#callEndpoint(endpoint, ClusterViewService.get, {});
+    return await this.callAt(endpoint, ClusterViewService.get, {});
   }
 
   /** Defragments the database of the member at this endpoint, which returns free space to its file system. */
   defragment(endpoint: string): Promise<DefragmentResponse> {
-    return this.#callEndpoint(endpoint, MaintenanceService.defragment, {});
+    return this.callAt(endpoint, MaintenanceService.defragment, {});
   }
 
   /** Returns the hash of the keys of the member at this endpoint; revision 0 means the newest. */
   hashKv(endpoint: string, revision: number): Promise<HashKVResponse> {
-    return this.#callEndpoint(endpoint, MaintenanceService.hashKv, { revision });
+    return this.callAt(endpoint, MaintenanceService.hashKv, { revision });
   }
 
   /** Downloads a snapshot of the member at this endpoint. The blobs form etcd's database file, followed by its SHA-256. */
@@ -254,7 +244,7 @@ export class Client {
     const request = RenderWaitRequest.fromPartial({ ...fields, revision, timeoutMs, reveal: true });
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
     const limitMs = timeoutMs + this.requestTimeoutMs;
-    return await this.#callEndpoint(this.#pool.current.text, RenderService.wait, request, limitMs);
+    return await this.callAt(this.#pool.current.text, RenderService.wait, request, limitMs);
   }
 
   /** Asks the daemon at the current endpoint for the newest revision of its source. It gets at least a request's time. */
@@ -262,40 +252,7 @@ export class Client {
     const { RenderService } = await import('../proto/generated/render.ts');
     const timeoutMs = Math.ceil(Math.max(waitMs, this.requestTimeoutMs));
     const limitMs = timeoutMs + this.requestTimeoutMs;
-    return await this.#callEndpoint(this.#pool.current.text, RenderService.refresh, { timeoutMs }, limitMs);
-  }
-
-  async renderTurn(
-    fields: Partial<RenderTurnRequest>,
-    endpoint: string,
-    timeoutMs?: number,
-  ): Promise<RenderTurnResponse> {
-    const { RenderService, RenderTurnRequest } = await import('../proto/generated/render.ts');
-    const request = RenderTurnRequest.fromPartial(fields);
-    return await this.#callEndpoint(endpoint, RenderService.turn, request, timeoutMs);
-  }
-
-  /** Asks the daemon at this endpoint why a change that waits must not be stored. */
-  async renderValidate(
-    fields: Partial<RenderValidateRequest>,
-    endpoint: string,
-    timeoutMs: number,
-  ): Promise<RenderValidateResponse> {
-    const { RenderService, RenderValidateRequest } = await import('../proto/generated/render.ts');
-    const request = RenderValidateRequest.fromPartial(fields);
-    return await this.#callEndpoint(endpoint, RenderService.validate, request, timeoutMs);
-  }
-
-  /** Has the daemon at this endpoint render its files with proposed keys, and run their checks. */
-  async renderCheck(
-    keys: readonly ProposedKey[],
-    options: Partial<RenderPreviewRequest> = {},
-    endpoint = this.#pool.current.text,
-    timeoutMs = CHECK_TIMEOUT_MS,
-  ): Promise<RenderPreviewResponse> {
-    const { RenderService } = await import('../proto/generated/render.ts');
-    const request = { revision: 0, reveal: false, ...options, keys: [...keys] };
-    return await this.#callEndpoint(endpoint, RenderService.check, request, timeoutMs);
+    return await this.callAt(this.#pool.current.text, RenderService.refresh, { timeoutMs }, limitMs);
   }
 
   /** Calls any method, optionally with the caller's own codec. `kind` decides whether the call may be retried. */
@@ -306,6 +263,17 @@ export class Client {
     options: Partial<CallOptions> = {},
   ): Promise<Response> {
     return this.#pool.call(method, request, kind, options);
+  }
+
+  /** Calls any method at one endpoint, without failover. */
+  async callAt<Request, Response>(
+    endpoint: string,
+    method: Method<Request, Response>,
+    request: Request,
+    timeoutMs = this.requestTimeoutMs,
+  ): Promise<Response> {
+    const connection = await this.#pool.readyAt(parseEndpoint(endpoint), this.requestTimeoutMs);
+    return connection.unary(method, request, { timeoutMs });
   }
 
   /** Closes the client; it can't be used afterwards. */
@@ -322,15 +290,5 @@ export class Client {
     const response = await this.call(method, request, kind, message && { message: message.text });
     if (response.header?.messageKept !== true) await message?.onNotKept();
     return response;
-  }
-
-  async #callEndpoint<Request, Response>(
-    endpoint: string,
-    method: Method<Request, Response>,
-    request: Request,
-    timeoutMs = this.requestTimeoutMs,
-  ): Promise<Response> {
-    const connection = await this.#pool.readyAt(parseEndpoint(endpoint), this.requestTimeoutMs);
-    return connection.unary(method, request, { timeoutMs });
   }
 }

@@ -208,9 +208,9 @@ export class HostileClient {
     await this.#try(client.renderWait(1, 100, { includesEarlier: true }));
     const ownKeys = this.#writable.map((range) => this.#keyIn(range));
     for (const key of [...ownKeys, ...foreignKeys.map((name) => Buffer.from(name))]) {
-      const keys = [{ key, value: Buffer.from('proposed') }];
-      await this.#try(client.renderCheck(keys));
-      await this.#try(client.call(RenderService.preview, { keys, revision: 0, reveal: false }, 'read'));
+      const request = { keys: [{ key, value: Buffer.from('proposed') }], revision: 0, reveal: false };
+      await this.#try(client.call(RenderService.check, request, 'read', { timeoutMs: WAIT_MS }));
+      await this.#try(client.call(RenderService.preview, request, 'read'));
     }
   }
 

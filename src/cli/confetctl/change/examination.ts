@@ -5,22 +5,26 @@ import { isUnreachable } from '../../../fleet/index.ts';
 import { codeOf, lacksPermission, messageOf } from '../../../lib/index.ts';
 import { type Clock, type Random, sleep } from '../../../lib/io/index.ts';
 import { byteText, DISCARDED_TEXT, goQuote, notRevealable, printableLine } from '../../../lib/text/index.ts';
-import type {
-  ProposedKey,
-  RejectedValue,
-  RenderPreviewResponse,
+import {
+  type ProposedKey,
+  type RejectedValue,
+  RenderService,
+  RenderTurnRequest,
   RenderValidateRequest,
 } from '../../../proto/generated/render.ts';
 import { TURN_SECRET_BYTES, Turn } from '../../../proto/index.ts';
 import { failure } from '../../exit-error.ts';
 import { shortenPath } from '../files/paths.ts';
 import { REVEAL_UNKNOWN } from './reveal.ts';
+import type { CheckOutcome } from './review-output.ts';
 
 /** Longer than a daemon takes to load and render edited templates. A short --timeout doesn't shorten it. */
 const SILENCE_MS = 15_000;
+/** Longer than the daemon lets a check wait and run, so that its own message arrives. */
+const CHECK_TIMEOUT_MS = 5 * 60_000;
 const RETRY_MS = 200;
 
-type Endpoints = Pick<Client, 'endpoints' | 'renderTurn' | 'renderValidate' | 'renderCheck'>;
+type Endpoints = Pick<Client, 'endpoints' | 'callAt'>;
 
 /** The examination of one command's change, with its turn. */
 export class Examination {
@@ -47,13 +51,13 @@ export class Examination {
 
   /** Repeats `examine` until it has run within one turn for the keys. The caller has to end that turn after its write. */
   async inTurn(keys: readonly Buffer[], examine: () => Promise<void>): Promise<Turn> {
-    const secret = this.#secret;
     let giver = '';
     const turn = new Turn(async (action) => {
-      if (action !== 'take') return await this.#client.renderTurn({ secret, ends: action === 'end' }, giver);
+      const request = RenderTurnRequest.fromPartial({ secret: this.#secret, ends: action === 'end' });
+      if (action !== 'take') return await this.#client.callAt(giver, RenderService.turn, request);
       return await this.#ask((endpoint) => {
         giver = endpoint;
-        return this.#client.renderTurn({ secret, keys: [...keys] }, endpoint, SILENCE_MS);
+        return this.#client.callAt(endpoint, RenderService.turn, { ...request, keys: [...keys] }, SILENCE_MS);
       }).catch((error: unknown) => {
         // Any other error is an answer, as from etcd or the previous release.
         if (isUnreachable(error)) throw error;
@@ -81,9 +85,9 @@ export class Examination {
     rules: Pick<RenderValidateRequest, 'strict' | 'allowsInvalid'>,
   ): Promise<void> {
     if (keys.length === 0) return;
-    const request = { keys: [...keys], reveal: this.#reveal, ...rules };
+    const request = RenderValidateRequest.fromPartial({ keys: [...keys], reveal: this.#reveal, ...rules });
     const response = await this.#ask((endpoint) =>
-      this.#client.renderValidate(request, endpoint, SILENCE_MS),
+      this.#client.callAt(endpoint, RenderService.validate, request, SILENCE_MS),
     ).catch((error: unknown) => {
       const isDenied = lacksPermission(error) || codeOf(error) === 'permission_denied';
       // A refusal of --reveal must not let an invalid value pass.
@@ -101,18 +105,19 @@ export class Examination {
     throw failure(response?.mayReveal ? text : text.replaceAll(DISCARDED_TEXT, notRevealable('its host')));
   }
 
-  /** Has the files rendered and checked. Returns the reason instead if the endpoint can't tell. */
-  async check(keys: readonly ProposedKey[], isForWrite: boolean): Promise<RenderPreviewResponse | string> {
-    const request = { reveal: this.#reveal, isForWrite };
+  /** Has the files rendered and checked, unless the endpoint can't tell. */
+  async check(keys: readonly ProposedKey[], isForWrite: boolean): Promise<CheckOutcome> {
+    const request = { keys: [...keys], revision: 0, reveal: this.#reveal, isForWrite };
     try {
       // The commands of a check have timeouts of their own, so the last endpoint gets the time that they need.
       const response = await this.#ask((endpoint, isLast) =>
-        this.#client.renderCheck(keys, request, endpoint, isLast ? undefined : SILENCE_MS),
+        this.#client.callAt(endpoint, RenderService.check, request, isLast ? CHECK_TIMEOUT_MS : SILENCE_MS),
       );
       if (this.#reveal && !response.mayReveal) throw failure(REVEAL_UNKNOWN);
-      return response;
+      return { type: 'checked', response };
     } catch (error) {
-      if (cannotTell(error)) return codeOf(error) === 'unimplemented' ? NO_FILES : messageOf(error);
+      if (codeOf(error) === 'unimplemented') return { type: 'unavailable', reason: NO_FILES };
+      if (cannotTell(error)) return { type: 'unavailable', reason: messageOf(error) };
       const advice = isForWrite && isUnreachable(error) ? `\n${ADVICE}` : '';
       throw failure(
         `nothing was written, because the files could not be checked: ${messageOf(error)}${advice}`,

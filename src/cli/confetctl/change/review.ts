@@ -1,9 +1,9 @@
 // The review of a change before it is written: shows the keys, and has a host check its files with them.
 
-import { type HostWithResources, mayReadElsewhere } from '../../../fleet/index.ts';
+import { mayReadElsewhere } from '../../../fleet/index.ts';
 import { type Finding, findingsOfCheck, type Strictness } from '../../../grading/index.ts';
 import { TEMPLATES_DIRECTORY } from '../../../lib/index.ts';
-import { humanBytes } from '../../../lib/text/index.ts';
+import type { Compare } from '../../../proto/generated/etcd_rpc.ts';
 import type { ProposedKey, RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import { colorsOf } from '../../output/colors.ts';
 import { formatElapsed } from '../../progress.ts';
@@ -23,13 +23,12 @@ import {
   templateName,
 } from './review-output.ts';
 
-/** An upper bound for what a request needs for each proposed key, besides the key and its value. */
-const KEY_OVERHEAD_BYTES = 12;
-
 export const DISABLED: SkippedCheck = { type: 'disabled', reason: '--check is false' };
 
 export interface Proposal {
   readonly changes: readonly PlannedKeyChange[];
+  /** What must still hold at the write, so that it does what was reviewed. */
+  readonly conditions?: readonly Compare[];
   /** The directory of the set of templates that the changes deploy, all of which must compile afterwards. */
   readonly templateDirectory?: Buffer | undefined;
   /** Why no check is run, if none is. */
@@ -42,15 +41,12 @@ export interface Proposal {
   readonly warning?: string | undefined;
 }
 
-/** See `Examination.check`. */
-type CheckFiles = (keys: readonly ProposedKey[]) => Promise<RenderPreviewResponse | string>;
-
 /** Reports the changes and the results of the checks, and fails if what they find is a failure. */
 export async function review(
   invocation: Invocation,
   report: Report,
   proposal: Proposal,
-  checkFiles: CheckFiles,
+  checkFiles: (keys: readonly ProposedKey[]) => Promise<CheckOutcome>,
   strictness: Strictness,
   reveal = false,
 ): Promise<void> {
@@ -59,7 +55,10 @@ export async function review(
   if (proposal.templateDirectory) keys.push({ key: proposal.templateDirectory, value: undefined });
   const client = await invocation.client();
   const hosts = await readHostResources(client);
-  const outcome = skipped ?? (await check(invocation, keys, hosts ?? [], checkFiles));
+  const progress = invocation.progress();
+  if (skipped === undefined)
+    progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
+  const outcome = skipped ?? (await checkFiles(keys).finally(() => progress.done()));
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
@@ -72,13 +71,14 @@ export async function review(
   const masked = changes.filter(
     ({ key, before, value }) => !templateName(key) && isMasked(key, before?.value, value),
   );
-  const shown =
-    outcome.type === 'checked'
-      ? {
-          ...outcome,
-          response: { ...outcome.response, files: files.map((file) => withoutValues(file, masked)) },
-        }
-      : outcome;
+  const asShown = (response: RenderPreviewResponse) => ({
+    ...response,
+    files: files.map((file) => withoutValues(file, masked)),
+    unreadKeys: response.unreadKeys.filter(
+      (name) => !name.startsWith(TEMPLATES_DIRECTORY) && !mayReadElsewhere(hosts ?? [], response.host, name),
+    ),
+  });
+  const shown = outcome.type === 'checked' ? { ...outcome, response: asShown(outcome.response) } : outcome;
   const text = changesText(changes, isMasked, colors) + checkText(shown, colors);
   await report(colors.isColorSupported ? Buffer.from(text) : text, {
     keys: changesJson(changes, isMasked),
@@ -86,7 +86,7 @@ export async function review(
   });
   for (const repair of repairs) await invocation.deps.stderr(repair);
   const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';
-  enforceContract(findingsOf(outcome), strictness, (clause, finding) => {
+  enforceContract(findingsOf(shown), strictness, (clause, finding) => {
     if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
     if (finding === 'edited')
       return `nothing was written, because ${clause}${where}: move the edit into the template, or omit --strict to overwrite it`;
@@ -108,39 +108,4 @@ function findingsOf(outcome: CheckOutcome): readonly Finding[] {
   if (outcome.type !== 'checked') return outcome.type === 'unavailable' ? ['unchecked'] : [];
   const findings = findingsOfCheck(outcome.response);
   return outcome.response.unreadKeys.length > 0 ? [...findings, 'unread'] : findings;
-}
-
-/**
- * Says why the changes are too large for a check, if they are. A part of them would give files that no host is meant
- * to keep.
- */
-export function tooLargeToCheck(
-  changes: readonly PlannedKeyChange[],
-  maxBytes: number,
-): SkippedCheck | undefined {
-  const bytes = changes.reduce(
-    (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + KEY_OVERHEAD_BYTES,
-    0,
-  );
-  if (bytes <= maxBytes) return undefined;
-  return {
-    type: 'unavailable',
-    reason: `the changes have ${humanBytes(bytes)}, and a check is one request of at most ${humanBytes(maxBytes)} (--max-request-bytes)`,
-  };
-}
-
-async function check(
-  invocation: Invocation,
-  keys: readonly ProposedKey[],
-  hosts: readonly HostWithResources[],
-  checkFiles: CheckFiles,
-): Promise<CheckOutcome> {
-  const progress = invocation.progress();
-  progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
-  const response = await checkFiles(keys).finally(() => progress.done());
-  if (typeof response === 'string') return { type: 'unavailable', reason: response };
-  const unreadKeys = response.unreadKeys.filter(
-    (name) => !name.startsWith(TEMPLATES_DIRECTORY) && !mayReadElsewhere(hosts, response.host, name),
-  );
-  return { type: 'checked', response: { ...response, unreadKeys } };
 }

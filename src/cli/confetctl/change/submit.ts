@@ -4,6 +4,7 @@ import type { Client } from '../../../client/index.ts';
 import type { Strictness } from '../../../grading/index.ts';
 import { codeOf, messageOf } from '../../../lib/index.ts';
 import type { GoJsonObject } from '../../../lib/text/index.ts';
+import type { Compare } from '../../../proto/generated/etcd_rpc.ts';
 import type { ProposedKey } from '../../../proto/generated/render.ts';
 import type { Turn } from '../../../proto/index.ts';
 import { ExitError, exitCodeOf, failure } from '../../exit-error.ts';
@@ -22,7 +23,7 @@ import type { Proposal } from './review.ts';
 import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.ts';
 
 /** A change of keys, as a command describes it. */
-export interface Change<Reviewed extends Proposal> extends PlannedChange {
+export interface Change extends PlannedChange {
   /** Set if the user is told even without a wait that a list sync would undo the change. */
   readonly isMeantToLast?: boolean;
   /** Follows the message in the store: see `APPLY_MARK`. */
@@ -35,12 +36,12 @@ export interface Change<Reviewed extends Proposal> extends PlannedChange {
   readonly allowsInvalid?: boolean;
   /** Fields that the JSON document has even if the review or the write fails. */
   readonly defaultJson?: GoJsonObject;
-  /** Says what to show and check before the write; undefined for nothing. */
-  readonly propose?: () => Promise<Reviewed | undefined>;
+  /** Says what to show and check before the write. */
+  readonly propose?: (() => Promise<Proposal>) | undefined;
   /** If set, this is reported, and nothing is stored. */
   readonly dryRun?: Summary | undefined;
-  /** Sends the requests that write, through `client`, which adds the message. `reviewed` is the result of `propose`. */
-  readonly store: (client: Client, reviewed: Reviewed | undefined) => Promise<Stored>;
+  /** Sends the requests that write, through `client`, which adds the message. The `conditions` are the proposal's. */
+  readonly store: (client: Client, conditions: readonly Compare[]) => Promise<Stored>;
   /** Runs after a successful wait, and can still fail it. */
   readonly confirm?: () => Promise<void>;
 }
@@ -60,11 +61,11 @@ export interface Stored extends Summary {
  * Examines a change, stores it, waits for it, drains its servers, and reports each step. Whatever can refuse the change
  * comes before the write. Every error of a wait says whether the change is stored.
  */
-export async function submitChange<Reviewed extends Proposal>(
+export async function submitChange(
   invocation: Invocation,
   flags: WaitFlags & { readonly reveal?: boolean; readonly message: string },
   origins: WaitOrigins,
-  change: Change<Reviewed>,
+  change: Change,
 ): Promise<void> {
   const message = changeMessage(invocation, flags.message, change.mark);
   const client = await invocation.client();
@@ -90,17 +91,14 @@ export async function submitChange<Reviewed extends Proposal>(
     );
     if (change.dryRun !== undefined) return await report(change.dryRun.text, change.dryRun.json);
 
-    const {
-      change: stored,
-      text,
-      json,
-      undo,
-    } = await change.store(client.withMessage(message), proposal).catch(async (error: unknown) => {
+    const writing = change.store(client.withMessage(message), proposal?.conditions ?? []);
+    const written = await writing.catch(async (error: unknown) => {
       // A write that got no answer may still arrive.
       if (['unavailable', 'deadline_exceeded'].includes(codeOf(error) ?? '')) turn?.letExpire();
       await turn?.end();
       throw error;
     });
+    const { change: stored, text, json, undo } = written;
     const ended = turn?.end();
     await using _ = { [Symbol.asyncDispose]: async () => await ended };
     await report(text, json);
@@ -129,12 +127,12 @@ export async function submitChange<Reviewed extends Proposal>(
 }
 
 /** Fails if the change is refused. Otherwise, it has its turn, unless it isn't checked or won't be stored. */
-async function examine<Reviewed extends Proposal>(
+async function examine(
   invocation: Invocation,
   report: Report,
   flags: WaitFlags & { readonly reveal?: boolean },
-  { propose, validated, allowsInvalid, dryRun }: Change<Reviewed>,
-): Promise<{ readonly proposal?: Reviewed | undefined; readonly turn?: Turn }> {
+  { propose, validated, allowsInvalid, dryRun }: Change,
+): Promise<{ readonly proposal?: Proposal | undefined; readonly turn?: Turn }> {
   const read = async () => ({
     proposal: await propose?.(),
     keys: await validated?.().catch(nothingWasStored),

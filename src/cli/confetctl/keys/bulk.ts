@@ -14,6 +14,8 @@ import {
   withoutReserved,
 } from '../../../lib/index.ts';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
+import { type Compare, Compare_CompareResult } from '../../../proto/generated/etcd_rpc.ts';
+import { modifiedAt } from '../../../proto/index.ts';
 import { failure } from '../../exit-error.ts';
 import type { RangeSelector } from '../invocation/arguments.ts';
 
@@ -55,7 +57,7 @@ function keyRangesUnder(prefix: string): readonly KeyRange[] {
   return (path === directory ? [below] : [{ key: path, end: '' }, below]).flatMap(withoutReserved);
 }
 
-function toSelector({ key, end }: KeyRange): RangeSelector {
+export function toSelector({ key, end }: KeyRange): RangeSelector {
   return { key: toBytes(key), rangeEnd: toBytes(end) };
 }
 
@@ -122,6 +124,11 @@ export function keyAfter(key: Buffer): Buffer {
 function nextPageSize(previous: readonly KeyValue[]): number {
   const bytes = previous.reduce((sum, { key, value }) => sum + key.length + value.length, 1);
   return Math.max(PAGE.minKeys, Math.min(PAGE.maxKeys, Math.floor((previous.length * PAGE.bytes) / bytes)));
+}
+
+/** The condition that no key of a range has been put after a revision. */
+export function nonePutAfter(revision: number, { key, rangeEnd }: RangeSelector): Compare {
+  return { ...modifiedAt(key, revision + 1), rangeEnd, result: Compare_CompareResult.Less };
 }
 
 export interface TransactionLimits {

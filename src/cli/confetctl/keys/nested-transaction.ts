@@ -1,14 +1,9 @@
 // Writes thousands of keys in one revision. etcd limits the operations on each path through a tree of transactions, and
 // not their total, so its default of 128 allows 64 transactions with 64 operations each inside of one.
 
-import {
-  type Compare,
-  Compare_CompareResult,
-  type RequestOp,
-  TxnRequest,
-} from '../../../proto/generated/etcd_rpc.ts';
-import { modifiedAt } from '../../../proto/index.ts';
-import type { TransactionLimits } from './bulk.ts';
+import { type Compare, type RequestOp, TxnRequest } from '../../../proto/generated/etcd_rpc.ts';
+import { EMPTY } from '../../../proto/index.ts';
+import { keyAfter, nonePutAfter, type TransactionLimits } from './bulk.ts';
 
 /** A put or a delete of one key. */
 export interface KeyWrite {
@@ -47,11 +42,9 @@ export function nestedTransaction(
   const { outer, inner } = shapeOf(maxOps);
   if (writes.length > outer * inner || conditions.length >= outer) return undefined;
   const keys = writes.map(({ key }) => key);
-  const unmodified = coveringRanges(keys, outer - conditions.length).map(({ first, last }) => ({
-    ...modifiedAt(first, revision + 1),
-    rangeEnd: first === last ? Buffer.alloc(0) : Buffer.concat([last, Buffer.of(0)]),
-    result: Compare_CompareResult.Less,
-  }));
+  const unmodified = coveringRanges(keys, outer - conditions.length).map(({ first, last }) =>
+    nonePutAfter(revision, { key: first, rangeEnd: first === last ? EMPTY : keyAfter(last) }),
+  );
   const success = Array.from({ length: Math.ceil(writes.length / inner) }, (_, index): RequestOp => {
     const ops = writes.slice(index * inner, (index + 1) * inner).map(({ op }) => op);
     return { request: { $case: 'requestTxn', value: { compare: [], success: ops, failure: [] } } };

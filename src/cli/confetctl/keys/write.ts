@@ -13,13 +13,15 @@ import { goQuote } from '../../output/text.ts';
 import type { RangeSelector } from '../invocation/arguments.ts';
 import { splitIntoTransactions, type TransactionLimits } from './bulk.ts';
 import { type KeyWrite, maxChanges, nestedTransaction } from './nested-transaction.ts';
-import type { Plan } from './plan.ts';
+import type { Plan, PlannedKeyChange } from './plan.ts';
 
 /** The default of the server's --max-request-bytes. */
 const DEFAULT_REQUEST_BYTES = 1_572_864;
 /** Upper bounds for what a request needs besides keys and values: once, and for each key. */
 const REQUEST_OVERHEAD_BYTES = 1_024;
 export const STEP_OVERHEAD_BYTES = 48;
+/** An upper bound for what a check needs for each proposed key, besides the key and its value. */
+const CHECKED_KEY_OVERHEAD_BYTES = 12;
 const CONCURRENT_READS = 8;
 
 /** A condition of a transaction, and the write that depends on it, if any. */
@@ -127,6 +129,25 @@ function tooLarge(steps: readonly Step[], { maxOps, maxBytes }: TransactionLimit
   );
 }
 
+/**
+ * Says why the changes are too large for a check, if they are. A part of them would give files that no host is meant
+ * to keep.
+ */
+export function tooLargeToCheck(
+  changes: readonly PlannedKeyChange[],
+  maxBytes: number,
+): { readonly type: 'unavailable'; readonly reason: string } | undefined {
+  const bytes = changes.reduce(
+    (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + CHECKED_KEY_OVERHEAD_BYTES,
+    0,
+  );
+  if (bytes <= maxBytes) return undefined;
+  return {
+    type: 'unavailable',
+    reason: `the changes have ${humanBytes(bytes)}, and a check is one request of at most ${humanBytes(maxBytes)} (--max-request-bytes)`,
+  };
+}
+
 export interface WriteDeps {
   readonly client: Pick<Client, 'txn'>;
   /** Gets the number of keys so far. */
@@ -171,10 +192,17 @@ export async function write(
   return revisions;
 }
 
+/** Runs one put or deletion, unless somebody has changed what was examined before. Returns the fields of its response. */
+export async function writeIf(client: Pick<Client, 'txn'>, conditions: readonly Compare[], op: RequestOp) {
+  const { succeeded, header, responses } = await client.txn({ compare: [...conditions], success: [op] });
+  if (!succeeded) throw failure(CHANGED_MEANWHILE);
+  return { ...responses[0]?.response?.value, header };
+}
+
 /** A condition has failed before anything was written. */
 export class Conflict extends ExitError {}
 
-export const CHANGED_MEANWHILE =
+const CHANGED_MEANWHILE =
   'nothing was written, because keys were changed meanwhile: run the command again to see what would change now';
 
 /** Explains the errors of a server whose limits are lower than this command assumes. Returns other errors as they are. */

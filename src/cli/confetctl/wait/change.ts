@@ -11,6 +11,7 @@ import { abbreviateList } from '../../progress.ts';
 import { shortenPath } from '../files/paths.ts';
 import type { RangeSelector } from '../invocation/arguments.ts';
 import type { Report } from '../invocation/report.ts';
+import type { PlannedKeyChange } from '../keys/plan.ts';
 
 /** What a command has asked the store to do. */
 export interface RequestedChange {
@@ -45,6 +46,27 @@ export type PlannedPut = Pick<PutRequest, 'key' | 'value'> &
 export interface PlannedChange {
   readonly puts: readonly PlannedPut[];
   readonly readPrevious: ReadPrevious;
+}
+
+/** For a command that has read its keys itself. */
+export function plannedChangeOf(changes: readonly PlannedKeyChange[]): PlannedChange {
+  return {
+    puts: changes.flatMap(({ key, value, lease = 0n }) => (value === undefined ? [] : { key, value, lease })),
+    readPrevious: async () => changes.flatMap(({ before }) => before ?? []),
+  };
+}
+
+/** What to wait for after the changes have been written in these revisions. */
+export function changeOf(
+  changes: readonly PlannedKeyChange[],
+  revisions: readonly number[],
+): RequestedChange {
+  return {
+    revision: revisions.at(-1) ?? 0,
+    since: revisions[0] ?? 0,
+    written: changes.filter(({ value }) => value !== undefined).map(({ key }) => key),
+    deleted: changes.filter(({ value }) => value === undefined).map(({ key }) => key),
+  };
 }
 
 /** Describes a change to a renderer. Without keys, it has to remember what the revisions have changed. */

@@ -1,24 +1,22 @@
-import type { Client } from '../../../../client/index.ts';
 import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
+import { toByteString, withoutReserved } from '../../../../lib/index.ts';
 import { sleep } from '../../../../lib/io/index.ts';
-import type {
-  Compare,
-  DeleteRangeRequest,
-  DeleteRangeResponse,
-} from '../../../../proto/generated/etcd_rpc.ts';
+import { type DeleteRangeRequest, DeleteRangeResponse } from '../../../../proto/generated/etcd_rpc.ts';
 import { deleteOp } from '../../../../proto/index.ts';
 import { failure } from '../../../exit-error.ts';
 import { deleteRangeJson } from '../../../output/json.ts';
 import { goQuote } from '../../../output/text.ts';
 import { MESSAGE_FLAG } from '../../change/message.ts';
 import { REVEAL_FLAG } from '../../change/reveal.ts';
+import type { Proposal } from '../../change/review.ts';
 import { previousIn, submitChange } from '../../change/submit.ts';
 import { PREVIOUS, validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
 import { hasOwnFlag, keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.ts';
-import { badArguments, command } from '../../invocation/command.ts';
+import { badArguments, command, type Invocation } from '../../invocation/command.ts';
+import { nonePutAfter, readRanges, toSelector } from '../../keys/bulk.ts';
 import { hasNoNeighbours, keysBelowHint, refuseNeighbours } from '../../keys/neighbours.ts';
 import { warnOfOtherSpelling } from '../../keys/other-spelling.ts';
-import { CHANGED_MEANWHILE, maxPayloadBytes } from '../../keys/write.ts';
+import { maxPayloadBytes, tooLargeToCheck, writeIf } from '../../keys/write.ts';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
 const RANGE_DELETE_DELAY_MS = 2_000;
@@ -96,17 +94,13 @@ export const del = command({
       puts: [],
       readPrevious,
       validated: isValidated ? deletions : undefined,
-      async propose() {
-        if (!flags.check) return undefined;
-        const { proposeDel } = await import('./checked-del.ts');
-        const maxBytes = maxPayloadBytes(invocation.globals['max-request-bytes']);
-        return await proposeDel(await invocation.client(), request, maxBytes);
-      },
+      propose: flags.check ? () => proposeDel(invocation, request) : undefined,
       async store(client, reviewed) {
-        const response = await deleteIf(client, request, [
-          ...(sparesNeighbours ? hasNoNeighbours(request.key) : []),
-          ...(reviewed?.conditions ?? []),
-        ]);
+        const conditions = [...(sparesNeighbours ? hasNoNeighbours(request.key) : []), ...reviewed];
+        const response =
+          conditions.length === 0
+            ? await client.deleteRange(request)
+            : DeleteRangeResponse.fromPartial(await writeIf(client, conditions, deleteOp(request)));
         if (response.deleted === 0 && request.rangeEnd.length === 0)
           await warnOfOtherSpelling(client, request.key, deps);
         const revision = response.header?.revision ?? 0;
@@ -126,15 +120,17 @@ export const del = command({
   },
 });
 
-/** Deletes the keys, unless somebody has changed what was examined before. */
-async function deleteIf(
-  client: Client,
-  request: DeleteRangeRequest,
-  compare: Compare[],
-): Promise<DeleteRangeResponse> {
-  if (compare.length === 0) return await client.deleteRange(request);
-  const { header, responses } = await client.txn({ compare, success: [deleteOp(request)] });
-  const response = responses[0]?.response;
-  if (response?.$case !== 'responseDeleteRange') throw failure(CHANGED_MEANWHILE);
-  return { ...response.value, header };
+/** For --check. confetd's own keys are left out, because hosts keep changing them. */
+async function proposeDel(invocation: Invocation, { key, rangeEnd }: DeleteRangeRequest): Promise<Proposal> {
+  const ranges = withoutReserved({ key: toByteString(key), end: toByteString(rangeEnd) }).map(toSelector);
+  const { pairs, revision } = await readRanges(await invocation.client(), ranges);
+  const changes = pairs.map((before) => ({ key: before.key, before, value: undefined }));
+  return {
+    changes,
+    skipped:
+      changes.length === 0
+        ? { type: 'disabled', reason: 'no key would be deleted' }
+        : tooLargeToCheck(changes, maxPayloadBytes(invocation.globals['max-request-bytes'])),
+    conditions: ranges.map((range) => nonePutAfter(revision, range)),
+  };
 }

@@ -1,5 +1,7 @@
+import type { Client } from '../../../../client/index.ts';
 import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
-import type { PutRequest } from '../../../../proto/generated/etcd_rpc.ts';
+import { type Compare, type PutRequest, PutResponse } from '../../../../proto/generated/etcd_rpc.ts';
+import { modifiedAt, putOp } from '../../../../proto/index.ts';
 import { putJson } from '../../../output/json.ts';
 import { MESSAGE_FLAG } from '../../change/message.ts';
 import { REVEAL_FLAG } from '../../change/reveal.ts';
@@ -82,22 +84,25 @@ export const put = command({
       throw badArguments("--ttl creates a lease, so it can't be used with --lease or --ignore-lease");
     const printer = await invocation.printer();
     const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
+    const propose = async () => {
+      const { rejectLeased } = await import('../../keys/plan.ts');
+      const { key, value } = request;
+      const [before] = (await (await invocation.client()).range({ key })).kvs;
+      const changes = [{ key, before, value }];
+      if (!choosesLease) rejectLeased(changes, 'keep its lease with --ignore-lease, or delete it first');
+      return { changes, conditions: [modifiedAt(key, before?.modRevision ?? 0)] };
+    };
     await submitChange(invocation, flags, origins, {
       puts: [{ ...request, hasNewLease: flags.ttl > 0 }],
       readPrevious: previousIn(invocation, [{ key: request.key, rangeEnd: Buffer.alloc(0) }]),
       hasTypedKeys: true,
       // --check finds an invalid value itself.
       validated: origins.check === 'default' && !request.ignoreValue ? async () => [request] : undefined,
-      async propose() {
-        if (!flags.check) return undefined;
-        const { proposePut } = await import('./checked-put.ts');
-        return await proposePut(await invocation.client(), request, choosesLease);
-      },
-      async store(client, reviewed) {
+      propose: flags.check ? propose : undefined,
+      async store(client, conditions) {
         const lease =
           flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
-        const response = await (reviewed?.put(client, { ...request, lease }) ??
-          client.put({ ...request, lease }));
+        const response = await putIf(client, conditions, { ...request, lease });
         const revision = response.header?.revision ?? 0;
         return {
           change: { revision, since: revision, written: [request.key], deleted: [] },
@@ -108,3 +113,9 @@ export const put = command({
     });
   },
 });
+
+async function putIf(client: Client, conditions: readonly Compare[], request: PutRequest) {
+  if (conditions.length === 0) return await client.put(request);
+  const { writeIf } = await import('../../keys/write.ts');
+  return PutResponse.fromPartial(await writeIf(client, conditions, putOp(request)));
+}

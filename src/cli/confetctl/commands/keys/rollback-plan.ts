@@ -1,9 +1,10 @@
 import type { Client } from '../../../../client/index.ts';
 import { mapConcurrently } from '../../../../lib/index.ts';
 import type { KeyValue } from '../../../../proto/generated/etcd_kv.ts';
-import { LeaseService, type PutRequest } from '../../../../proto/generated/etcd_rpc.ts';
+import { LeaseService } from '../../../../proto/generated/etcd_rpc.ts';
 import type { Invocation } from '../../invocation/command.ts';
 import { explainPrefixDenial, type RangeContents, rangesUnder, readRanges } from '../../keys/bulk.ts';
+import type { PlannedKeyChange } from '../../keys/plan.ts';
 
 const CONCURRENT_REQUESTS = 16;
 /** At an earlier revision, a store looks up each key of a range by itself, even if only to count it for the first page. */
@@ -26,20 +27,8 @@ export async function readPrefixes(
   return { pairs: sorted.filter(({ key }, index) => !sorted[index - 1]?.key.equals(key)), revision };
 }
 
-/** The change that restores one key. */
-export interface Restoration {
-  readonly key: Buffer;
-  /**
-   * Current mod revision of the key, or 0 if it doesn't exist. If it differs when the change is applied, the key was
-   * changed meanwhile.
-   */
-  readonly modRevision: number;
-  /** The value and the lease to restore; undefined if the key must be deleted. */
-  readonly put: Pick<PutRequest, 'value' | 'lease' | 'ignoreLease'> | undefined;
-}
-
 export interface RollbackPlan {
-  readonly changes: readonly Restoration[];
+  readonly changes: readonly PlannedKeyChange[];
   /** Keys that aren't restored because their lease has ended. Without the lease, they would exist forever. */
   readonly ended: readonly Buffer[];
   /**
@@ -62,22 +51,16 @@ export async function planRollback(
     invocation,
     differences.flatMap(({ old, current }) => (old?.lease && old.lease !== current?.lease ? old.lease : [])),
   );
-  const changes: Restoration[] = [];
+  const changes: PlannedKeyChange[] = [];
   const ended: Buffer[] = [];
   const kept: Buffer[] = [];
   for (const { key, old, current } of differences) {
-    const { modRevision = 0, lease = 0n } = current ?? {};
+    const lease = current?.lease ?? 0n;
     if (old === undefined) {
       if (lease !== 0n) kept.push(key);
-      else changes.push({ key, modRevision, put: undefined });
+      else changes.push({ key, before: current, value: undefined });
     } else if (!endedLeases.has(old.lease)) {
-      // Keeping a lease needs no permission for its other keys, but naming it does.
-      const ignoreLease = lease !== 0n && lease === old.lease;
-      changes.push({
-        key,
-        modRevision,
-        put: { value: old.value, lease: ignoreLease ? 0n : old.lease, ignoreLease },
-      });
+      changes.push({ key, before: current, value: old.value, lease: old.lease });
     } else {
       const hasRegisteredAgain = lease !== 0n && hasSameValue(old, current);
       if (!hasRegisteredAgain) ended.push(key);

@@ -1,12 +1,10 @@
 import type { Client } from '../../../../client/index.ts';
 import { flag } from '../../../../lib/flags/index.ts';
-import type { KeyValue } from '../../../../proto/generated/etcd_kv.ts';
 import { deleteOp, modifiedAt, putOp } from '../../../../proto/index.ts';
 import { failure } from '../../../exit-error.ts';
 import { localTime } from '../../../output/time.ts';
 import { MESSAGE_FLAG } from '../../change/message.ts';
 import { REVEAL_FLAG } from '../../change/reveal.ts';
-import { type Proposal, tooLargeToCheck } from '../../change/review.ts';
 import { type Summary, submitChange } from '../../change/submit.ts';
 import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
 import { badArguments, command, type Invocation } from '../../invocation/command.ts';
@@ -21,9 +19,11 @@ import {
 } from '../../keys/bulk.ts';
 import { revisionAt } from '../../keys/find-time.ts';
 import { nestedTransaction } from '../../keys/nested-transaction.ts';
-import { STEP_OVERHEAD_BYTES, transactionLimits } from '../../keys/write.ts';
+import type { PlannedKeyChange } from '../../keys/plan.ts';
+import { STEP_OVERHEAD_BYTES, tooLargeToCheck, transactionLimits } from '../../keys/write.ts';
+import { changeOf, plannedChangeOf } from '../../wait/change.ts';
 import { explainRevision, showLastChange } from './last-change.ts';
-import { planRollback, type Restoration, readPrefixes } from './rollback-plan.ts';
+import { planRollback, readPrefixes } from './rollback-plan.ts';
 
 export const rollback = command({
   synopsis: 'PREFIX… [--revision N|TIME|AGE]',
@@ -83,32 +83,31 @@ export const rollback = command({
         'nothing was restored, because the leases have ended: register those keys again, or put them',
       );
     if (changes.length + kept.length === 0) await explainRevision(invocation, prefixes, revision);
-    const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
     const limits = transactionLimits(flags['max-txn-ops'], invocation.globals['max-request-bytes']);
     const isPreview = flags['dry-run'] && changes.length > 0;
     const dryRun = isPreview
       ? { text: 'dry run, nothing was written\n', json: { revisions: [] } }
       : summaryOf([], []);
+    const propose = async () => ({
+      changes,
+      skipped: tooLargeToCheck(changes, limits.maxBytes),
+      bypass: 'restore them without checks by omitting --dry-run',
+    });
 
     await submitChange(invocation, flags, origins, {
-      puts: changes.flatMap(({ key, put }) => (put === undefined ? [] : { ...put, key })),
-      readPrevious: async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1'))),
+      ...plannedChangeOf(changes),
       isMeantToLast: true,
       ...(typeof moment !== 'number' && { defaultJson: { chosen_revision: revision } }),
-      validated: check ? async () => changes.map(({ key, put }) => ({ key, value: put?.value })) : undefined,
+      validated: check ? async () => changes : undefined,
       allowsInvalid: true,
-      propose: async () => (isPreview ? proposalOf(changes, latest.pairs, limits) : undefined),
+      propose: isPreview ? propose : undefined,
       dryRun: flags['dry-run'] ? dryRun : undefined,
       async store(writer) {
         const revisions = await applyChanges(writer, changes, latest.revision, limits);
         // Keys that are already restored may not have been applied.
-        const unchanged = changes.length === 0 ? latest.pairs.map(({ key }) => key) : [];
-        const change = {
-          revision: revisions.at(-1) ?? latest.revision,
-          since: revisions[0],
-          written: [...unchanged, ...changes.filter(({ put }) => put !== undefined).map(({ key }) => key)],
-          deleted: changes.filter(({ put }) => put === undefined).map(({ key }) => key),
-        };
+        const written = latest.pairs.map(({ key }) => key);
+        const unchanged = { revision: latest.revision, since: undefined, written, deleted: [] };
+        const change = changes.length === 0 ? unchanged : changeOf(changes, revisions);
         return { change, ...summaryOf(changes, revisions) };
       },
     });
@@ -136,29 +135,10 @@ async function chooseRevision(
   return revision;
 }
 
-function proposalOf(
-  restorations: readonly Restoration[],
-  latest: readonly KeyValue[],
-  { maxBytes }: TransactionLimits,
-): Proposal {
-  const current = new Map(latest.map((pair) => [pair.key.toString('latin1'), pair]));
-  const changes = restorations.map(({ key, put }) => ({
-    key,
-    before: current.get(key.toString('latin1')),
-    value: put?.value,
-    lease: put?.ignoreLease ? undefined : put?.lease,
-  }));
-  return {
-    changes,
-    skipped: tooLargeToCheck(changes, maxBytes),
-    bypass: 'restore them without checks by omitting --dry-run',
-  };
-}
-
 /** Applies the changes and returns the revisions that it created. */
 async function applyChanges(
   client: Client,
-  changes: readonly Restoration[],
+  changes: readonly PlannedKeyChange[],
   readRevision: number,
   limits: TransactionLimits,
 ): Promise<number[]> {
@@ -170,7 +150,7 @@ async function applyChanges(
   for (const batch of nested === undefined ? batches : [changes]) {
     const { succeeded, header } = await client.txn(
       nested ?? {
-        compare: batch.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
+        compare: batch.map(({ key, before }) => modifiedAt(key, before?.modRevision ?? 0)),
         success: batch.map(restorationOp),
       },
     );
@@ -186,16 +166,22 @@ async function applyChanges(
 }
 
 /** The key counts twice, because the comparison contains it as well. */
-function restorationBytes({ key, put }: Restoration): number {
-  return 2 * key.length + (put?.value.length ?? 0) + STEP_OVERHEAD_BYTES;
+function restorationBytes({ key, value }: PlannedKeyChange): number {
+  return 2 * key.length + (value?.length ?? 0) + STEP_OVERHEAD_BYTES;
 }
 
-function restorationOp({ key, put }: Restoration) {
-  return put === undefined ? deleteOp({ key }) : putOp({ key, ...put });
+function restorationOp({ key, before, value, lease = 0n }: PlannedKeyChange) {
+  if (value === undefined) return deleteOp({ key });
+  // Keeping a lease needs no permission for its other keys, but naming it does.
+  return putOp({
+    key,
+    value,
+    ...(lease !== 0n && lease === before?.lease ? { ignoreLease: true } : { lease }),
+  });
 }
 
-function summaryOf(changes: readonly Restoration[], revisions: readonly number[]): Summary {
-  const put = changes.filter(({ put: restored }) => restored !== undefined).length;
+function summaryOf(changes: readonly PlannedKeyChange[], revisions: readonly number[]): Summary {
+  const put = changes.filter(({ value }) => value !== undefined).length;
   const deleted = changes.length - put;
   const text =
     revisions.length === 0

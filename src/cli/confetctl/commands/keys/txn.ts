@@ -59,7 +59,7 @@ export const txn = command({
       for (const prefix of deletedPrefixes) await refuseNeighbours(await invocation.client(), prefix);
     const ops = [...success, ...failure];
     await submitChange(invocation, flags, origins, {
-      puts: ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? request.value : [])),
+      puts: putsOf(ops),
       readPrevious: previousIn(invocation, rangesOf(ops)),
       hasTypedKeys: true,
       // Without the permission to read the deleted keys, the change can't be judged.
@@ -82,14 +82,17 @@ async function proposedKeys(
 ): Promise<readonly ProposedKey[]> {
   const client = await invocation.client();
   const ops = compare.length === 0 || (await client.txn({ compare })).succeeded ? success : failure;
-  const deletions = ops.filter(({ request }) => request?.$case === 'requestDeleteRange');
-  const deleted = deletions.length === 0 ? [] : await previousIn(invocation, rangesOf(deletions))(0);
-  return [
-    ...deleted.map(({ key }) => ({ key, value: undefined })),
-    ...ops.flatMap(({ request }) =>
-      request?.$case === 'requestPut' && !request.value.ignoreValue ? request.value : [],
-    ),
-  ];
+  const deleted = await previousIn(invocation, deletionsOf(ops))(0);
+  const puts = putsOf(ops).filter(({ ignoreValue }) => !ignoreValue);
+  return [...deleted.map(({ key }) => ({ key, value: undefined })), ...puts];
+}
+
+function putsOf(ops: readonly RequestOp[]) {
+  return ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? request.value : []));
+}
+
+function deletionsOf(ops: readonly RequestOp[]) {
+  return ops.flatMap(({ request }) => (request?.$case === 'requestDeleteRange' ? request.value : []));
 }
 
 /** The keys that requests write or delete. */
@@ -102,10 +105,8 @@ function rangesOf(ops: readonly RequestOp[]): readonly RangeSelector[] {
 
 /** `ops` are the requests that have run. */
 function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse): RequestedChange {
-  const written = ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? [request.value.key] : []));
-  const deletions = ops.flatMap(({ request }) =>
-    request?.$case === 'requestDeleteRange' ? request.value : [],
-  );
+  const written = putsOf(ops).map(({ key }) => key);
+  const deletions = deletionsOf(ops);
   const counts = responses.flatMap(({ response }) =>
     response?.$case === 'responseDeleteRange' ? response.value.deleted : [],
   );

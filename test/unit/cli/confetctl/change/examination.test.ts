@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest';
 import { Examination } from '../../../../../src/cli/confetctl/change/examination.ts';
+import type { Method } from '../../../../../src/client/index.ts';
 import { ConfetdError, type ErrorCode } from '../../../../../src/lib/index.ts';
 import { NodeClock, NodeRandom } from '../../../../../src/lib/node/index.ts';
-import { RejectedValue, RenderValidateResponse } from '../../../../../src/proto/generated/render.ts';
+import {
+  RejectedValue,
+  RenderService,
+  RenderValidateResponse,
+} from '../../../../../src/proto/generated/render.ts';
 
 const put = { key: Buffer.from('/web/a'), value: Buffer.from('x') };
 const INVALID = { key: '/web/a', code: 'KeysSkipped', template: 'a.hbs', problem: 'must be IP:PORT' };
@@ -13,14 +18,12 @@ type Answer = ErrorCode | readonly Partial<RejectedValue>[];
 function examinationAt(answers: Record<string, Answer[]>, reveal = false): Examination {
   const client = {
     endpoints: Object.keys(answers),
-    renderTurn: () => Promise.reject(new Error('unexpected')),
-    renderCheck: () => Promise.reject(new Error('unexpected')),
-    async renderValidate(_request: unknown, endpoint: string) {
+    async callAt<Response>(endpoint: string, method: Method<never, Response>) {
+      expect(method).toBe(RenderService.validate);
       const answer = answers[endpoint]?.shift() ?? 'internal';
       if (typeof answer === 'string') throw new ConfetdError(answer, `${endpoint}: ${answer}`);
-      return RenderValidateResponse.fromPartial({
-        rejections: answer.map((one) => RejectedValue.fromPartial(one)),
-      });
+      const rejections = answer.map((one) => RejectedValue.fromPartial(one));
+      return RenderValidateResponse.fromPartial({ rejections }) as Response;
     },
   };
   return new Examination(

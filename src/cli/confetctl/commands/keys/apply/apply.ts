@@ -7,12 +7,13 @@ import { validateWaitFlags } from '../../../change/wait-flags.ts';
 import { badArguments, command } from '../../../invocation/command.ts';
 import { revisionsText } from '../../../keys/bulk.ts';
 import { type Plan, rejectLeased } from '../../../keys/plan.ts';
+import { changeOf, plannedChangeOf } from '../../../wait/change.ts';
 import { writeRemaining } from './conflict.ts';
 import { APPLY_FLAGS } from './flags.ts';
 import { readInput } from './input.ts';
 import { replaceLists } from './lists.ts';
 import { describeRepairs } from './repairs.ts';
-import { changeOf, countsText, limitsOf, planList, proposePlan, writeWithProgress } from './steps.ts';
+import { countsText, limitsOf, planList, proposePlan, writeWithProgress } from './steps.ts';
 import { undoAdvice } from './undo.ts';
 
 export const apply = command({
@@ -76,24 +77,22 @@ export const apply = command({
     // The checks run by default, but only an explicit --check insists on them.
     const check = flags.check && origins.check === 'flag';
 
-    const planned = {
-      puts: changes.flatMap(({ key, value }) => (value === undefined ? [] : { key, value })),
-      readPrevious: async () => changes.flatMap(({ before }) => before ?? []),
-    };
-    const repairs = await describeRepairs(client, plan, planned);
+    const repairs = await describeRepairs(client, plan);
 
     const templateDirectory = deployment && bytesOf(`${deployment.set.root}/`);
+    const proposals = new Map<Plan, ReturnType<typeof proposePlan>>();
+    const proposalFor = (next: Plan) =>
+      proposals.getOrInsertComputed(next, () => proposePlan(invocation, flags, next));
 
     await submitChange(invocation, { ...flags, check, list: file.keys }, origins, {
-      ...planned,
+      ...plannedChangeOf(changes),
       defaultJson: { keys: [], unchanged: unchanged.length, check: null, revisions: [] },
-      propose: async () =>
-        isEmpty ? undefined : { ...proposePlan(invocation, flags, plan), repairs, templateDirectory },
+      propose: isEmpty ? undefined : async () => ({ ...proposalFor(plan), repairs, templateDirectory }),
       mark: APPLY_MARK,
       dryRun: flags['dry-run'] ? dryRun : undefined,
       confirm: async () => await deployment?.confirmHosts(plan),
-      async store(writer, transactions) {
-        if (transactions === undefined) {
+      async store(writer) {
+        if (isEmpty) {
           // An earlier run may have stored keys, or emptied lists, that weren't applied.
           const written = unchanged.map(({ key }) => key);
           const deleted = [...file.lists].flatMap(([list, length]) =>
@@ -106,15 +105,13 @@ export const apply = command({
         }
         const keys = changes.map(({ key }) => key);
         const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
-        const write = (next: Plan) => {
-          const remaining = next === plan ? transactions : proposePlan(invocation, flags, next);
-          return writeWithProgress(invocation, writer, remaining, next.changes.length, undo);
-        };
+        const write = (next: Plan) =>
+          writeWithProgress(invocation, writer, proposalFor(next), next.changes.length, undo);
         const steps = { clock: deps.clock, makePlan, write };
         const { plan: last, revisions } = await writeRemaining(plan, flags.timeout, steps);
         // The wait and the drain also cover the part of the first plan that somebody else has written.
         const changed = changeOf(
-          plan,
+          changes,
           last === plan ? revisions : [plan.revision + 1, last.revision, ...revisions],
         );
         // The wait covers the whole set, so it fails for a file whose template an earlier commit already lacked.

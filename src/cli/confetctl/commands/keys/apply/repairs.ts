@@ -24,7 +24,7 @@ import { quotedIfNeeded } from '../../../../output/value-change.ts';
 import { findUndone } from '../../../change/followed.ts';
 import { keyAfter } from '../../../keys/bulk.ts';
 import type { Plan } from '../../../keys/plan.ts';
-import type { PlannedChange } from '../../../wait/change.ts';
+import { plannedChangeOf } from '../../../wait/change.ts';
 import { namedAuthor, UNKNOWN_AUTHOR } from '../history-filter.ts';
 
 const CONCURRENT_READS = 64;
@@ -34,15 +34,12 @@ const MAX_CHANGES = 100;
 const KEYS_PER_PAGE = 100;
 
 /** Returns a warning for each revision with such repairs, the oldest first. */
-export async function describeRepairs(
-  client: Client,
-  plan: Plan,
-  planned: PlannedChange,
-): Promise<readonly string[]> {
+export async function describeRepairs(client: Client, plan: Plan): Promise<readonly string[]> {
   const repairs = await findRepairs(client, plan);
   if (repairs.length === 0) return [];
   // What a list sync writes is no repair.
-  const synced = new Set((await findUndone(client, planned)).flatMap(({ keys }) => keys));
+  const undone = await findUndone(client, plannedChangeOf(plan.changes));
+  const synced = new Set(undone.flatMap(({ keys }) => keys));
   const byHand = repairs
     .filter(({ key }) => !synced.has(byteText(key)))
     .sort((a, b) => a.revision - b.revision);

@@ -2,19 +2,19 @@
 
 import { plural } from '../../../../../lib/text/index.ts';
 import { progressBar } from '../../../../progress.ts';
-import { DISABLED, type Proposal, tooLargeToCheck } from '../../../change/review.ts';
+import { DISABLED, type Proposal } from '../../../change/review.ts';
 import type { Invocation } from '../../../invocation/command.ts';
 import { dataRangesUnder, explainPrefixDenial } from '../../../keys/bulk.ts';
 import { type KeyOwner, type Plan, planChanges } from '../../../keys/plan.ts';
 import {
   explainLimit,
   type Transactions,
+  tooLargeToCheck,
   toTransactions,
   transactionLimits,
   type WriteDeps,
   write,
 } from '../../../keys/write.ts';
-import type { RequestedChange } from '../../../wait/change.ts';
 import type { ApplyFlags } from './flags.ts';
 
 const SMALLER_COMMITS = 'deploy several smaller commits, since only changed keys and templates count';
@@ -79,14 +79,4 @@ export function countsText({ changes, unchanged }: Plan, unchangedCount = unchan
   const deleted = changes.filter(({ value }) => value === undefined).length;
   const added = changes.filter(({ before }) => before === undefined).length;
   return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted, ${unchangedCount} unchanged`;
-}
-
-/** What to wait for after a plan has been written in these revisions. */
-export function changeOf({ changes }: Plan, revisions: readonly number[]): RequestedChange {
-  return {
-    revision: revisions.at(-1) ?? 0,
-    since: revisions[0] ?? 0,
-    written: changes.filter(({ value }) => value !== undefined).map(({ key }) => key),
-    deleted: changes.filter(({ value }) => value === undefined).map(({ key }) => key),
-  };
 }

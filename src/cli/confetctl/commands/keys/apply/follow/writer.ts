@@ -14,8 +14,9 @@ import {
   planChanges,
 } from '../../../../keys/plan.ts';
 import { toTransactions, type WriteDeps, write } from '../../../../keys/write.ts';
+import { changeOf } from '../../../../wait/change.ts';
 import type { ApplyFlags } from '../flags.ts';
-import { changeOf, countsText, limitsOf, notAtomicWarning, planList } from '../steps.ts';
+import { countsText, limitsOf, notAtomicWarning, planList } from '../steps.ts';
 import type { List } from './list.ts';
 import { type FollowLog, RecurringProblem } from './log.ts';
 import type { Waits } from './waits.ts';
@@ -123,7 +124,7 @@ export class ListWriter {
     this.#unconfirmed = undefined;
     const unchanged = list.size - plan.changes.filter(({ value }) => value !== undefined).length;
     log.info(`${revisionsText(revisions)}: ${countsText(plan, unchanged)} (${keysText(plan.changes)})`);
-    waits.start(list, plan, changeOf(plan, revisions));
+    waits.start(list, plan, changeOf(plan.changes, revisions));
   }
 
   /** Starts the wait for those keys of a failed write that have changed, according to the next plan. */
@@ -139,7 +140,7 @@ export class ListWriter {
     );
     if (changes.length === 0) return;
     const stored = { ...failed, changes };
-    this.#deps.waits.start(list, stored, changeOf(stored, [failed.revision + 1, next.revision]));
+    this.#deps.waits.start(list, stored, changeOf(changes, [failed.revision + 1, next.revision]));
   }
 }
 
