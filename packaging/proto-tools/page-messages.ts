@@ -4,7 +4,12 @@ import type { FieldDescriptorProtoJson, FileDescriptorProtoJson } from '@bufbuil
 const PACKAGE = 'confetdpb';
 
 /** The page passes these to code that it shares with the daemon. It reads other responses as JSON. */
-const RESPONSES = ['RenderStatusResponse', 'RenderAcceptResponse', 'ClusterViewResponse'];
+const RESPONSES = [
+  'RenderStatusResponse',
+  'RenderAcceptResponse',
+  'RenderPreviewResponse',
+  'ClusterViewResponse',
+];
 
 /** Returns the code of `PAGE_MESSAGES`, `PAGE_ENUMS` and `PageMessages`. `files` are the descriptors of the .proto files. */
 export function pageMessagesCode(files: readonly FileDescriptorProtoJson[]) {

@@ -2,7 +2,7 @@
 // template may read, so the host has to render the files before and after the change.
 
 import type { ByteString } from '../lib/index.ts';
-import { toNumber } from './api/gateway.ts';
+import { PreviewedFile_Effect as Effect } from '../proto/generated/render.ts';
 import { fetchPreview } from './api/render.ts';
 
 const MAX_CACHED = 200;
@@ -21,11 +21,11 @@ export function fetchChangedFiles(
   const request = lastRequest.then(async () => {
     if (cache.has(id) || signal.aborted) return cache.get(id);
     const writes = keys.map((key) => ({ key, value: undefined }));
-    const { files = [], more, hidden } = await fetchPreview(writes, revision);
+    const { files, more, hidden } = await fetchPreview(writes, revision);
     // A template that can't be rendered is listed whether or not it reads the keys.
-    if (toNumber(more) > 0 || files.some(({ effect }) => effect === 'FAILED')) return undefined;
-    if (files.length === 0 && toNumber(hidden) > 0) return undefined;
-    const dests = files.flatMap(({ dest }) => dest ?? []);
+    if (more > 0 || files.some(({ effect }) => effect === Effect.FAILED)) return undefined;
+    if (files.length === 0 && hidden > 0) return undefined;
+    const dests = files.map(({ dest }) => dest);
     if (cache.size >= MAX_CACHED) cache.clear();
     cache.set(id, dests);
     return dests;

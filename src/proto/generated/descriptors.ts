@@ -1182,6 +1182,10 @@ export interface PageMessages {
   Problem: render.Problem;
   Controllable: render.Controllable;
   RenderAcceptResponse: render.RenderAcceptResponse;
+  RenderPreviewResponse: render.RenderPreviewResponse;
+  PreviewedFile: render.PreviewedFile;
+  FileCheck: render.FileCheck;
+  FileKeys: render.FileKeys;
   ClusterViewResponse: cluster_view.ClusterViewResponse;
   MemberState: cluster_view.MemberState;
 }
@@ -1209,6 +1213,10 @@ export const PAGE_MESSAGES: Readonly<Record<string, Readonly<Record<string, stri
   Problem: {"subject":"string","reason":"Reason","more":"number","scope":"string?","state":"Status.State","previousFile":"string?","mayRead":"boolean?"},
   Controllable: {"all":"boolean","dests":"string[]"},
   RenderAcceptResponse: {"dests":"string[]","effect":"string"},
+  RenderPreviewResponse: {"revision":"number","files":"PreviewedFile[]","more":"number","errors":"string[]","host":"string","hidden":"number","moreUnchecked":"number","unreadKeys":"string[]","nearMisses":"string[]","mayReveal":"boolean","findings":"string[]","isGraded":"boolean","hiddenFailures":"number","hooks":"string[]"},
+  PreviewedFile: {"dest":"string","diff":"string?","subtrees":"string[]","diffIsPrivate":"boolean","sensitive":"boolean","effect":"PreviewedFile.Effect","problem":"Reason","check":"FileCheck","skipped":"Reason","overwritesEdit":"boolean","diffIsForeign":"boolean","warnings":"string[]","note":"string?","keys":"FileKeys"},
+  FileCheck: {"result":"FileCheck.Result","detail":"string","unavailable":"boolean"},
+  FileKeys: {"read":"string[]","masked":"string[]"},
   ClusterViewResponse: {"name":"string","members":"MemberState[]","problems":"Problem[]"},
   MemberState: {"ID":"bigint","name":"string","isLearner":"boolean","isConnected":"boolean"},
 };
@@ -1221,4 +1229,6 @@ export const PAGE_ENUMS: Readonly<Record<string, Readonly<Record<string, number>
   "Status.State": {"UNSPECIFIED":0,"UP_TO_DATE":1,"PENDING":2,"BLOCKED":3,"PAUSED":4,"FAILED":5},
   "Reason.Quotes": {"ANYTHING":0,"OWN_FILE":1,"NAMES":2,"NOTHING":3},
   "RunningCommand.Kind": {"UNSPECIFIED":0,"CHECK":1,"VERIFY":2,"RELOAD":3,"SERVICE":4},
+  "PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5,"UNCHANGED":6},
+  "FileCheck.Result": {"UNSPECIFIED":0,"PASSED":1,"FAILED":2,"UNCHECKED":3},
 };

@@ -1,8 +1,5 @@
 import { type Finding, fails, findingsOfCheck } from '../../grading/index.ts';
 import {
-  FileCheck_Result,
-  PreviewedFile_Effect,
-  type PreviewedFile as PreviewedFileMessage,
   type RenderPreviewResponse,
   type RenderReconcile,
   type RenderStatusResponse,
@@ -14,7 +11,7 @@ import {
 import { type State, stateName, TURN_SECRET_BYTES, Turn, type TurnCall } from '../../proto/index.ts';
 import { toBase64 } from './bytes.ts';
 import { decode } from './decode.ts';
-import { call, type GatewayJson, GRPC_CODE, isUnanswered, RpcError, toEnum, toNumber } from './gateway.ts';
+import { call, type GatewayJson, GRPC_CODE, isUnanswered, RpcError, toEnum } from './gateway.ts';
 import type { KeyWrite } from './kv.ts';
 
 /** The status of the renderer on the host that serves this page. */
@@ -57,26 +54,12 @@ export function fetchFileWithTexts(dest: string): Promise<FileDetails> {
   return call<RenderWhyResponse>('/render/why', { dest, limit: MAX_LISTED, texts: true });
 }
 
-/** A file that would change, or that couldn't be rendered. */
-export type PreviewedFile = GatewayJson<PreviewedFileMessage>;
-
-export type Preview = GatewayJson<RenderPreviewResponse>;
-
 /** The findings for which `confetctl put --check` would refuse the change. */
-export function refusalsOf(preview: Preview): readonly Finding[] {
-  const { files = [], errors = [], findings = [], hidden, is_graded: isGraded = false } = preview;
-  const results = files.map(({ effect, skipped, check }) => ({
-    effect: toEnum(PreviewedFile_Effect, effect),
-    skipped,
-    check: check && {
-      result: toEnum(FileCheck_Result, check.result),
-      unavailable: check.unavailable === true,
-    },
-  }));
-  return findingsOfCheck({ files: results, errors, findings, isGraded, hidden: toNumber(hidden) }).filter(
-    (finding) => fails(finding, 'check', { check: true }),
-  );
+export function refusalsOf(preview: RenderPreviewResponse): readonly Finding[] {
+  return findingsOfCheck(preview).filter((finding) => fails(finding, 'check', { check: true }));
 }
+
+type ProposedWrites = readonly Pick<KeyWrite, 'key' | 'value'>[];
 
 /** Longer than the serving host's own timeout for a preview. */
 const PREVIEW_TIMEOUT_MS = 35_000;
@@ -84,33 +67,24 @@ const PREVIEW_TIMEOUT_MS = 35_000;
 /**
  * Fetches how the writes would change the serving host's files or, given a revision, how that revision did change them.
  */
-export function fetchPreview(writes: readonly Omit<KeyWrite, 'base'>[], revision = 0): Promise<Preview> {
-  const keys = proposedKeys(writes);
-  return call<RenderPreviewResponse>('/render/preview', { keys, revision }, PREVIEW_TIMEOUT_MS).catch(
-    (error: unknown) => {
-      if (!(error instanceof RpcError) || error.code !== GRPC_CODE.notFound) throw error;
-      throw new RpcError(
-        error.code,
-        'This member has no templates to preview, because it runs with --no-render.',
-      );
-    },
-  );
+export async function fetchPreview(writes: ProposedWrites, revision = 0): Promise<RenderPreviewResponse> {
+  try {
+    return await predict('/render/preview', writes, { revision }, PREVIEW_TIMEOUT_MS);
+  } catch (error) {
+    if (!(error instanceof RpcError) || error.code !== GRPC_CODE.notFound) throw error;
+    throw new RpcError(
+      error.code,
+      'This member has no templates to preview, because it runs with --no-render.',
+    );
+  }
 }
 
 /** A host runs one check at a time, for at most a minute, so this leaves time to wait for another one. */
 const CHECK_TIMEOUT_MS = 125_000;
 
 /** Like {@link fetchPreview}, but also runs the services' checks on the files that would change. `reveal` is `--reveal`. */
-export function fetchCheck(
-  writes: readonly Omit<KeyWrite, 'base'>[],
-  reveal: boolean,
-  isForWrite: boolean,
-): Promise<Preview> {
-  return call<RenderPreviewResponse>(
-    '/render/check',
-    { keys: proposedKeys(writes), reveal, is_for_write: isForWrite },
-    CHECK_TIMEOUT_MS,
-  );
+export function fetchCheck(writes: ProposedWrites, reveal: boolean, isForWrite: boolean) {
+  return predict('/render/check', writes, { reveal, is_for_write: isForWrite }, CHECK_TIMEOUT_MS);
 }
 
 /** The turn in which writes are checked and saved. Its times are those of `performance.now()`. */
@@ -137,6 +111,10 @@ export function turnFor(writes: readonly Pick<KeyWrite, 'key'>[]): Turn {
   });
 }
 
-function proposedKeys(writes: readonly Omit<KeyWrite, 'base'>[]) {
-  return writes.map(({ key, value }) => ({ key: toBase64(key), value: value && toBase64(value) }));
+async function predict(path: string, writes: ProposedWrites, fields: object, timeoutMs: number) {
+  const keys = writes.map(({ key, value }) => ({ key: toBase64(key), value: value && toBase64(value) }));
+  return decode(
+    'RenderPreviewResponse',
+    await call<RenderPreviewResponse>(path, { keys, ...fields }, timeoutMs),
+  );
 }

@@ -1,9 +1,9 @@
 import { inKeyRanges } from '../../backends/index.ts';
 import type { ByteString } from '../../lib/index.ts';
+import { PreviewedFile_Effect as Effect, type PreviewedFile } from '../../proto/generated/render.ts';
 import { decodeUtf8 } from '../api/bytes.ts';
 import type { HistoryChange } from '../api/history.ts';
 import type { KeyWrite } from '../api/kv.ts';
-import type { PreviewedFile } from '../api/render.ts';
 import type { HostView } from './host.ts';
 import { findFile } from './paths.ts';
 import { copiesOf } from './places.ts';
@@ -43,7 +43,7 @@ export function keptRevision({ details }: HostView, dest: string | undefined): n
 
 /** A preview compares with the serving host's file, but after a failed check or rollout, hosts have different files. */
 export function fileImpact(
-  { dest = '', subtrees = [], effect }: File,
+  { dest, subtrees, effect }: File,
   views: readonly HostView[],
   writes: readonly Write[],
   history: ChangesSince | undefined,
@@ -58,7 +58,7 @@ export function fileImpact(
     const kept = keptRevision(view, path);
     const isUnchanged =
       kept !== undefined &&
-      ((effect === 'UNCHANGED' && isServingHost(view.host.name)) ||
+      ((effect === Effect.UNCHANGED && isServingHost(view.host.name)) ||
         (history !== undefined && restores(kept, subtrees, writes, history)));
     (isUnchanged ? unchanged : changing).push(view.host.name);
   }
@@ -67,7 +67,7 @@ export function fileImpact(
 
 /** Whether a file changes on some host. If the serving host has kept the proposed version, other hosts may not have. */
 export function changesAnywhere({ effect }: File, { changing, unchanged }: FileImpact): boolean {
-  return effect === 'UNCHANGED'
+  return effect === Effect.UNCHANGED
     ? changing.length > 0 && unchanged.length > 0
     : changing.length > 0 || unchanged.length === 0;
 }

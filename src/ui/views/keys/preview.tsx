@@ -1,10 +1,15 @@
 import { mayReadElsewhere } from '../../../fleet/index.ts';
 import type { ByteString } from '../../../lib/index.ts';
 import { DISCARDED_TEXT, notRevealable } from '../../../lib/text/index.ts';
+import {
+  PreviewedFile_Effect as Effect,
+  type RenderPreviewResponse as Preview,
+  type PreviewedFile,
+  FileCheck_Result as Result,
+} from '../../../proto/generated/render.ts';
 import { decodeUtf8, displayOutput } from '../../api/bytes.ts';
-import { toNumber } from '../../api/gateway.ts';
 import type { KeyWrite } from '../../api/kv.ts';
-import { fetchPreview, type Preview, type PreviewedFile, refusalsOf } from '../../api/render.ts';
+import { fetchPreview, refusalsOf } from '../../api/render.ts';
 import { parseUnifiedDiff } from '../../model/diff.ts';
 import { readsKey } from '../../model/host.ts';
 import { changesAnywhere, type FileImpact, fileImpact, keptRevision } from '../../model/impact.ts';
@@ -34,12 +39,7 @@ interface Impact {
 
 export function useImpact(preview: Preview | undefined, writes: readonly KeyWrite[]): Impact {
   const { files: previewed = [] } = preview ?? {};
-  const paths = [
-    ...copiesOf(
-      previewed.flatMap(({ dest }) => dest ?? []),
-      hosts.value,
-    ),
-  ];
+  const paths = [...pathsOf(previewed)];
   const kept = hosts.value.flatMap((view) => paths.flatMap((path) => keptRevision(view, path) ?? []));
   const since = kept.length === 0 ? undefined : kept.reduce((a, b) => Math.min(a, b));
   const history = useAsync(
@@ -59,13 +59,12 @@ export function useImpact(preview: Preview | undefined, writes: readonly KeyWrit
 
 /** Whether the file would stay as it is, because it can't be rendered, is blocked, or fails its check. */
 function isStopped({ effect, check }: PreviewedFile): boolean {
-  return effect === 'FAILED' || effect === 'BLOCKED' || check?.result === 'FAILED';
+  return effect === Effect.FAILED || effect === Effect.BLOCKED || check?.result === Result.FAILED;
 }
 
 /** Sums up the result of the services' checks. */
 export function CheckSummary({ response }: { readonly response: Preview }) {
-  const { files = [], more, more_unchecked: moreUnchecked, hidden } = response;
-  const hiddenFailures = toNumber(response.hidden_failures);
+  const { files, more, moreUnchecked, hidden, hiddenFailures } = response;
   // The response has the machine's name for a member without one, which the page calls "default".
   const host = servingHost.value;
   const refusals = refusalsOf(response);
@@ -73,7 +72,7 @@ export function CheckSummary({ response }: { readonly response: Preview }) {
     return (
       <p class="alert">
         <b>Not all files could be checked on {host}.</b> Nothing was saved.
-        {toNumber(hidden) > 0 && ' To check a file, you need permission to read all of its keys.'}
+        {hidden > 0 && ' To check a file, you need permission to read all of its keys.'}
       </p>
     );
   if (refusals.length > 0)
@@ -83,9 +82,8 @@ export function CheckSummary({ response }: { readonly response: Preview }) {
         {hiddenFailures > 0 && ` ${hiddenFiles(hiddenFailures)} would fail.`}
       </p>
     );
-  const passed =
-    files.filter(({ check }) => check?.result === 'PASSED').length + toNumber(more) - toNumber(moreUnchecked);
-  const unchecked = files.length + toNumber(more) + toNumber(hidden) - passed;
+  const passed = files.filter(({ check }) => check?.result === Result.PASSED).length + more - moreUnchecked;
+  const unchecked = files.length + more + hidden - passed;
   if (passed === 0) return <p>Nothing was checked: {host} has run no check for this change.</p>;
   return (
     <p>
@@ -126,8 +124,7 @@ export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
   const { value: preview, error } = useAsync(() => fetchPreview(keys, changes[0].revision), []);
   if (error !== '') return <p class="failed">{error}</p>;
   if (preview === undefined) return <p class="muted">Rendering the files …</p>;
-  const { files = [], more } = preview;
-  const hidden = toNumber(preview.hidden);
+  const { files, more, hidden } = preview;
   return (
     <div class="preview">
       {files.map((file) => (
@@ -135,7 +132,7 @@ export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
       ))}
       {hidden > 0 && <p class="muted">{hiddenFiles(hidden)} may have changed.</p>}
       {files.length + hidden === 0 && <p class="muted">This change didn't affect any file.</p>}
-      {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
+      {more > 0 && <p class="muted">and {more} more files</p>}
     </div>
   );
 }
@@ -145,11 +142,10 @@ interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'impact' | 'write
 }
 
 function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
-  const { files = [], more, errors = [], hooks = [], unread_keys: unreadKeys = [] } = preview;
+  const { files, more, hidden, errors, hooks, unreadKeys, nearMisses, mayReveal } = preview;
   const local = hosts.value.find(({ host }) => isServingHost(host.name))?.host.name ?? '';
   const unread = unreadKeys.filter((key) => !mayReadElsewhere(hosts.value, local, key));
-  const count = impact.files.length + toNumber(more);
-  const hidden = toNumber(preview.hidden);
+  const count = impact.files.length + more;
   const hostNames = impact.hosts;
   const otherHosts = hostsWithOtherFiles(files, writes);
   return (
@@ -168,9 +164,9 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
                 : 'No file changes'}
       </h2>
       {files.map((file) => (
-        <FileDiff key={file.dest} file={file} impact={impact.of(file)} mayReveal={preview.may_reveal} />
+        <FileDiff key={file.dest} file={file} impact={impact.of(file)} mayReveal={mayReveal} />
       ))}
-      {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
+      {more > 0 && <p class="muted">and {more} more files</p>}
       {hidden > 0 && (count > 0 || files.some(isStopped)) && (
         <p class="warning">{hiddenFiles(hidden)} may change.</p>
       )}
@@ -185,7 +181,7 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
         </p>
       ))}
       {unread.length > 0 && (
-        <p class={unread.some((key) => preview.near_misses?.includes(key)) ? 'warning' : 'muted'}>
+        <p class={unread.some((key) => nearMisses.includes(key)) ? 'warning' : 'muted'}>
           No file or hook reads {displayOutput(formatList(unread))}.
         </p>
       )}
@@ -213,21 +209,11 @@ interface FileDiffProps {
   readonly file: PreviewedFile;
   readonly impact: FileImpact;
   /** Whether the form has a button for what is redacted. */
-  readonly mayReveal?: boolean | undefined;
+  readonly mayReveal?: boolean;
 }
 
 function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
-  const {
-    dest = '',
-    effect,
-    problem,
-    skipped,
-    check,
-    diff,
-    diff_is_private: diffIsPrivate,
-    sensitive,
-    subtrees,
-  } = file;
+  const { dest, effect, problem, skipped, check, diff, diffIsPrivate, sensitive, subtrees } = file;
   const { changing, unchanged } = impact;
   const failingHosts = hosts.value
     .filter(({ badges }) => badges.get(dest) === 'failed')
@@ -241,8 +227,8 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
         ? privateTextNote()
         : undefined;
   const shownDiff = note === undefined && !isUnchanged ? (diff ?? '') : '';
-  const verdict = effect === 'UNCHANGED' && check?.result !== 'FAILED' ? undefined : check?.detail;
-  const output = [problem?.message ?? verdict, skipped?.message, ...(file.warnings ?? []), file.note]
+  const verdict = effect === Effect.UNCHANGED && check?.result !== Result.FAILED ? undefined : check?.detail;
+  const output = [problem?.message ?? verdict, skipped?.message, ...file.warnings, file.note]
     .filter((text) => text)
     .join('\n')
     .replaceAll(DISCARDED_TEXT, () => (mayReveal ? '[redacted]' : notRevealable(servingHost.value)));
@@ -250,10 +236,10 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
     <div>
       <p class="row">
         <code>{dest}</code>
-        {effect === 'NEW' && !isUnchanged && <span>is new</span>}
-        {effect === 'REMOVED' && <span>is removed</span>}
+        {effect === Effect.NEW && !isUnchanged && <span>is new</span>}
+        {effect === Effect.REMOVED && <span>is removed</span>}
         <Verdict file={file} />
-        {file.overwrites_edit && <span class="warning">loses an edit by hand</span>}
+        {file.overwritesEdit && <span class="warning">loses an edit by hand</span>}
         <span class="muted">{formatList(changing)}</span>
       </p>
       {unchanged.length > 0 ? (
@@ -277,26 +263,29 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
 }
 
 function Verdict({ file: { effect, check, skipped } }: { readonly file: PreviewedFile }) {
-  if (effect === 'FAILED') return <span class="failed">can't be rendered</span>;
-  if (effect === 'BLOCKED') return <span class="blocked">is blocked</span>;
+  if (effect === Effect.FAILED) return <span class="failed">can't be rendered</span>;
+  if (effect === Effect.BLOCKED) return <span class="blocked">is blocked</span>;
   if (skipped !== undefined) return <span class="failed">skips the new value</span>;
   if (check === undefined) return null;
-  if (check.result === 'FAILED') return <span class="failed">fails its check</span>;
-  if (check.result === 'PASSED' && check.detail)
+  if (check.result === Result.FAILED) return <span class="failed">fails its check</span>;
+  if (check.result === Result.PASSED && check.detail)
     return <span class="warning">passes its check with a warning</span>;
-  return check.result === 'PASSED' ? (
+  return check.result === Result.PASSED ? (
     <span>passes its check</span>
   ) : (
     <span class="warning">was not checked</span>
   );
 }
 
+/** The paths that the files have on any host. */
+function pathsOf(files: readonly PreviewedFile[]) {
+  const dests = files.map(({ dest }) => dest);
+  return copiesOf(dests, hosts.value);
+}
+
 /** Returns the names of the hosts that have any of the files. */
 function hostsWithFiles(files: readonly PreviewedFile[]): readonly string[] {
-  const dests = copiesOf(
-    files.flatMap(({ dest }) => dest ?? []),
-    hosts.value,
-  );
+  const dests = pathsOf(files);
   return hosts.value
     .filter(({ files: paths }) => findFile(paths, dests) !== undefined)
     .map(({ host }) => host.name);

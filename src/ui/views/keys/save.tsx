@@ -3,10 +3,11 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { changeMessageProblem } from '../../../lib/index.ts';
 import { DISCARDED_TEXT } from '../../../lib/text/index.ts';
+import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import type { Turn } from '../../../proto/index.ts';
 import { GRPC_CODE, RpcError } from '../../api/gateway.ts';
 import type { KeyWrite } from '../../api/kv.ts';
-import { fetchCheck, fetchPreview, type Preview, refusalsOf, turnFor } from '../../api/render.ts';
+import { fetchCheck, fetchPreview, refusalsOf, turnFor } from '../../api/render.ts';
 import { type Edit, rebase } from '../../pending-edits.ts';
 import { isSaving, save } from '../../saving.ts';
 import { connection, saves } from '../../state.ts';
@@ -33,7 +34,7 @@ interface SaveFormProps {
 
 type CheckState =
   | { readonly type: 'not run' | 'running' | 'no renderer' }
-  | { readonly type: 'finished'; readonly response: Preview }
+  | { readonly type: 'finished'; readonly response: RenderPreviewResponse }
   | { readonly type: 'error'; readonly message: string };
 
 const DEBOUNCE_MS = 300;
@@ -149,12 +150,12 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
             ? ' anyway'
             : impact.hosts.length > 1 && ` and change ${impact.hosts.length} hosts`}
         </button>
-        {((result.value?.files?.length ?? 0) > 0 || check.type === 'error') && (
+        {((result.value?.files.length ?? 0) > 0 || check.type === 'error') && (
           <button type="button" disabled={isDisabled} onClick={() => run('check')}>
             Run checks
           </button>
         )}
-        {check.type === 'finished' && check.response.may_reveal && hidesSecrets(check.response) && (
+        {check.type === 'finished' && check.response.mayReveal && hidesSecrets(check.response) && (
           <button type="button" disabled={isDisabled} onClick={() => run('reveal')}>
             Reveal sensitive text
           </button>
@@ -189,8 +190,8 @@ async function checkWrites(writes: readonly KeyWrite[], reveal: boolean, turn?: 
 }
 
 /** The output for a file that isn't sensitive is redacted too, if its service reads one that is. */
-function hidesSecrets({ files = [] }: Preview): boolean {
-  return files.some(({ sensitive, check }) => sensitive || check?.detail?.includes(DISCARDED_TEXT));
+function hidesSecrets({ files }: RenderPreviewResponse): boolean {
+  return files.some(({ sensitive, check }) => sensitive || check?.detail.includes(DISCARDED_TEXT));
 }
 
 function isRejected(check: CheckState): boolean {

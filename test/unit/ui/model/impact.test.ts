@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { PreviewedFile_Effect } from '../../../../src/proto/generated/render.ts';
 import { type ChangesSince, changesAnywhere, fileImpact } from '../../../../src/ui/model/impact.ts';
 import { reportedFile } from '../../../support/file-status.ts';
 import { failed, host, waitingHost } from './support.ts';
@@ -14,8 +15,9 @@ const views = [
   host('other', ['/other.conf']),
 ];
 const bad = { key: '/web/a', revision: 5, previous: 'good', value: 'bad' };
+const changed = { dest, subtrees: ['/web'], effect: PreviewedFile_Effect.CHANGED };
 const impact = (value: string, history: ChangesSince | undefined) =>
-  fileImpact({ dest, subtrees: ['/web'] }, views, [{ key: '/web/a', value }], history, () => false);
+  fileImpact(changed, views, [{ key: '/web/a', value }], history, () => false);
 
 test('an undo changes no file that never got the change', () => {
   const unrelated = { ...bad, key: '/db', revision: 6 };
@@ -26,7 +28,7 @@ test('an undo changes no file that never got the change', () => {
 });
 
 test('a file that the serving host has kept still changes on the hosts that took the later version', () => {
-  const file = { dest, subtrees: ['/web'], effect: 'UNCHANGED' } as const;
+  const file = { dest, subtrees: ['/web'], effect: PreviewedFile_Effect.UNCHANGED };
   const changesOn = (...names: string[]) => {
     const some = views.filter((view) => names.includes(view.host.name));
     return changesAnywhere(
