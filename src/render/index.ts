@@ -61,7 +61,6 @@ export type {
 } from './model/index.ts';
 export { describeReason, nextSteps } from './model/index.ts';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.ts';
-export type { PredictionRequest } from './prediction/index.ts';
 export type {
   RolloutMember,
   RolloutReport,
@@ -71,7 +70,12 @@ export type {
   SlotRequest,
 } from './reconcile/index.ts';
 export { destinationOf, movedPath, parseLastRun, recordedFiles, type StateReader } from './releases/index.ts';
-export { RendererSession, type SessionDeps, type SessionWaitOptions } from './session.ts';
+export {
+  RendererSession,
+  type SessionDeps,
+  type SessionSettings,
+  type SessionWaitOptions,
+} from './session.ts';
 export {
   type DrainQuery,
   encodeReason,

@@ -9,7 +9,7 @@ import {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../proto/generated/render.ts';
-import type { BriefStatus, FileSelection } from '../proto/index.ts';
+import type { BriefStatus, FileSelection, PredictionRequest, Refusal } from '../proto/index.ts';
 import type { Quarantine } from '../templates/index.ts';
 import {
   type ConfigDirectory,
@@ -31,7 +31,6 @@ import {
   situationOf,
 } from './hooks/index.ts';
 import { changesText, explain } from './model/index.ts';
-import type { PredictionRequest, Refusal } from './prediction/index.ts';
 import {
   hookEvent,
   type RenderSummary,
@@ -216,13 +215,9 @@ export class RendererSession {
     return await this.renderer.refusals(request, await this.#catchUp(signal), signal);
   }
 
-  /** What a change would do to the files and hooks or, with a `revision`, what that has done to the files. */
-  async describeChange(
-    request: PredictionRequest,
-    revision: number,
-    signal: AbortSignal,
-  ): Promise<RenderPreviewResponse> {
-    if (revision > 0) return await this.renderer.describeRevision(request, revision, signal);
+  /** What a change would do to the files and hooks or, with a `pastRevision`, what that has done to the files. */
+  async describeChange(request: PredictionRequest, signal: AbortSignal): Promise<RenderPreviewResponse> {
+    if (request.pastRevision) return await this.renderer.describeChange(request, 0, signal);
     const response = await this.renderer.describeChange(request, await this.#catchUp(signal), signal);
     const all = this.#configuration.hooks;
     const hasHook = (key: string): boolean => all.some((hook) => isHookKey(hook, key));
@@ -275,20 +270,15 @@ export class RendererSession {
   }
 
   /** Like {@link Renderer.why}. With `reveal`, `resource` may name a hook, whose last output is then returned. */
-  async why(
-    dest: string,
-    resource: string,
-    limit: number,
-    reveal = false,
-    texts = false,
-  ): ReturnType<Renderer['why']> {
+  async why(...args: Parameters<Renderer['why']>): ReturnType<Renderer['why']> {
+    const [dest, resource, , reveal] = args;
     await this.renderer.look('all');
     return reveal && dest === '' && this.hooks.has(resource)
       ? {
           ...RenderWhyResponse.fromPartial({ hookOutput: this.hooks.revealedOutput(resource) }),
           diffIsForeign: false,
         }
-      : await this.renderer.why(dest, resource, limit, reveal, texts);
+      : await this.renderer.why(...args);
   }
 
   /** Like `FileControls.accept`, but all files include the hooks with lost keys or a gap, and `dest` may name a hook that is stuck. */

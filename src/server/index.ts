@@ -37,7 +37,7 @@ export {
 } from './listener/tls-files.ts';
 export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.ts';
 export type { LocalApi } from './local-api.ts';
-export type { ProposedChange, RenderControl } from './methods/render-control.ts';
+export type { RenderControl } from './methods/render-control.ts';
 export { apiVersions } from './methods/versions.ts';
 export { metricsAddresses } from './metrics/addresses.ts';
 export { registerCertificateMetrics } from './metrics/certificates.ts';

@@ -35,7 +35,7 @@ type LocalMethods = Readonly<Record<string, (...args: Invocation['args']) => unk
 export class Rpc<Remote extends Methods<keyof Remote>> {
   readonly #port: RpcPort;
   readonly #local: LocalMethods;
-  readonly #pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
   #lastId = 0;
   #closeReason: Error | undefined;
 
@@ -53,11 +53,9 @@ export class Rpc<Remote extends Methods<keyof Remote>> {
   ): Promise<Awaited<ReturnType<Remote[Method]>>> {
     if (this.#closeReason !== undefined) throw this.#closeReason;
     const id = ++this.#lastId;
-    const result = new Promise<unknown>((resolve, reject) => {
-      this.#pending.set(id, { resolve, reject });
-    });
+    const { promise } = this.#pending.getOrInsert(id, Promise.withResolvers());
     this.#port.postMessage({ type: 'request', id, method, args });
-    return (await result) as Awaited<ReturnType<Remote[Method]>>;
+    return (await promise) as Awaited<ReturnType<Remote[Method]>>;
   }
 
   /** Calls a method without waiting for it. If it throws, that is an uncaught exception in the other thread. */

@@ -211,21 +211,20 @@ async function findRelated(changed: readonly PredictedFile[], { daemon, request 
     sharingGroups(resource).some((group) => groups.has(group)),
   );
   const names = new Set(declared.map(({ name }) => name));
-  const files = [...daemon.controller.files]
-    .filter(({ resource: { name, item } }) => names.has(item?.of ?? name))
-    .map(({ resource }) => ({ resource, isSensitive: daemon.sensitivity.isSensitive(resource) }));
+  const resources = [...daemon.controller.files]
+    .map(({ resource }) => resource)
+    .filter(({ name, item }) => names.has(item?.of ?? name));
+  const files = resources.map((resource) => ({
+    resource,
+    isSensitive: daemon.sensitivity.isSensitive(resource),
+  }));
   // As in the status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
   const own = changed.map(({ after }) => after.resource);
   const hidden = await findHidden([...declared, ...own], request);
   const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
   const keptSensitive = declared.filter(({ forEach, sensitive }) => forEach?.prune === false && sensitive);
   // Whether a dry run passes must not depend on keys that the caller may not read.
-  const unseen = request.isForWrite
-    ? []
-    : await findHidden(
-        files.map(({ resource }) => resource),
-        request,
-      );
+  const unseen = request.isForWrite ? [] : await findHidden(resources, request);
   const excluded = new Set(unseen.map(({ dest }) => dest));
   return {
     files: files.filter(({ resource }) => !excluded.has(resource.dest)),

@@ -1,6 +1,7 @@
 import { cleanKey, withStoreChanges } from '../../backends/index.ts';
 import { fails } from '../../grading/index.ts';
 import { silentLog } from '../../lib/io/index.ts';
+import type { PredictionRequest } from '../../proto/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import { discard, unredacted } from '../desired/index.ts';
 import { DryRun, readOnly } from '../preview/index.ts';
@@ -10,7 +11,7 @@ import { checkChange } from './check-change.ts';
 import { findConcerned, namesBySubtree } from './concerned.ts';
 import { type PredictedFile, predictFile, type Scenario } from './predicted-file.ts';
 import { gradeOf, type PredictedProblem } from './problem.ts';
-import { type Context, findHidden, type PredictionRequest } from './request.ts';
+import { type Context, findHidden } from './request.ts';
 import type { Verdict } from './verdicts.ts';
 
 /** How many files are rendered together. A wait ends after the first of these slices that has a refusal. */
@@ -107,11 +108,9 @@ export function dryRunBeside({ daemon, request, signal }: Context): DryRun {
     daemon,
     templates: daemon.templates,
     redactions: request.reveal ? unredacted : discard,
-    stateDirectory: undefined,
     reserved: [],
     strict: daemon.options.strict,
     signal,
-    onActivity: undefined,
   });
 }
 

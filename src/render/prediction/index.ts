@@ -10,5 +10,4 @@
  */
 
 export { importResponses } from './lazy.ts';
-export type { Context, PredictionRequest } from './request.ts';
-export type { Refusal } from './responses.ts';
+export type { Context } from './request.ts';

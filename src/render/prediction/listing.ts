@@ -31,7 +31,7 @@ export interface ListedFile {
 export function describeFile(predicted: ForeseenFile, context: Context): ListedFile | undefined {
   const { after, current, replaced, isChanged, readsChange, reason, hold, skipped, problems } = predicted;
   const { dest, subtrees } = after.resource;
-  const { request, daemon, statusOf } = context;
+  const { request, daemon } = context;
   const findings = problems.flatMap((problem) => gradeOf(problem, 'check') ?? []);
   const isStopped = problems.some(
     (problem) => problem.reason.code === reason?.code && fails(problem, 'check'),
@@ -50,7 +50,10 @@ export function describeFile(predicted: ForeseenFile, context: Context): ListedF
     predicted.warnings.filter((one) => one.reason.isExpected === isExpected).map(({ message }) => message),
   );
   // The daemon uses the last valid definition, which conf.d no longer has.
-  const ofConfig = current && daemon.loader.errors.length > 0 ? statusOf(current)?.reason : undefined;
+  const ofConfig =
+    current && daemon.loader.errors.length > 0
+      ? daemon.progress.statuses.ofFile(current).status?.reason
+      : undefined;
   const isOutdated = ofConfig?.code === 'ConfigInvalid';
   const isBroken = problems.some((problem) => problem.reason.code === 'ConfigInvalid');
   const check = request.purpose === 'check' ? checkOf(predicted, effect, isOutdated) : undefined;

@@ -1,26 +1,31 @@
 // What a stored change has done to the files, according to their present templates.
 
-import { cleanKey, combinedSubtrees, type History, Mirror } from '../../backends/index.ts';
-import { PreviewedFile_Effect as Effect, PreviewedFile } from '../../proto/generated/render.ts';
+import { cleanKey, combinedSubtrees, Mirror } from '../../backends/index.ts';
+import { ConfetdError } from '../../lib/index.ts';
+import {
+  PreviewedFile_Effect as Effect,
+  PreviewedFile,
+  RenderPreviewResponse,
+} from '../../proto/generated/render.ts';
 import { instantiate, type Resource } from '../confdir/index.ts';
 import { ItemSet } from '../desired/index.ts';
 import { encodeReason, unifiedDiff } from '../status/index.ts';
 import { namesBySubtree } from './concerned.ts';
 import { dryRunBeside } from './foresee.ts';
-import type { ListedFile } from './listing.ts';
+import { type ListedFile, listFiles } from './listing.ts';
 import { type Context, findHidden } from './request.ts';
 
 /** Compares the files that can see the request's keys before and after a revision. */
-export async function compareRevisions(
-  revision: number,
-  history: History,
-  context: Context,
-): Promise<{ readonly files: readonly ListedFile[]; readonly hidden: number }> {
-  const { daemon, request, signal } = context;
+export async function describeRevision(revision: number, context: Context): Promise<RenderPreviewResponse> {
+  const { daemon, request, source, signal } = context;
+  const { history } = source;
+  if (history === undefined)
+    throw new ConfetdError('failed_precondition', `confetd: the backend ${source.name} has no history`);
+  const response = RenderPreviewResponse.fromPartial({ revision: revision - 1 });
   const namesFor = namesBySubtree(request.keys.map(({ key }) => cleanKey(key)));
   const isReader = (resource: Resource): boolean => namesFor(resource).length > 0;
   const declared = (daemon.loader.configuration?.resources ?? []).filter(isReader);
-  if (declared.length === 0) return { files: [], hidden: 0 };
+  if (declared.length === 0) return response;
   const load = async (at: number) => {
     const keys = new Mirror(await history.loadAt(combinedSubtrees(declared), at, signal));
     const files = declared.flatMap((resource) =>
@@ -63,5 +68,5 @@ export async function compareRevisions(
     });
     files.push({ file, findings: [] });
   }
-  return { files, hidden: hidden.size };
+  return { ...response, ...listFiles(files, 'preview'), hidden: hidden.size };
 }

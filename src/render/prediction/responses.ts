@@ -1,29 +1,22 @@
 // The answers of the calls `Validate`, `Preview` and `Check`.
 
-import type { History } from '../../backends/index.ts';
 import { type Finding, fails } from '../../grading/index.ts';
 import {
   PreviewedFile_Effect as Effect,
   PreviewedFile,
-  type RejectedValue,
-  RenderPreviewResponse,
+  type RenderPreviewResponse,
 } from '../../proto/generated/render.ts';
+import type { Refusal } from '../../proto/index.ts';
 import { encodeReason } from '../status/index.ts';
 import { foresee, refuses } from './foresee.ts';
 import { describeFile, type ListedFile, listFiles } from './listing.ts';
-import { compareRevisions } from './past.ts';
+import { describeRevision } from './past.ts';
 import { gradeOf, type PredictedProblem } from './problem.ts';
 import type { Context } from './request.ts';
 import { findUnreadKeys } from './unread-keys.ts';
 
 const MAX_ERRORS = 50;
 const MAX_REFUSALS = 20;
-
-export interface Refusal extends RejectedValue {
-  /** What the file is made from, which decides who may see the text. */
-  readonly origin: { readonly subtrees: readonly string[]; readonly isPrivate: boolean };
-  readonly quotesNothing: boolean;
-}
 
 /** Why a change that waits must not be stored. */
 export async function findRefusals(context: Context): Promise<readonly Refusal[]> {
@@ -55,6 +48,7 @@ export async function findRefusals(context: Context): Promise<readonly Refusal[]
 /** How the files would change, and for a check, what their checks say. */
 export async function describeChange(context: Context): Promise<RenderPreviewResponse> {
   const { request } = context;
+  if (request.pastRevision) return await describeRevision(request.pastRevision, context);
   const prediction = await foresee(context);
   const { revision, files, hidden, problems } = prediction;
   const shown: ListedFile[] = [];
@@ -91,18 +85,4 @@ export async function describeChange(context: Context): Promise<RenderPreviewRes
     host: '',
     mayReveal: false,
   };
-}
-
-/** How a stored revision has changed the files. */
-export async function describeRevision(
-  revision: number,
-  history: History,
-  context: Context,
-): Promise<RenderPreviewResponse> {
-  const { files, hidden } = await compareRevisions(revision, history, context);
-  return RenderPreviewResponse.fromPartial({
-    ...listFiles(files, 'preview'),
-    revision: revision - 1,
-    hidden,
-  });
 }

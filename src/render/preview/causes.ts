@@ -10,11 +10,7 @@ import {
   lastLines,
   type PlannedCheck,
 } from '../reconcile/index.ts';
-
-interface CheckedFile {
-  readonly resource: Resource;
-  readonly content: Buffer | undefined;
-}
+import type { FileContent } from './dry-run.ts';
 
 /** A line of some file, as in `/etc/nginx/nginx.conf:12`. */
 const POSITION = /\/[^\s/:]*[a-z][^\s/:]*:\d+/i;
@@ -26,8 +22,8 @@ const QUOTED_WORD = /["']([\w.-]+)["']/;
  * parses its configuration for one file also reads its others among the `proposed` ones.
  */
 export function findPossibleCauses(
-  { command, resource: { service }, files }: PlannedCheck<CheckedFile>,
-  proposed: readonly CheckedFile[],
+  { command, resource: { service }, files }: PlannedCheck<FileContent>,
+  proposed: readonly FileContent[],
   output: string,
 ): readonly Resource[] {
   const read =
@@ -42,7 +38,7 @@ export function findPossibleCauses(
 
 /** The file of which the output names a line. Later lines come first, because warnings precede the error. */
 export function locatedIn(
-  files: readonly Pick<CheckedFile, 'resource'>[],
+  files: readonly Pick<FileContent, 'resource'>[],
   output: string,
 ): Resource | undefined {
   for (const line of lastLines(output).split('\n').reverse())
@@ -52,7 +48,7 @@ export function locatedIn(
 }
 
 /** The only file whose name the output has in another directory, as it has for a link in `sites-enabled`. */
-function locatedByName(files: readonly CheckedFile[], output: string): Resource | undefined {
+function locatedByName(files: readonly FileContent[], output: string): Resource | undefined {
   const lines = lastLines(output);
   const [first, ...others] = files.filter(
     ({ resource: { dest } }) => firstPosition(lines, [{ path: `/${basename(dest)}`, dest }]) !== undefined,
@@ -61,7 +57,7 @@ function locatedByName(files: readonly CheckedFile[], output: string): Resource 
 }
 
 /** For an error without a position: the files that have the word which it quotes, or the path which it names. */
-function causesByContent(files: readonly CheckedFile[], output: string): readonly CheckedFile[] {
+function causesByContent(files: readonly FileContent[], output: string): readonly FileContent[] {
   const error = errorLines(lastLines(output)).join('\n');
   if (POSITION.test(error)) return [];
   const [, word] = QUOTED_WORD.exec(error) ?? [];

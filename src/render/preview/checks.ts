@@ -19,7 +19,7 @@ import {
 } from '../reconcile/index.ts';
 import type { RenderDeps } from '../wiring.ts';
 import { findPossibleCauses, locatedIn } from './causes.ts';
-import type { PreviewFile } from './dry-run.ts';
+import type { FileContent, PreviewFile } from './dry-run.ts';
 import { findNewWarnings, type PassedCheck } from './new-warnings.ts';
 import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.ts';
 
@@ -47,8 +47,6 @@ export interface CheckRequest {
   readonly skipsMissingPrograms: boolean;
   readonly revision: number;
 }
-
-type FileContent = Pick<ProposedFile, 'resource' | 'content'>;
 
 /** The destinations of the files whose lines and settings may be shown. */
 export function publicDests({
@@ -134,7 +132,7 @@ async function runChecks(
     revision,
   );
   if (planned.length === 0) return checks;
-  const commands = await withContexts(planned, services);
+  const commands = await Array.fromAsync(planned, (command) => withContext(command, services));
   const runnable = commands.filter((command) => 'command' in command);
   const ran = runnable.length === 0 ? [] : await run(files, runnable);
   let next = 0;
@@ -181,7 +179,8 @@ async function runChecks(
       output,
       since: 0,
     } as const;
-    checks.set(dest, withWarning(check, describeReason(warning, dest)));
+    const warnings = [check.warnings ?? [], describeReason(warning, dest)].flat().join('\n');
+    checks.set(dest, { result: 'passed', warnings });
   }
   return checks;
 }
@@ -197,10 +196,6 @@ export function redactors(request: CheckRequest): (examined: readonly FileConten
     examined.some(({ resource }) => sharingGroups(resource).some((group) => secretGroups.has(group)))
       ? request.redact
       : unredacted;
-}
-
-function withWarning({ warnings }: Extract<CheckResult, { result: 'passed' }>, line: string): CheckResult {
-  return { result: 'passed', warnings: warnings === undefined ? line : `${warnings}\n${line}` };
 }
 
 /** The `files` whose destinations aren't among the `excluded`. */
@@ -272,23 +267,18 @@ function rank(check: CheckResult): number {
 }
 
 /** Returns a result in place of a command whose account or variables can't be found: it must not run as root instead. */
-async function withContexts(
-  planned: readonly PlannedCheck<FileContent>[],
+async function withContext(
+  { kind, command, inputs, resource: { service }, user, timeoutMs, revision }: PlannedCheck<FileContent>,
   services: RenderDeps['services'],
-): Promise<readonly (SandboxCommand | SandboxResult)[]> {
-  const commands: (SandboxCommand | SandboxResult)[] = [];
-  for (const { kind, command, inputs, resource, user, timeoutMs, revision } of planned) {
-    const spec = resource.service;
-    const dests = inputs.map((file) => file.resource.dest);
-    try {
-      const context =
-        spec && user !== undefined ? await services(spec).configuration?.checkContext(user) : undefined;
-      commands.push({ kind, command, dests, revision, timeoutMs, ...(context && { context }) });
-    } catch (error) {
-      commands.push({ type: 'skipped', reason: messageOf(error) });
-    }
+): Promise<SandboxCommand | SandboxResult> {
+  const dests = inputs.map((file) => file.resource.dest);
+  try {
+    const context =
+      service && user !== undefined ? await services(service).configuration?.checkContext(user) : undefined;
+    return { kind, command, dests, revision, timeoutMs, ...(context && { context }) };
+  } catch (error) {
+    return { type: 'skipped', reason: messageOf(error) };
   }
-  return commands;
 }
 
 /** An owner that this host doesn't know is left out: a CI runner needn't have the accounts of the services. */

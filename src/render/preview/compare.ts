@@ -2,8 +2,8 @@ import { cleanKey } from '../../backends/index.ts';
 import { type Observed, octal } from '../disk/index.ts';
 import { describeReason, type Reason } from '../model/index.ts';
 import { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../status/index.ts';
+import { type PreviewFile, problemOf } from './dry-run.ts';
 import type { PreviewedKeyChange } from './key-changes.ts';
-import { type PreviewFile, problemOf } from './previewer.ts';
 
 /** How a destination would change. */
 export interface Difference {

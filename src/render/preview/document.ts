@@ -2,9 +2,9 @@ import { isUtf8 } from 'node:buffer';
 import type { ConfigProblem, Resource } from '../confdir/index.ts';
 import { stateOf } from '../model/index.ts';
 import { type Difference, explainProblem } from './compare.ts';
+import type { PreviewFile } from './dry-run.ts';
 import type { PreviewedKeyChange } from './key-changes.ts';
 import { locateReason } from './locate-error.ts';
-import type { PreviewFile } from './previewer.ts';
 
 export type DocumentProblem = Omit<ConfigProblem, 'severity'>;
 

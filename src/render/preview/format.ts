@@ -9,8 +9,8 @@ import {
   truncatedList,
 } from '../../lib/text/index.ts';
 import type { Difference } from './compare.ts';
+import type { PreviewFile } from './dry-run.ts';
 import type { PreviewedKeyChange } from './key-changes.ts';
-import type { PreviewFile } from './previewer.ts';
 
 const LINE_FEED = 10;
 

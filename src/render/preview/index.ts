@@ -19,12 +19,12 @@ export {
   redactors,
   without,
 } from './checks.ts';
-export { DryRun, type PreviewFile } from './dry-run.ts';
+export { DryRun, type PreviewFile, problemOf } from './dry-run.ts';
 export { requireHistory } from './key-changes.ts';
 export { checkKeyPairs, findOtherHalves } from './key-pairs.ts';
 export { Keyless } from './keyless.ts';
 export { printDocument, withoutPosition } from './output.ts';
-export { Previewer, problemOf } from './previewer.ts';
+export { Previewer } from './previewer.ts';
 export { readOnly } from './read-only-files.ts';
 export {
   changedDests,

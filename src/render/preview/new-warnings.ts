@@ -2,16 +2,12 @@ import type { Resource } from '../confdir/index.ts';
 import { causesOf, countsOf, newWarnings } from '../model/index.ts';
 import { findWarnings, isParse } from '../reconcile/index.ts';
 import type { RenderDeps } from '../wiring.ts';
+import type { FileContent } from './dry-run.ts';
 import type { SandboxCommand, SandboxResult } from './sandbox/types.ts';
-
-interface CheckedFile {
-  readonly resource: Resource;
-  readonly content: Buffer | undefined;
-}
 
 export interface PassedCheck {
   readonly command: SandboxCommand;
-  readonly files: readonly CheckedFile[];
+  readonly files: readonly FileContent[];
   readonly output: string;
 }
 
@@ -26,11 +22,11 @@ export async function findNewWarnings(
   runBefore: (commands: readonly SandboxCommand[]) => Promise<readonly SandboxResult[]>,
 ): Promise<readonly { readonly resource: Resource; readonly text: string }[]> {
   // Each parse sees all files of its service, so the last one stands for the others.
-  const byService = new Map<string, { check: PassedCheck; files: Map<string, CheckedFile> }>();
+  const byService = new Map<string, { check: PassedCheck; files: Map<string, FileContent> }>();
   for (const check of passed) {
     const spec = check.files[0]?.resource.service;
     if (spec === undefined || !isParse(check.command.command, spec)) continue;
-    const files = byService.get(spec.id)?.files ?? new Map<string, CheckedFile>();
+    const files = byService.get(spec.id)?.files ?? new Map<string, FileContent>();
     for (const file of check.files) files.set(file.resource.dest, file);
     byService.set(spec.id, { check, files });
   }

@@ -1,18 +1,18 @@
-import { warningLabel } from '../../proto/index.ts';
-import { stateOf } from '../model/index.ts';
-import { compareRevisions, compareWithDisk, type Difference, explainProblem } from './compare.ts';
-
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
 import { type Snapshot, type Source, subtreesToRequest } from '../../backends/index.ts';
 import { fails } from '../../grading/index.ts';
 import { writeStderr, writeStdout } from '../../lib/log/index.ts';
+import { warningLabel } from '../../proto/index.ts';
 import { type ConfigProblem, isFatal, isPrinted, type Resource } from '../confdir/index.ts';
+import { stateOf } from '../model/index.ts';
+import { compareRevisions, compareWithDisk, type Difference, explainProblem } from './compare.ts';
 import { documentProblems, fileDocument } from './document.ts';
+import type { PreviewFile } from './dry-run.ts';
 import { formatContents, formatDifferences } from './format.ts';
 import { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.ts';
 import { printDocument, withoutPosition } from './output.ts';
-import { byDest, type Previewer, type PreviewFile } from './previewer.ts';
+import type { Previewer } from './previewer.ts';
 
 export interface RenderRequest {
   readonly source: Pick<Source, 'name' | 'load' | 'mayDeny' | 'history'>;
@@ -26,6 +26,8 @@ export interface RenderRequest {
   /** Called once all keys have been loaded, before rendering starts. */
   readonly onKeysLoaded: () => void;
 }
+
+const messagesOf = (all: readonly { readonly message: string }[]) => all.map(({ message }) => message);
 
 export interface RevisionRange {
   readonly from: number;
@@ -60,7 +62,8 @@ export async function renderAtRevision(
     file,
     difference: disk ? compareWithDisk(file, { context }) : undefined,
   }));
-  return { revision: preview.revision, files, errors: preview.errors, warnings: preview.warnings, snapshot };
+  const [errors, warnings] = [messagesOf(preview.errors), messagesOf(preview.warnings)];
+  return { revision: snapshot.revision, files, errors, warnings, snapshot };
 }
 
 /** Adds the blocks and the warnings that a daemon would have for files that lose keys. `previewer` has the daemon's state. */
@@ -74,7 +77,7 @@ export async function withLosses(
     const { dest, absent } = file.resource;
     if (absent || files.has(dest)) files.set(dest, { file, difference: compareWithDisk(file, { context }) });
   }
-  return { ...result, files: [...files.values()], errors: losses.errors };
+  return { ...result, files: [...files.values()], errors: messagesOf(losses.errors) };
 }
 
 /**
@@ -95,8 +98,9 @@ export async function renderBetweenRevisions(
   onKeysLoaded();
   const { before, after, pruned } = await previewer.ofChange(oldKeys, newKeys, resources);
   const isSelected = select([...after.resources, ...before.resources]);
-  const oldFiles = byDest(await before.render(isSelected, { disk: false }));
-  const newFiles = byDest(await after.render(isSelected, { disk: false }));
+  const byDest = async ({ render }: typeof before) =>
+    new Map((await render(isSelected, { disk: false })).map((file) => [file.resource.dest, file]));
+  const [oldFiles, newFiles] = [await byDest(before), await byDest(after)];
   const removedFiles = [...oldFiles].filter(([dest]) => pruned.has(dest));
   const files = [...newFiles, ...removedFiles].map(([dest, file]) => ({
     file,
@@ -105,8 +109,8 @@ export async function renderBetweenRevisions(
   return {
     revision: to,
     files,
-    errors: [...new Set([...before.errors, ...after.errors])],
-    warnings: after.warnings,
+    errors: [...new Set(messagesOf([...before.errors, ...after.errors]))],
+    warnings: messagesOf(after.warnings),
   };
 }
 

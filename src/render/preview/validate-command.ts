@@ -34,16 +34,17 @@ import {
   type Resource,
   requireDefinitions,
 } from '../confdir/index.ts';
-import { discard, itemKeyOf } from '../desired/index.ts';
+import { discard, type Expanded, itemKeyOf } from '../desired/index.ts';
 import type { RenderFiles } from '../disk/index.ts';
 import { describeReason, type Reason } from '../model/index.ts';
 import type { CheckResult } from '../reconcile/index.ts';
 import { describeCheck } from './checks.ts';
 import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.ts';
+import { type PreviewFile, problemOf } from './dry-run.ts';
 import { type UnrenderedFile, withoutFollowUpErrors } from './follow-up-errors.ts';
-import { locateReason } from './locate-error.ts';
+import { locateReason, problemAt } from './locate-error.ts';
 import { printDocument } from './output.ts';
-import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.ts';
+import type { Previewer, PreviewOptions } from './previewer.ts';
 import { validateTemplates } from './validation.ts';
 
 /** Maximum number of keys that the warning about unread ones names. */
@@ -270,7 +271,12 @@ export async function checkBackendKeys(
         message: `${dest}: blocked: ${describeReason(blocked, dest)}`,
       });
   }
-  return [...problems, ...losses.problems.filter(({ severity }) => severity === 'error')];
+  return [...problems, ...losses.errors.map(itemProblem)];
+}
+
+/** An error or a warning about the items of a `for_each`. */
+function itemProblem({ position, message }: Expanded['errors'][number]): ConfigProblem {
+  return problemAt(position ?? fileProblem('', ''), message);
 }
 
 export interface RenderInput {
@@ -301,9 +307,10 @@ export async function checkOutput(
   const rendered = await preview.render(() => true, { disk: false, ignoreGroups: true });
   const files: FileDocument[] = [];
   // The only warnings of a `for_each` are about keys that it skips.
-  const problems = preview.problems.map((problem) =>
-    problem.severity === 'warning' ? { ...problem, severity: skipped } : problem,
-  );
+  const problems = [
+    ...preview.errors.map(itemProblem),
+    ...preview.warnings.map((warning) => ({ ...itemProblem(warning), severity: skipped })),
+  ];
   const { checks, postponed, notes } = withoutFollowUpErrors(
     input.runsCheckCommands ? await runChecks(previewer, rendered, input) : new Map(),
     rendered.map(({ resource }) => resource),

@@ -1,5 +1,4 @@
 import type {
-  RejectedValue,
   RenderAcceptResponse,
   RenderHostResponse,
   RenderPauseResponse,
@@ -11,7 +10,13 @@ import type {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.ts';
-import type { BriefStatus, FileSelection, StatusForCaller } from '../../proto/index.ts';
+import type {
+  BriefStatus,
+  FileSelection,
+  PredictionRequest,
+  Refusal,
+  StatusForCaller,
+} from '../../proto/index.ts';
 import type { ContentOrigin } from '../authorization/visibility.ts';
 
 export interface Explanation extends RenderWhyResponse {
@@ -69,13 +74,9 @@ export interface RenderControl {
   /** Serves the call `Turn`, with the daemon's own rights in the store. */
   turn(request: RenderTurnRequest, signal: AbortSignal): Promise<RenderTurnResponse>;
   /** Why a change that waits must not be stored. */
-  validate(
-    change: ProposedChange,
-  ): Promise<
-    readonly (RejectedValue & { readonly origin: ContentOrigin; readonly quotesNothing: boolean })[]
-  >;
-  /** What a change would do to the files and hooks or, with a `revision`, what that has done to the files. */
-  describeChange(change: ProposedChange, revision?: number): Promise<RenderPreviewResponse>;
+  validate(request: PredictionRequest, signal: AbortSignal): Promise<readonly Refusal[]>;
+  /** What a change would do to the files and hooks or, with a `pastRevision`, what that has done to the files. */
+  describeChange(request: PredictionRequest, signal: AbortSignal): Promise<RenderPreviewResponse>;
 }
 
 /** What the daemon's files are made from, which decides who may see them and the output of their commands. */
@@ -87,25 +88,4 @@ export interface FileOrigins {
   >;
   /** By the name of a group, the subtrees of each resource in it. A group of one item of a `for_each` is left out. */
   readonly groups: ReadonlyMap<string, readonly (readonly string[])[]>;
-}
-
-/** See `PredictionRequest` in render/prediction/. */
-export interface ProposedChange {
-  /** Byte strings. A key without a value is deleted. */
-  readonly keys: readonly { readonly key: string; readonly value: string | undefined }[];
-  readonly purpose: 'preview' | 'check' | 'wait';
-  readonly isForWrite?: boolean | undefined;
-  readonly strict?: boolean | undefined;
-  readonly allowsInvalid?: boolean | undefined;
-  readonly runsNoCommands?: boolean;
-  readonly reveal?: boolean;
-  /** For the log. `account` is the Unix user ID of a caller on this host. */
-  readonly requester?: {
-    readonly user: string;
-    readonly address: string;
-    readonly account: number | undefined;
-  };
-  readonly mayRead: ((files: readonly (readonly string[])[]) => readonly boolean[]) | undefined;
-  /** Aborted when the caller is gone. */
-  readonly signal: AbortSignal;
 }

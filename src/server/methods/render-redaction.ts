@@ -325,7 +325,7 @@ function redactService(service: ServiceStatus | undefined, note: string | undefi
 
 /**
  * For Preview and Check. The renderer has already redacted the output of checks that may quote a hidden file, by
- * `ProposedChange.mayRead`.
+ * `PredictionRequest.mayRead`.
  */
 export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): RenderPreviewResponse {
   const note = noteFor(viewer, PRIVATE);

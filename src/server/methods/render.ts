@@ -17,7 +17,13 @@ import {
   RenderStatusResponse,
   type RenderWaitRequest,
 } from '../../proto/generated/render.ts';
-import { type BriefStatus, fitsInWait, TURN_SECRET_BYTES, WAIT_LIMITS } from '../../proto/index.ts';
+import {
+  type BriefStatus,
+  fitsInWait,
+  type PredictionRequest,
+  TURN_SECRET_BYTES,
+  WAIT_LIMITS,
+} from '../../proto/index.ts';
 import type { Caller, Principal } from '../../store/auth/index.ts';
 import {
   isOperatorOnPage,
@@ -31,7 +37,7 @@ import { joinProblems, type OwnProblems } from '../problems/list.ts';
 import { publicProblems } from '../problems/reasons.ts';
 import type { ServiceMethods } from './method.ts';
 import type { RenderAuthorizer } from './render-authorizer.ts';
-import type { ProposedChange, RenderControl } from './render-control.ts';
+import type { RenderControl } from './render-control.ts';
 import { Redactor, redactPreview } from './render-redaction.ts';
 
 /** As many keys as etcd allows in a transaction by default. */
@@ -145,34 +151,18 @@ export function renderMethods(
     wait: authorizer.method({
       permission: 'user',
       check: checkWait,
-      run: async (
-        {
-          revision,
-          timeoutMs,
-          keys,
-          since,
-          reveal,
-          includesEarlier,
-          skipsHooks,
-          awaitsServers,
-          digest,
-          listsSince,
-        },
-        principal,
-        caller,
-      ) => {
+      run: async (request, principal, caller) => {
+        const { revision, timeoutMs, keys, since, reveal, awaitsServers, ...options } = request;
+        const { includesEarlier } = options;
         const limitMs = Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS);
         const viewer = { ...(await identify(principal, caller)), asksForSecrets: reveal };
         const isRevealed = maySee(viewer, 'secrets', WHOLE_HOST);
         // The response tells which keys the templates read.
         const names = authorizer.mayWrite(principal, keys) ? keys.map((key) => byteText(key)) : [];
         const change = {
+          ...options,
           keys: names,
           since: since || revision,
-          includesEarlier,
-          skipsHooks,
-          digest,
-          listsSince,
           ...(awaitsServers && { serversTimeoutMs: limitMs }),
         };
         const result = await render.wait(revision, limitMs, change, isRevealed);
@@ -265,7 +255,7 @@ export function renderMethods(
         const viewer = await identify(principal, caller);
         const mayReveal = viewer.isOperator;
         if (request.reveal && !mayReveal) throw new ConfetdError('permission_denied', REVEAL_DENIED);
-        const refusals = await render.validate({
+        const change: PredictionRequest = {
           ...(await proposedChange(keys, viewer, principal, caller)),
           purpose: 'wait',
           isForWrite: true,
@@ -276,7 +266,8 @@ export function renderMethods(
             () => false,
             () => true,
           ),
-        });
+        };
+        const refusals = await render.validate(change, untilDisconnect(caller));
         // A type is a part of its template, and may be computed from whatever that reads.
         const rejections = refusals.map(({ origin, quotesNothing, ...refusal }) =>
           maySee(viewer, quotesNothing ? 'message' : 'quote', origin)
@@ -311,7 +302,10 @@ export function renderMethods(
         // With the token, a preview shows what a check would show to the same caller.
         const asking = { ...viewer, asksForSecrets: viewer.hasPageToken };
         const change = await proposedChange(request.keys, asking, principal, caller);
-        const described = await render.describeChange({ ...change, purpose: 'preview' }, request.revision);
+        const described = await render.describeChange(
+          { ...change, purpose: 'preview', pastRevision: request.revision },
+          untilDisconnect(caller),
+        );
         const preview = redactPreview(asking, described);
         // These are about the files and items of all users, whatever the keys are.
         return maySee(viewer, 'status', WHOLE_HOST) ? preview : { ...preview, errors: [] };
@@ -332,7 +326,10 @@ export function renderMethods(
         if (reveal && !mayReveal) throw new ConfetdError('permission_denied', REVEAL_DENIED);
         const viewer = { ...identified, isOperator: identified.isOperator || reveal, asksForSecrets: true };
         const change = await proposedChange(keys, viewer, principal, caller);
-        const response = await render.describeChange({ ...change, purpose: 'check', isForWrite, reveal });
+        const response = await render.describeChange(
+          { ...change, purpose: 'check', isForWrite, reveal },
+          untilDisconnect(caller),
+        );
         return { ...redactPreview(viewer, response), mayReveal };
       },
     }),
@@ -351,7 +348,7 @@ async function proposedChange(
   viewer: Viewer,
   { user }: Principal,
   caller: Caller,
-): Promise<Omit<ProposedChange, 'purpose'>> {
+): Promise<Omit<PredictionRequest, 'purpose'>> {
   return {
     keys: keys
       // No template sees a longer key.
@@ -360,8 +357,7 @@ async function proposedChange(
     requester: { user, address: caller.address, account: await caller.account?.() },
     mayRead: maySee(viewer, 'status', WHOLE_HOST)
       ? undefined
-      : (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees })),
-    signal: untilDisconnect(caller),
+      : async (files) => files.map((subtrees) => maySee(viewer, 'status', { subtrees })),
   };
 }
 

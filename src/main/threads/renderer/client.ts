@@ -18,10 +18,10 @@ import type {
   RenderTurnRequest,
   RenderTurnResponse,
 } from '../../../proto/generated/render.ts';
-import type { BriefStatus, FileSelection } from '../../../proto/index.ts';
+import type { BriefStatus, FileSelection, PredictionRequest, Refusal } from '../../../proto/index.ts';
 import { formatProblem } from '../../../render/confdir/index.ts';
-import { listProblems, type RenderSummary } from '../../../render/index.ts';
-import type { ProposedChange, RenderControl } from '../../../server/index.ts';
+import { listProblems } from '../../../render/index.ts';
+import type { RenderControl } from '../../../server/index.ts';
 import type { ExecSettings } from '../../../services/index.ts';
 import { CurrentTemplate } from '../../../templates/index.ts';
 import { startThread } from '../../adapters/start-thread.ts';
@@ -96,25 +96,18 @@ export class RendererClient implements RenderControl {
     if (response.timedOut && this.#isClosed) throw new ConfetdError('unavailable', 'confetd has stopped');
     return response;
   };
-  readonly why: RenderControl['why'] = async (...args) =>
-    await this.#requireConnection().call('why', ...args);
-  readonly origins: RenderControl['origins'] = async () => await this.#requireConnection().call('origins');
-  readonly pause: RenderControl['pause'] = async (...args) =>
-    await this.#requireConnection().call('pause', ...args);
-  readonly resume: RenderControl['resume'] = async (dest) =>
-    await this.#requireConnection().call('resume', dest);
-  readonly accept: RenderControl['accept'] = async (dest) =>
-    await this.#requireConnection().call('accept', dest);
-  readonly retry: RenderControl['retry'] = async (dest) =>
-    await this.#requireConnection().call('retry', dest);
-  readonly drainState: RendererMethods['drainState'] = async (query) =>
-    await this.#requireConnection().call('drainState', query);
-  readonly verdict: RendererMethods['verdict'] = async (...args) =>
-    await this.#requireConnection().call('verdict', ...args);
-  readonly summary = async (): Promise<RenderSummary> => await this.#requireConnection().call('summary');
-  readonly endOfReloads = async (): Promise<void> => await this.#requireConnection().call('endOfReloads');
+  readonly why = this.#forward('why');
+  readonly origins = this.#forward('origins');
+  readonly pause = this.#forward('pause');
+  readonly resume = this.#forward('resume');
+  readonly accept = this.#forward('accept');
+  readonly retry = this.#forward('retry');
+  readonly drainState = this.#forward('drainState');
+  readonly verdict = this.#forward('verdict');
+  readonly summary = this.#forward('summary');
+  readonly endOfReloads = this.#forward('endOfReloads');
   /** Reads conf.d, the templates and the polled inputs again. */
-  readonly reload = async (): Promise<void> => await this.#requireConnection().call('reload');
+  readonly reload = this.#forward('reload');
 
   constructor(options: RendererClientOptions) {
     this.#options = options;
@@ -182,7 +175,7 @@ export class RendererClient implements RenderControl {
     status: Status,
     halts: Status['halts'] = [],
   ): Status {
-    const { warnings, staleLists, reportedAs, flags } = this.#options;
+    const { warnings, staleLists, reportedAs } = this.#options;
     const joined: RenderStatusResponse | BriefStatus = {
       ...status,
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
@@ -190,7 +183,7 @@ export class RendererClient implements RenderControl {
       halts,
       reportedAs: reportedAs?.() ?? '',
       servesKeys: this.#options.servesClients,
-      host: reportedAs?.() || fleetHostName(flags.name),
+      host: this.#hostName(),
     };
     return { ...status, ...joined, problems: listProblems(joined) };
   }
@@ -222,21 +215,17 @@ export class RendererClient implements RenderControl {
     return await serveTurn(request, findServices, { list, clock: this.#options.clock }, signal);
   }
 
-  async validate(change: ProposedChange): ReturnType<RenderControl['validate']> {
-    const connection = this.#connectionToPredict();
-    return await connection.predict(change, (request) => connection.call('validate', request));
+  async validate(request: PredictionRequest, signal: AbortSignal): Promise<readonly Refusal[]> {
+    return await this.#connectionToPredict().predict('validate', request, signal);
   }
 
-  async describeChange(change: ProposedChange, revision = 0): Promise<RenderPreviewResponse> {
-    const { flags, reportedAs } = this.#options;
-    const connection = this.#connectionToPredict();
-    const response = await connection.predict(change, (request) =>
-      connection.call('describeChange', request, revision),
-    );
-    return {
-      ...response,
-      host: change.purpose === 'check' ? reportedAs?.() || fleetHostName(flags.name) : '',
-    };
+  async describeChange(request: PredictionRequest, signal: AbortSignal): Promise<RenderPreviewResponse> {
+    const response = await this.#connectionToPredict().predict('describeChange', request, signal);
+    return request.purpose === 'check' ? { ...response, host: this.#hostName() } : response;
+  }
+
+  #hostName(): string {
+    return this.#options.reportedAs?.() || fleetHostName(this.#options.flags.name);
   }
 
   /** Keys must remain writable while the renderer is down, since they may be the reason. So it says that it can't tell. */
@@ -276,6 +265,13 @@ export class RendererClient implements RenderControl {
       this.#connection?.close(SHUT_DOWN);
       await this.#worker?.terminate();
     }
+  }
+
+  #forward<Method extends keyof RendererMethods>(method: Method) {
+    return async (
+      ...args: Parameters<RendererMethods[Method]>
+    ): Promise<Awaited<ReturnType<RendererMethods[Method]>>> =>
+      await this.#requireConnection().call(method, ...args);
   }
 
   #requireConnection(): RendererConnection {

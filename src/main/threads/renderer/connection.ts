@@ -4,9 +4,9 @@ import type { RolloutHalts } from '../../../fleet/index.ts';
 import { ConfetdError, defer } from '../../../lib/index.ts';
 import type { Clock, Log } from '../../../lib/io/index.ts';
 import type { RenderStatusResponse } from '../../../proto/generated/render.ts';
+import type { MayRead, PredictionRequest } from '../../../proto/index.ts';
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.ts';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.ts';
-import type { ProposedChange } from '../../../server/index.ts';
 import type { SupervisedProgram } from '../../../services/index.ts';
 import type { MainThreadMethods, RemotePrediction, RendererMethods } from '../renderer-protocol.ts';
 import { Rpc, type RpcPort } from '../rpc.ts';
@@ -38,7 +38,7 @@ export class RendererConnection {
   readonly #relay: RelayServer;
   readonly #rpc: Rpc<RendererMethods>;
   /** By the ID of each running prediction, which keys its caller may read. */
-  readonly #readers = new Map<number, ProposedChange['mayRead']>();
+  readonly #readers = new Map<number, MayRead | undefined>();
   #lastPredictionId = 0;
   readonly call: Rpc<RendererMethods>['call'] = (method, ...args) => this.#rpc.call(method, ...args);
 
@@ -63,7 +63,7 @@ export class RendererConnection {
       acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted' },
       reportToRollout: async (report) => await slots?.report(report),
       feed: (request) => this.#feedServer?.receive(request),
-      mayRead: (id, files) => this.#readers.get(id)?.(files) ?? [],
+      mayRead: async (id, files) => this.#readers.get(id)?.(files) ?? [],
       storePosition: async () => await options.storePosition?.(),
       staleLists: async () => options.staleLists?.() ?? [],
       halts: async () => (await options.halts?.forWait()) ?? [],
@@ -73,15 +73,7 @@ export class RendererConnection {
       restartCommand: async () =>
         await supervised?.restart(() => this.call('beforeCommandStarts').catch(() => undefined)),
       signalCommand: async (signal) => await supervised?.signal(signal),
-      hookPosition: (id) => hooks.position(id),
-      advanceHook: (id, position) => hooks.advance(id, position),
-      hookAdvanced: (id, after) => hooks.advanced(id, after),
-      hookAttempts: (id) => hooks.attempts(id),
-      saveHookAttempts: (id, count) => hooks.saveAttempts(id, count),
-      lockHook: (id, request) => hooks.lock(id, request),
-      hookLockEnded: (id) => hooks.lockEnded(id),
-      pollHookHosts: (id, question) => hooks.pollHosts(id, question),
-      unlockHook: (id) => hooks.unlock(id),
+      coordinate: (method, args) => Reflect.apply(hooks[method], hooks, args),
       unquarantined: (template) => onUnquarantined?.(template),
       log: (level, fields, message) => log[level](fields, message),
     };
@@ -91,17 +83,19 @@ export class RendererConnection {
     slots?.onAvailable((rollout) => this.#rpc.notify('slotAvailable', rollout));
   }
 
-  /** Makes the `call` for a prediction, which the thread ends if the change's signal aborts. */
-  async predict<Result>(
-    { mayRead, signal, ...request }: ProposedChange,
-    call: (request: RemotePrediction) => Promise<Result>,
-  ): Promise<Result> {
+  /** Has the thread make a prediction, and end it if the signal aborts. */
+  async predict<Method extends 'validate' | 'describeChange'>(
+    method: Method,
+    { mayRead, ...request }: PredictionRequest,
+    signal: AbortSignal,
+  ) {
     signal.throwIfAborted();
     const id = ++this.#lastPredictionId;
     this.#readers.set(id, mayRead);
     using _reader = defer(() => this.#readers.delete(id));
     using _listener = addAbortListener(signal, () => this.#rpc.notify('cancelPrediction', id));
-    return await call({ ...request, id, readsAll: mayRead === undefined });
+    const remote: RemotePrediction = { ...request, id, readsAll: mayRead === undefined };
+    return await this.call(method, ...([remote] as Parameters<RendererMethods[Method]>));
   }
 
   /** Rejects all pending and future calls with `unavailable`. */

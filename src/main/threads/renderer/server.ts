@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { EmbeddedSource, openSource, RelayedClient } from '../../../backends/index.ts';
 import { ConfetdError, defer } from '../../../lib/index.ts';
 import { logTo } from '../../../lib/io/index.ts';
+import type { MayRead, PredictionRequest } from '../../../proto/index.ts';
 import { configDirectory, reservedDirectories, watchPaths } from '../../../render/confdir/index.ts';
 import type { HookCoordinator } from '../../../render/hooks/index.ts';
 import {
-  type PredictionRequest,
   type RenderDeps,
   RendererSession,
   type RolloutSlots,
@@ -57,8 +57,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     wait: async (...args) => (await session()).wait(...args),
     refresh: async (...args) => (await session()).refresh(...args),
     validate: (remote) => predict(remote, (one, request, signal) => one.validate(request, signal)),
-    describeChange: (remote, revision) =>
-      predict(remote, (one, request, signal) => one.describeChange(request, revision, signal)),
+    describeChange: (remote) =>
+      predict(remote, (one, request, signal) => one.describeChange(request, signal)),
     servicesSeeing: async (keys) => (await session()).renderer.servicesSeeing(keys),
     cancelPrediction: (id) => predictions.get(id)?.abort(),
     why: async (...args) => (await session()).why(...args),
@@ -87,10 +87,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
   ): Promise<Result> {
     const { signal } = predictions.getOrInsert(id, new AbortController());
     using _ = defer(() => predictions.delete(id));
-    const mayRead: PredictionRequest['mayRead'] = readsAll
-      ? undefined
-      : (files) => rpc.call('mayRead', id, files);
-    return await run(await session(), { ...request, mayRead }, signal);
+    const mayRead: MayRead = (files) => rpc.call('mayRead', id, files);
+    return await run(await session(), readsAll ? request : { ...request, mayRead }, signal);
   }
 
   async function start(settings: RendererSettings, quarantine: Quarantine): Promise<RendererSession> {
@@ -127,17 +125,12 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     const services = settings.exec
       ? hostServices(clock, { command: settings.exec.command, supervised })
       : deps.services;
-    const coordinator: HookCoordinator = {
-      position: (id) => rpc.call('hookPosition', id),
-      advance: (id, position) => rpc.call('advanceHook', id, position),
-      advanced: (id, after) => rpc.call('hookAdvanced', id, after),
-      attempts: (id) => rpc.call('hookAttempts', id),
-      saveAttempts: (id, count) => rpc.call('saveHookAttempts', id, count),
-      lock: (id, request) => rpc.call('lockHook', id, request),
-      lockEnded: (id) => rpc.call('hookLockEnded', id),
-      pollHosts: (id, question) => rpc.call('pollHookHosts', id, question),
-      unlock: (id) => rpc.call('unlockHook', id),
-    };
+    const coordinator = new Proxy({} as HookCoordinator, {
+      get:
+        (_target, method: keyof HookCoordinator) =>
+        (...args: readonly unknown[]) =>
+          rpc.call('coordinate', method, args),
+    });
     const confdir = configDirectory(settings.confdir, { ...settings, env }, clock);
     const storePosition = () => rpc.call('storePosition');
     const staleLists = () => rpc.call('staleLists');
@@ -158,13 +151,9 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
         quarantine,
       },
       {
+        ...settings,
         templates: join(settings.confdir, 'templates'),
         reserved: reservedDirectories(settings.confdir, { dataDirectory: settings.dataDirectory }),
-        stateDirectory: settings.stateDirectory,
-        intervalMs: settings.intervalMs,
-        watchFiles: settings.watchFiles,
-        options: settings.options,
-        keysTimeoutMs: settings.keysTimeoutMs,
         onEvent: (event) => rpc.notify('event', event),
       },
     );

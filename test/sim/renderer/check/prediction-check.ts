@@ -8,8 +8,8 @@ import {
   type RenderPreviewResponse,
   type RenderWaitResponse,
 } from '../../../../src/proto/generated/render.ts';
+import type { PredictionRequest, Refusal } from '../../../../src/proto/index.ts';
 import { stateName } from '../../../../src/proto/render-status.ts';
-import type { PredictionRequest, Refusal } from '../../../../src/render/prediction/index.ts';
 import { SHARED_KEY } from '../content.ts';
 import type { Daemon } from '../host.ts';
 import type { ManagedFile, Text } from '../managed-file.ts';

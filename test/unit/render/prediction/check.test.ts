@@ -4,8 +4,8 @@ import {
   PreviewedFile_Effect as Effect,
   FileCheck_Result as Result,
 } from '../../../../src/proto/generated/render.ts';
+import type { PredictionRequest } from '../../../../src/proto/index.ts';
 import type { Resource } from '../../../../src/render/confdir/types.ts';
-import type { PredictionRequest } from '../../../../src/render/prediction/index.ts';
 import { DryRun } from '../../../../src/render/preview/dry-run.ts';
 import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.ts';
 import { NO_FINDINGS } from '../../../support/configuration-inspector.ts';

@@ -20,7 +20,7 @@ async function past(rig: Rig, resource: Resource, keysAt: (revision: number) => 
   Object.assign(rig.renderer.source, { history: { loadAt } });
   await rig.start(resource);
   const keys = [{ key: '/web/a', value: undefined }];
-  return await rig.renderer.describeRevision({ keys, purpose: 'preview' }, 5, signal);
+  return await rig.renderer.describeChange({ keys, purpose: 'preview', pastRevision: 5 }, 0, signal);
 }
 
 test('shows which files a value would change, and how', async () => {

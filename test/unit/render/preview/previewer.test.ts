@@ -3,7 +3,8 @@ import type { Resource } from '../../../../src/render/confdir/types.ts';
 import type { Activity } from '../../../../src/render/model/events.ts';
 import { describeReason } from '../../../../src/render/model/index.ts';
 import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.ts';
-import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.ts';
+import type { PreviewFile } from '../../../../src/render/preview/dry-run.ts';
+import { Previewer } from '../../../../src/render/preview/previewer.ts';
 import { readOnly } from '../../../../src/render/preview/read-only-files.ts';
 import { reasonText } from '../../../support/reasons.ts';
 import { MemoryFiles } from '../scenarios/support/memory-files.ts';
@@ -28,7 +29,7 @@ async function preview(
     disk,
     ignoreGroups,
   });
-  return { files, errors: revision.errors };
+  return { files, errors: revision.errors.map(({ message }) => message) };
 }
 
 const texts = (files: readonly PreviewFile[]): unknown[] =>

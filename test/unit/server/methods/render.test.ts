@@ -91,7 +91,7 @@ const render: RenderControl = {
       }));
       return RenderPreviewResponse.fromPartial({ files, errors: ['db.toml:1: wrong'] });
     }
-    const isReadable = mayRead?.(Object.values(FILES));
+    const isReadable = await mayRead?.(Object.values(FILES));
     const files = Object.entries(FILES)
       .filter((_file, index) => isReadable?.[index] ?? true)
       .map(([dest, subtrees]) => ({

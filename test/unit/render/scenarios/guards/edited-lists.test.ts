@@ -1,10 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { inSubtrees, type Snapshot, type SourceListener } from '../../../../../src/backends/index.ts';
-import { Mirror } from '../../../../../src/backends/mirror.ts';
 import type { Resource } from '../../../../../src/render/confdir/types.ts';
-import { Templates } from '../../../../../src/render/index.ts';
 import { renderOnce } from '../../../../../src/render/once.ts';
-import { DryRun } from '../../../../../src/render/preview/dry-run.ts';
+import { Previewer } from '../../../../../src/render/preview/previewer.ts';
 import { ManualSource, Rig, resource, sourceOf } from '../support/rig.ts';
 
 const KEYS = { subtrees: ['/s', '/t', '/name'] };
@@ -54,16 +52,16 @@ describe.each<[string, string, Partial<Resource>]>([
   test('blocks the file in a preview, and at each start', async () => {
     const rig = (await started()).template('x', template);
     const redefined = resource('x', { ...KEYS, ...more });
-    const preview = new DryRun(new Mirror(rig.source.snapshotNow()), rig.deps, {
-      templates: new Templates('/c/templates', rig.deps),
+    const { signal } = new AbortController();
+    const previewer = new Previewer({
+      deps: rig.deps,
+      confdir: '/c',
       stateDirectory: '/state',
-      reserved: [],
       strict: false,
-      signal: new AbortController().signal,
-      onActivity: undefined,
+      signal,
     });
-    await preview.expand([redefined]);
-    expect((await preview.preview(redefined, true)).blocked).toMatchObject({ kind: 'edited' });
+    const preview = await previewer.at(rig.source.snapshotNow(), [redefined]);
+    expect((await preview.render(() => true, { disk: true }))[0]?.blocked).toMatchObject({ kind: 'edited' });
     expect(stateOf(await restarted(await restarted(rig, more), more))).toEqual(['blocked', CONTENT]);
   });
 });

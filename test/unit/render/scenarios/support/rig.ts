@@ -10,12 +10,12 @@ import type {
 import type { Log } from '../../../../../src/lib/io/log.ts';
 import type { Exit } from '../../../../../src/lib/subprocess/index.ts';
 import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.ts';
+import type { PredictionRequest } from '../../../../../src/proto/index.ts';
 import { stateName } from '../../../../../src/proto/index.ts';
 import type { Resource } from '../../../../../src/render/confdir/types.ts';
 import { Renderer, type RendererSettings } from '../../../../../src/render/daemon.ts';
 import type { Accounts } from '../../../../../src/render/disk/accounts.ts';
 import type { RenderEvent } from '../../../../../src/render/model/events.ts';
-import type { PredictionRequest } from '../../../../../src/render/prediction/index.ts';
 import type { RolloutSlots } from '../../../../../src/render/reconcile/rollout/rollout-slots.ts';
 import type { RenderDeps } from '../../../../../src/render/wiring.ts';
 import { Prng } from '../../../../../src/store/raft/prng.ts';
