@@ -80,8 +80,8 @@ export interface ConfigurationInspector {
   checkContext(user: string): Promise<CheckContext>;
   /** Finds the warnings in the output of a check or a reload. Undefined if the service's driver doesn't recognize any. */
   readWarnings(output: string, source: WarningSource): readonly ServiceWarning[] | undefined;
-  /** Finds the problems of proposed files that the service's own check doesn't detect; none if it is busy beyond `waitMs`. */
-  predict(files: readonly FileChange[], waitMs?: number): Promise<Prediction>;
+  /** Finds the problems of proposed files that the service's own check doesn't detect. */
+  predict(files: readonly FileChange[]): Promise<Prediction>;
   /**
    * Returns the pairs of a certificate and its key that the configuration would have with these files, and that include one
    * of the files. Starts no program.

@@ -74,6 +74,8 @@ import { applyWithoutProc, isStoppedWithoutProc, NO_PROC } from './without-proc.
 
 /** Timeout for inspecting a service without changing it. */
 const INSPECT_TIMEOUT_MS = 5_000;
+/** How long an inspection waits for a running change. */
+const CHANGE_WAIT_MS = 1_000;
 /** Timeout for examining a drain, which counts the connections of a host that may be busy. */
 const DRAIN_TIMEOUT_MS = 30_000;
 
@@ -338,11 +340,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
     });
   }
 
-  async predict(files: readonly FileChange[], waitMs?: number): Promise<Prediction> {
-    if (waitMs !== undefined) {
-      const ended = this.#locks.of(this.#spec).run(async () => true);
-      if (!(await withTimeout(this.#os.clock, waitMs, ended))) return { rejections: new Map() };
-    }
+  async predict(files: readonly FileChange[]): Promise<Prediction> {
     const deps = { os: this.#os, inspector: this.#inspector };
     const predict = async (signal: AbortSignal) => {
       const found = (await this.#os.processes.visible()) ? await this.#find(signal) : undefined;
@@ -357,7 +355,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       const needsNoCheck = timeOfCheck(plan.action) === 'fallback';
       return { rejections: new Map([...own, ...incompatible, ...conflicts]), warnings, needsNoCheck };
     };
-    return (await this.#locks.of(this.#spec).run(() => this.#inspect(predict))) ?? { rejections: new Map() };
+    return (await this.#inspectAfterChange(predict)) ?? { rejections: new Map() };
   }
 
   activate(change: ServiceChange, { passesCheck, ...context }: ActivationContext): Promise<ServiceResult> {
@@ -669,7 +667,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
     return (await processes.errorFile(lookup.main.pid)) ?? logFile;
   }
 
-  /** Has `read` inspect the configuration of the current process, while no change is being applied. */
+  /** Has `read` inspect the configuration of the current process, once that has settled. */
   #examine<T>(
     read: (service: Pick<AnalyzedChange, 'spec' | 'main'>, signal: AbortSignal) => Promise<T>,
   ): Promise<T | undefined> {
@@ -685,7 +683,18 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       if (!(await pollUntil(hasSettled, INSPECT_TIMEOUT_MS, this.#os.clock, signal))) return undefined;
       return read({ spec: this.#observer.withUnit(located), main }, signal);
     };
-    return this.#locks.of(this.#spec).run(() => this.#inspect(examine));
+    return this.#inspectAfterChange(examine);
+  }
+
+  /** Lets a running change end first, unless that takes long: with `healthy_for`, it may last for minutes. */
+  async #inspectAfterChange<T>(action: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> {
+    const [locked, inspected] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    void this.#locks.of(this.#spec).run(() => {
+      locked.resolve();
+      return inspected.promise;
+    });
+    await withTimeout(this.#os.clock, CHANGE_WAIT_MS, locked.promise);
+    return await this.#inspect(action).finally(inspected.resolve);
   }
 
   /** Resolves with undefined on an error or a timeout, so that neither blocks a change or a status request. */

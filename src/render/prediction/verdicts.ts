@@ -28,8 +28,6 @@ export interface Verdict {
   readonly problems: readonly PredictedProblem[];
 }
 
-/** A service answers only after its running change, which with `healthy_for` may take minutes. A wait does without it. */
-const SERVICE_WAIT_MS = 1_000;
 const UNNAMED_BACKEND = 'an upstream or backend is in use, and has no server left';
 const SYNC_ONLY = { result: 'unchecked', why: 'skipped', detail: '--sync-only runs no commands' } as const;
 
@@ -114,8 +112,7 @@ async function askServices(
       const { dest, role, allowsRestart } = inRole(resource, [after, before]);
       return { dest, role, allowsRestart, before, after, isNew: before === undefined };
     });
-    const waitMs = request.purpose === 'wait' ? SERVICE_WAIT_MS : undefined;
-    const { rejections, warnings, needsNoCheck } = await inspector.predict(changes, waitMs);
+    const { rejections, warnings, needsNoCheck } = await inspector.predict(changes);
     if (needsNoCheck)
       for (const file of own)
         if (

@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 import { beforeEach, describe, expect, test } from 'vitest';
-import { shownConflicts } from '../../../support/activate.ts';
+import { sleep } from '../../../../src/lib/io/clock.ts';
+import { activate, shownConflicts } from '../../../support/activate.ts';
 import { portUsedBy } from '../../../support/messages.ts';
 import { filesWith, host, newHost, services, setSpec, spec, web } from '../service-fixture.ts';
 
@@ -49,4 +50,25 @@ test.each([
   const start = { uid: 0, environment: ['ADDRESS=10.9.9.9'], commandLine: 'web', directory: '/' };
   Object.assign(web.main ?? {}, { start });
   expect(await conflictsOf(text)).toHaveLength(count);
+});
+
+test("a proposed change is examined while an earlier change's health is monitored", async () => {
+  host.listen(host.start('other', { pid: 7 }), 9999);
+  const service = services(spec);
+  const [stop, healthyForMs] = [new AbortController(), 600_000];
+  const change = { files: filesWith('second'), purpose: 'change', checkMs: 0, healthyForMs } as const;
+  const monitored = activate(service, change, stop.signal);
+  await host.finish(sleep(host.clock, 5_000));
+
+  const startMs = host.clock.monotonicMs();
+  const files = filesWith('listen 9999');
+  const examined = Promise.all([
+    service.configuration?.predict(files),
+    service.configuration?.findUses(files),
+  ]);
+  const [prediction] = await host.finish(examined);
+  expect(host.clock.monotonicMs() - startMs).toBeLessThan(5_000);
+  expect([...(prediction?.rejections.values() ?? [])]).toEqual([expect.stringContaining('9999')]);
+  stop.abort();
+  await host.finish(monitored);
 });
