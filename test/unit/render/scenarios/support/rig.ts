@@ -10,8 +10,7 @@ import type {
 import type { Log } from '../../../../../src/lib/io/log.ts';
 import type { Exit } from '../../../../../src/lib/subprocess/index.ts';
 import type { CommandOptions, CommandResult, CommandSpec } from '../../../../../src/lib/subprocess/types.ts';
-import type { PredictionRequest } from '../../../../../src/proto/index.ts';
-import { stateName } from '../../../../../src/proto/index.ts';
+import { type PredictionRequest, stateName } from '../../../../../src/proto/index.ts';
 import type { Resource } from '../../../../../src/render/confdir/types.ts';
 import { Renderer, type RendererSettings } from '../../../../../src/render/daemon.ts';
 import type { Accounts } from '../../../../../src/render/disk/accounts.ts';
