@@ -3,12 +3,12 @@
 /** Matches a name in lower case, with a `_` between its words. `key` and `pass` also end many harmless names. */
 const SECRET_NAME = new RegExp(
   `(?:password|(?:^|_)(?:${[
-    'secret|token|passwd|passphrase|dsn|secret_key_base',
+    '(?:api|app|auth|access|client)?(?:secret|token)|passwd|passphrase|dsn|secret_key_base',
     // `allow_credentials` and its like are switches of CORS.
     '(?<!(?:allow|with|supports)_)credentials?',
     '(?<!(?:proxy|cgi|wsgi|grpc|memcached|first|second|by)_)(?:db|pg|require)?pass',
     '(?<=._)pwd',
-    '(?:api|secret|private|signing|access|encryption|master|auth|session|hmac|jwt|client|account|shared|license)_?key',
+    '(?:api|secret|private|signing|access|encryption|master|auth|session|hmac|jwt|client|account|storage|shared|license)_?key',
   ].join('|')}))$`,
 );
 /** Rules out most names before they are split into words. */
@@ -23,6 +23,8 @@ const URL_WITH_PASSWORD = /:\/\/[^\s:/@"]*:(?!\{\{|\$\{)[^\s/@"]+@|[?&;]password
 
 /** PEM, PGP, and the identifier of the encrypted key in a PKCS #12 store. */
 const PRIVATE_KEY = new RegExp(`PRIVATE KEY(?: BLOCK)?-----|${'\r\x01\f\n\x01\x02'}`);
+/** `PRIVATE KEY-----` in Base64, at each of its three alignments, as in a kubeconfig or an encoded JSON document. */
+const ENCODED_PEM = /UFJJVkFURSBLRVktLS0t|UklWQVRFIEtFWS0tLS0t|SVZBVEUgS0VZLS0t/;
 /** How PEM, PGP and PKCS #12 begin in Base64. */
 const ENCODED = /^(?:LS0tLS1CRUdJTi|MI[IAM])/;
 /** No private key has fewer characters. */
@@ -43,9 +45,8 @@ export function hasPrivateKey(text: { includes(part: string): boolean } | undefi
 
 /** Whether a value has a private key of PEM, PGP or PKCS #12, or is the Base64 of one. */
 export function isKeyMaterial(value: string): boolean {
-  return (
-    value.length >= MIN_KEY_LENGTH && PRIVATE_KEY.test(ENCODED.test(value) ? decodedIfBase64(value) : value)
-  );
+  if (value.length < MIN_KEY_LENGTH) return false;
+  return ENCODED_PEM.test(value) || PRIVATE_KEY.test(ENCODED.test(value) ? decodedIfBase64(value) : value);
 }
 
 function decodedIfBase64(value: string): string {

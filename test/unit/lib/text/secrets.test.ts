@@ -13,7 +13,8 @@ test.each(['/tokens/a', '/token/ttl', 'secretary', '/tokens', 'password_file', '
 
 test.each(
   `API_KEY /api/key apiKey apikey SECRET_KEY SECRET_KEY_BASE JWT_SIGNING_KEY AWS_SECRET_ACCESS_KEY PGPASSWORD DB_PASS
-  /db/pass /db/passwd MYSQL_PWD dsn SENTRY_DSN private_key APP_KEY /gcp/credentials requirepass`.split(/\s+/),
+  /db/pass /db/passwd MYSQL_PWD dsn SENTRY_DSN private_key APP_KEY /gcp/credentials requirepass
+  NGROK_AUTHTOKEN clientsecret AZURE_STORAGE_KEY`.split(/\s+/),
 )('%s is a usual name of a credential', (name) => expect(isSecretName(name)).toBe(true));
 
 test.each(
@@ -42,6 +43,14 @@ test.each([
   ['-----BEGIN CERTIFICATE-----\nAAAA', false],
 ])('%j has a private key, also in Base64: %s', (value, expected) => {
   expect([isKeyMaterial(value), isKeyMaterial(btoa(value))]).toEqual([expected, expected]);
+});
+
+test.each(['', ' ', '  '])('a PEM key in Base64 is found amid other text, shifted by %j', (shift) => {
+  const pem = '-----BEGIN PRIVATE KEY-----\nAAAA';
+  const account = btoa(shift + JSON.stringify({ type: 'service_account', private_key: pem }));
+  const kubeconfig = `user:\n  client-key-data: ${btoa(shift + pem)}\n`;
+  const certificate = btoa(`${shift}# no PRIVATE KEY\n-----BEGIN CERTIFICATE-----\nAAAA`);
+  expect([account, kubeconfig, certificate].map(isKeyMaterial)).toEqual([true, true, false]);
 });
 
 test.each(['', 'RSA ', 'EC ', 'ENCRYPTED ', 'OPENSSH '])('a %sPRIVATE KEY is found in any layout', (kind) => {
