@@ -176,7 +176,7 @@ function pluck(
     return values;
   }
   const items = isList(only) ? only : sortedValues(only);
-  const [own, values] = [name === '.' ? [] : from([only]), from(items)];
+  const [own, values] = [name === '.' || isList(only) ? [] : from([only]), from(items)];
   if (own.length > 0 && values.length > 0)
     throw new FunctionError(
       phrase`both the map and its entries have the field ${argument(context, name)}: pass (values MAP) for that of the entries, or (list MAP) for the map's own`,

@@ -5,7 +5,7 @@ import { unmarshalJson } from '../encoding/json.ts';
 import { type FunctionContext, FunctionError } from '../function.ts';
 import { useEntries, useField } from '../key-copies.ts';
 import { phrase } from '../phrase.ts';
-import { isMap, KvPair, realValue, SrvRecord, type Value } from '../values.ts';
+import { isList, isMap, KvPair, realValue, SrvRecord, type Value } from '../values.ts';
 
 /** Fields that are read on demand, as those of a directory. */
 export abstract class LazyFields {
@@ -16,7 +16,7 @@ export abstract class LazyFields {
 
 type Item = Value | LazyFields;
 
-/** The argument FIELD. A dot leads into a map or a JSON object, or else is a part of a name. `.` is the item itself. */
+/** The argument FIELD. A dot leads into a map, a list or JSON, or else is a part of a name. `.` is the item itself. */
 export class Field {
   readonly #context: FunctionContext;
   readonly #text: string;
@@ -58,7 +58,8 @@ export class Field {
     }
     for (const [name, others] of missed) {
       const found = closestMatch(name, others);
-      if (found === undefined || others.has(name)) continue;
+      // A part of the path that was found, such as `meta` of `meta.dc`, is spelled correctly.
+      if (found === undefined || others.has(name) || name.startsWith(`${found}.`)) continue;
       this.#context.keys.onMisspelledField?.({ found, declared: this.#text, isInNoItem: true });
       return;
     }
@@ -95,6 +96,7 @@ function fieldOf(holder: Item, name: string): Item {
   if (holder instanceof LazyFields) return holder.get(name);
   if (holder instanceof KvPair || holder instanceof SrvRecord)
     return Object.entries(holder).find(([field]) => field === name.toLowerCase())?.[1];
+  if (isList(holder)) return /^\d+$/.test(name) ? holder[Number(name)] : undefined;
   return isMap(holder) && Object.hasOwn(holder, name) ? holder[name] : undefined;
 }
 
