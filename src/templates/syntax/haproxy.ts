@@ -38,6 +38,8 @@ const READINGS: Record<Reading, readonly Test[]> = {
 
 const BEGINS_CONDITION = /(?<![^\s\0])(?:if|unless)(?![^\s\0])/;
 const IN_CONDITION = /(?<![^\s\0])(?:[{}!]|\|\||if|unless|[oO][rR])(?![^\s\0])/;
+/** Outside of braces, `!` also negates the name that it touches. */
+const AMONG_NAMES = new RegExp(String.raw`${IN_CONDITION.source}|(?<![^\s\0])!\S+`);
 
 /** Finds a word of conditions among the words of a value without quotes. */
 function hasKeyword(keywords: RegExp): Test {
@@ -69,7 +71,8 @@ function placeOf(quote: string, reading: Reading): Place {
       const code = /["'\\]/.test(char) ? `\\${char}` : hexEscape(char);
       return quote === "'" ? `'${code}'` : code;
     });
-  const keywords = reading === 'condition' || reading === 'pattern' ? IN_CONDITION : BEGINS_CONDITION;
+  const keywords =
+    reading === 'condition' ? AMONG_NAMES : reading === 'pattern' ? IN_CONDITION : BEGINS_CONDITION;
   const keyword = isKeyword(reading === 'pattern' ? /\}/ : keywords);
   const cannotHold = [/\0/, breaksHeader(), keyword, flag, ...(reading === 'format' ? [] : inWord)];
   if (quote !== '') {
@@ -105,7 +108,9 @@ const MAX_WORDS = 64;
 
 function readingAfter(words: readonly string[]): Reading {
   if (words.includes('if') || words.includes('unless'))
-    return words.lastIndexOf('{') > words.lastIndexOf('}') ? 'pattern' : 'condition';
+    return words.findLastIndex((word) => /^!*\{$/.test(word)) > words.lastIndexOf('}')
+      ? 'pattern'
+      : 'condition';
   const before = words.map((word) => word.replaceAll(' ', '_') || '_').join(' ');
   if (BEFORE_FORMAT.test(before)) return 'format';
   return BEFORE_UNKNOWN.test(before) ? 'unknown' : 'literal';
