@@ -2,12 +2,11 @@
 export interface Policy {
   /** Whether checks, verify commands and reloads run. If not, as with `--sync-only`, reloads stay due. */
   readonly runsCommands: boolean;
-  /** Whether later reconciles follow, which retry failed files, repair edits, and wait for a rollout. */
+  /**
+   * Whether later reconciles follow, which retry failed files, repair edits, and wait for a rollout. Only then can work be
+   * put off: a reload for its interval, and many files for a change of keys.
+   */
   readonly isDaemon: boolean;
-  /** Whether a reload waits for the interval since the last one. */
-  readonly limitsReloadRate: boolean;
-  /** Whether many files are evaluated a slice at a time, so that a change of keys can overtake them. */
-  readonly scansInSlices: boolean;
   /** Whether a change takes a slot in its rollout and reports its result. If not, it only respects a halt. */
   readonly joinsRollouts: boolean;
   /**

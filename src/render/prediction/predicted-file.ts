@@ -8,7 +8,6 @@ import {
   isInReadSet,
   itemKeyOf,
   type KeySnapshot,
-  provenanceOf,
   readSetOf,
   scan,
   skippedOfChange,
@@ -88,7 +87,7 @@ export async function predictFile(
   const old = isSettled && problemOf(after) === undefined ? undefined : await before();
   const oldDigest =
     old === undefined ? current?.record.value.applied?.sha256 : old.content && sha256(old.content);
-  const replaced = describeReplaced(after, oldDigest, current && provenanceOf(current));
+  const replaced = describeReplaced(after, oldDigest, current);
   const differs = after.failure === undefined && sha256(after.content) !== oldDigest;
   // The daemon repairs each file that it renders again, even if the result is the same.
   const isRepaired = replaced.hasEdit && resource.onDrift === 'repair';

@@ -1,7 +1,8 @@
 // The file on disk isn't always what the present keys give: it may be edited, missing, behind its keys, or not yet managed.
 
-import { hasSameWords, type Provenance } from '../desired/index.ts';
+import { hasSameWords, type ManagedFile, scopeOf } from '../desired/index.ts';
 import { sha256 } from '../disk/index.ts';
+import { isEdited } from '../model/index.ts';
 import type { PreviewFile } from '../preview/index.ts';
 
 /** What a change would replace at a destination. */
@@ -16,22 +17,35 @@ export interface ReplacedFile {
   readonly isSensitive: boolean;
 }
 
-/** `oldDigest` is that of the render without the change. */
+/** `oldDigest` is that of the render without the change. The destination of `current` must have just been scanned. */
 export function describeReplaced(
   { resource, content, observed }: PreviewFile,
   oldDigest: string | undefined,
-  provenance: Provenance | undefined,
+  current: ManagedFile | undefined,
 ): ReplacedFile {
   const file = observed?.file;
   if (file === undefined || content?.equals(file.content) === true)
     return { content: file?.content, hasEdit: false, isForeign: false, isSensitive: false };
-  const isForeign = ![oldDigest, provenance?.renderedSha256].includes(sha256(file.content));
+  const isForeign = ![oldDigest, current && renderedDigestOf(current)].includes(sha256(file.content));
   // Nothing is lost if the keys get the same change as an emergency edit.
-  const isInKeys = provenance?.isEditKept === true && content && hasSameWords(file.content, content);
+  const isInKeys = current?.emergencyEdit.isKept && content && hasSameWords(file.content, content);
   return {
     content: file.content,
-    hasEdit: isForeign && content !== undefined && provenance?.hasEdit === true && !isInKeys,
+    hasEdit: isForeign && content !== undefined && current !== undefined && hasEdit(current) && !isInKeys,
     isForeign,
     isSensitive: resource.sensitive ?? (isForeign && (file.mode & 0o004) === 0),
   };
+}
+
+/** The digest of the applied content, if that is known to be rendered from nothing but the resource's keys. */
+function renderedDigestOf({ resource, record, history }: ManagedFile): string | undefined {
+  const { applied } = record.value;
+  const isFromKeys =
+    applied?.scope === scopeOf(resource) && !history.isPrivate && history.totals.succeededAt > 0;
+  return isFromKeys ? applied.sha256 : undefined;
+}
+
+/** Whether somebody has changed the content since confetd wrote it. */
+function hasEdit({ record, drift, destination: { disk } }: ManagedFile): boolean {
+  return disk !== undefined && disk.sha256 !== drift.swappedSha256 && isEdited(record.value, disk);
 }
