@@ -6,6 +6,7 @@ import type { FlagSet } from '../../lib/flags/index.ts';
 import { messageOf } from '../../lib/index.ts';
 import { ignoreClosedPipes, writeStderr, writeStdout } from '../../lib/log/index.ts';
 import { printDocument, withoutPosition } from '../../render/preview/index.ts';
+import type { Subcommand } from './subcommand.ts';
 
 /** A command that shows or checks files without writing them. */
 interface PreviewCommand<Flags extends FlagSet> {
@@ -18,8 +19,12 @@ interface PreviewCommand<Flags extends FlagSet> {
   readonly run: (commandLine: PreviewCommandLine<Flags>, env: NodeJS.ProcessEnv) => Promise<number>;
 }
 
+export function previewSubcommand<Flags extends FlagSet>(command: PreviewCommand<Flags>): Subcommand {
+  return { ...command, run: (argv, env) => runPreviewCommand(command, argv, env) };
+}
+
 /** Parses the command line, and prints the help or runs the command. Prints any error, and returns the exit code. */
-export async function runPreviewCommand<Flags extends FlagSet>(
+async function runPreviewCommand<Flags extends FlagSet>(
   { name, usage, flags, check, run }: PreviewCommand<Flags>,
   argv: readonly string[],
   env: NodeJS.ProcessEnv,

@@ -10,7 +10,7 @@ import {
   parseRevisionRange,
   RENDER_FLAGS,
 } from '../../config/index.ts';
-import { ConfetdError } from '../../lib/index.ts';
+import { ConfetdError, defer } from '../../lib/index.ts';
 import { writeStderr } from '../../lib/log/index.ts';
 import { NodeClock } from '../../lib/node/index.ts';
 import { usesColor } from '../../lib/text/index.ts';
@@ -39,11 +39,10 @@ import { renderDeps } from '../adapters/render-deps.ts';
 import { findDaemonState, findOneShotState } from './daemon-state.ts';
 import { execAtExit } from './exec.ts';
 import { messageLog } from './log.ts';
-import { runPreviewCommand } from './preview-command.ts';
+import { previewSubcommand } from './preview-command.ts';
 import { loadTemplateArguments } from './render-arguments.ts';
 import { writeOutputs } from './render-outputs.ts';
 import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.ts';
-import type { Subcommand } from './subcommand.ts';
 
 const USAGE = `confetd render previews the files of conf.d, or renders and writes templates without it.
 
@@ -67,18 +66,17 @@ type RenderCommandLine = PreviewCommandLine<typeof RENDER_FLAGS>;
 const LOCAL_STORE = { host: '127.0.0.1', port: 2379 };
 const EMPTY_RESULT: RenderCommandOutput = { revision: 0, files: [], errors: [], warnings: [] };
 
-export const renderSubcommand: Subcommand = { usage: USAGE, flags: RENDER_FLAGS, run: renderCommand };
-
-/** Runs `confetd render`. Returns the exit code. */
-function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const run = async (commandLine: RenderCommandLine): Promise<number> => {
+export const renderSubcommand = previewSubcommand({
+  name: 'render',
+  usage: USAGE,
+  flags: RENDER_FLAGS,
+  check: rejectConflictingFlags,
+  async run(commandLine, env) {
     const { exitCode } = await runRender(commandLine, env, { needsResources: true });
     if (commandLine.command !== undefined) execAtExit(commandLine.command, exitCode);
     return exitCode;
-  };
-  const command = { name: 'render', usage: USAGE, flags: RENDER_FLAGS, check: rejectConflictingFlags, run };
-  return runPreviewCommand(command, argv, env);
-}
+  },
+});
 
 function rejectConflictingFlags({ commandFlags, args, command }: RenderCommandLine): void {
   const hasRange = parseRevisionRange(commandFlags.between) !== undefined;
@@ -240,14 +238,10 @@ export async function runRender(
   /** Returns undefined if a template reads a key. */
   const renderWithoutKeys = async () => {
     const keyless = new Keyless(deps);
-    const removeSignalListeners = abortOnSignals(abort);
-    try {
-      const result = await renderAtRevision(requestFor(keyless.source, keyless.deps), { revision, disk });
-      signal.throwIfAborted();
-      return keyless.needsStore ? undefined : await finish(result, keyless.deps);
-    } finally {
-      removeSignalListeners();
-    }
+    using _ = defer(abortOnSignals(abort));
+    const result = await renderAtRevision(requestFor(keyless.source, keyless.deps), { revision, disk });
+    signal.throwIfAborted();
+    return keyless.needsStore ? undefined : await finish(result, keyless.deps);
   };
 
   /** The user has probably forgotten `env`, so this doesn't wait for a store that isn't running. */

@@ -32,9 +32,8 @@ import {
 import { renderDeps } from '../adapters/render-deps.ts';
 import { findDaemonState } from './daemon-state.ts';
 import { messageLog } from './log.ts';
-import { runPreviewCommand } from './preview-command.ts';
+import { previewSubcommand } from './preview-command.ts';
 import { abortOnSignals, LoadTimeout, openCommandSource, waitForSrvNodes } from './source.ts';
-import type { Subcommand } from './subcommand.ts';
 
 const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
 
@@ -49,16 +48,12 @@ The exit code is 1 if there is an error or no resource or hook, and with --stric
 
 type ValidateCommandLine = PreviewCommandLine<typeof VALIDATE_FLAGS>;
 
-export const validateSubcommand: Subcommand = { usage: USAGE, flags: VALIDATE_FLAGS, run: validateCommand };
-
-/** Runs `confetd validate`. Returns the exit code. */
-function validateCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
-  return runPreviewCommand(
-    { name: 'validate', usage: USAGE, flags: VALIDATE_FLAGS, run: runValidate },
-    argv,
-    env,
-  );
-}
+export const validateSubcommand = previewSubcommand({
+  name: 'validate',
+  usage: USAGE,
+  flags: VALIDATE_FLAGS,
+  run: runValidate,
+});
 
 /**
  * Prints the problems and returns the exit code.
