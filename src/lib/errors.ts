@@ -105,6 +105,13 @@ export function codeOf(thrown: unknown): ErrorCode | undefined {
   return error instanceof ConfetdError ? error.code : undefined;
 }
 
+/** Returns a handler for `catch` that turns errors with these codes into undefined, and throws all others again. */
+export function undefinedFor(...codes: readonly ErrorCode[]): (thrown: unknown) => undefined {
+  return (thrown) => {
+    if (!codes.some((code) => code === codeOf(thrown))) throw thrown;
+  };
+}
+
 /** The position of any thrown value; undefined if it has none. */
 export function positionOf(thrown: unknown): ErrorPosition | undefined {
   const error = originalError(thrown);

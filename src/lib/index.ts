@@ -74,6 +74,7 @@ export {
   positionOf,
   systemCode,
   systemError,
+  undefinedFor,
 } from './errors.ts';
 export {
   ETCD_V2_UNAUTHORIZED,

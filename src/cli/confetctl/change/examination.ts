@@ -15,7 +15,6 @@ import {
 import { TURN_SECRET_BYTES, Turn } from '../../../proto/index.ts';
 import { failure } from '../../exit-error.ts';
 import { shortenPath } from '../files/paths.ts';
-import { REVEAL_UNKNOWN } from './reveal.ts';
 import type { CheckOutcome } from './review-output.ts';
 
 /** Longer than a daemon takes to load and render edited templates. A short --timeout doesn't shorten it. */
@@ -150,6 +149,9 @@ export class Examination {
 const ADVICE = 'To store it anyway, add --check=false.';
 const NO_FILES =
   'this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on';
+/** For an answer without `mayReveal` to a request with `reveal`. A daemon that knows the field would have refused it. */
+const REVEAL_UNKNOWN =
+  'the daemon at this endpoint is too old for --reveal: upgrade it, or write the keys into a file, and run confetd validate --mock FILE --reveal on its host';
 
 function notChecked(error: unknown): string {
   return `the change could not be checked: ${messageOf(error)}\n${ADVICE}`;

@@ -8,7 +8,7 @@ import {
   listFollowed,
   readListSyncKeys,
 } from '../../../fleet/index.ts';
-import { codeOf } from '../../../lib/index.ts';
+import { undefinedFor } from '../../../lib/index.ts';
 import { byteText, goQuote, printableLine } from '../../../lib/text/index.ts';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.ts';
 import { abbreviateList } from '../../progress.ts';
@@ -25,13 +25,11 @@ export async function findUndone(
   api: Pick<FleetApi, 'range'>,
   { puts, readPrevious }: PlannedChange,
 ): Promise<readonly UndoneWrites[]> {
-  const working = listFollowed(await readListSyncKeys(api).catch(noneIfDenied)).filter(
-    ({ isClaimed, isStale }) => isClaimed && !isStale,
-  );
+  const records = await readListSyncKeys(api).catch(undefinedFor('permission_denied'));
+  const working = listFollowed(records ?? []).filter(({ isClaimed, isStale }) => isClaimed && !isStale);
   if (working.length === 0) return [];
-  const before = new Map(
-    (await readPrevious(0).catch(noneIfDenied)).map((pair) => [byteText(pair.key), pair]),
-  );
+  const previous = await readPrevious(0).catch(undefinedFor('permission_denied'));
+  const before = new Map(previous?.map((pair) => [byteText(pair.key), pair]));
   const after = new Map(puts.map((put) => [byteText(put.key), put]));
   const changed = [...new Set([...before.keys(), ...after.keys()])];
   return working.flatMap(({ listSync }) => {
@@ -70,9 +68,4 @@ export function describeUndone({ listSync: { prefix, by, prunes }, keys }: Undon
   return printableLine(
     `${prefix} follows a source, and its list sync, ${by}, undoes a change of ${names} within seconds${condition}: change the source instead, or stop the list sync first`,
   );
-}
-
-function noneIfDenied(error: unknown): readonly never[] {
-  if (codeOf(error) === 'permission_denied') return [];
-  throw error;
 }

@@ -18,9 +18,9 @@ import { type Report, withReport } from '../invocation/report.ts';
 import { warnOfMissingSlash } from '../keys/other-spelling.ts';
 import type { PlannedChange, ReadPrevious, RequestedChange, WaitForChange } from '../wait/change.ts';
 import type { WaitResult } from '../wait/report.ts';
+import { type ChangeFlags, DRAIN_TIMEOUT_MS, PREVIOUS, type WaitOrigins } from './flags.ts';
 import { changeMessage } from './message.ts';
 import type { Proposal } from './review.ts';
-import { DRAIN_TIMEOUT_MS, PREVIOUS, type WaitFlags, type WaitOrigins } from './wait-flags.ts';
 
 /** A change of keys, as a command describes it. */
 export interface Change extends PlannedChange {
@@ -63,7 +63,7 @@ export interface Stored extends Summary {
  */
 export async function submitChange(
   invocation: Invocation,
-  flags: WaitFlags & { readonly reveal?: boolean; readonly message: string },
+  flags: ChangeFlags,
   origins: WaitOrigins,
   change: Change,
 ): Promise<void> {
@@ -130,7 +130,7 @@ export async function submitChange(
 async function examine(
   invocation: Invocation,
   report: Report,
-  flags: WaitFlags & { readonly reveal?: boolean },
+  flags: ChangeFlags,
   { propose, validated, allowsInvalid, dryRun }: Change,
 ): Promise<{ readonly proposal?: Proposal | undefined; readonly turn?: Turn }> {
   const read = async () => ({
@@ -158,7 +158,7 @@ async function examine(
   return { proposal, turn };
 }
 
-function timeoutOf({ drain, timeout }: WaitFlags, origins: WaitOrigins): number {
+function timeoutOf({ drain, timeout }: ChangeFlags, origins: WaitOrigins): number {
   return drain !== '' && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : timeout;
 }
 
@@ -177,7 +177,7 @@ export function previousIn(invocation: Invocation, ranges: readonly RangeSelecto
 /** Warns of a change that a list sync would undo. Refuses it with --strict, and with --drain, which wouldn't last. */
 async function checkListSyncs(
   invocation: Invocation,
-  flags: WaitFlags,
+  flags: ChangeFlags,
   planned: PlannedChange,
 ): Promise<void> {
   const { describeUndone, findUndone } = await import('./followed.ts');
@@ -208,7 +208,7 @@ async function checkDeletions(
 /** Chooses between a drain, a wait for one daemon and a wait for all hosts. Fails if the hosts can't be asked. */
 export async function prepareWait(
   invocation: Invocation,
-  flags: WaitFlags,
+  flags: ChangeFlags,
   origins: WaitOrigins,
   readPrevious: ReadPrevious,
 ): Promise<WaitForChange> {

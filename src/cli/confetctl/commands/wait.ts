@@ -4,7 +4,7 @@ import { byteText, printableLine } from '../../../lib/text/index.ts';
 import { failure } from '../../exit-error.ts';
 import { textOrJson } from '../../output/printer.ts';
 import { abbreviateList } from '../../progress.ts';
-import { DRAIN_TIMEOUT_MS } from '../change/wait-flags.ts';
+import { DRAIN_TIMEOUT_MS } from '../change/flags.ts';
 import { parseAddressList } from '../drain/addresses.ts';
 import { awaitDrain } from '../drain/wait.ts';
 import { requireSingleEndpoint } from '../hosts/endpoint.ts';

@@ -1,17 +1,14 @@
 // The host of the endpoint. A plain `put --wait` loads this file, so it imports nothing of the fleet.
 
 import type { Client } from '../../../client/index.ts';
-import { codeOf } from '../../../lib/index.ts';
+import { undefinedFor } from '../../../lib/index.ts';
 import type { RenderHostResponse } from '../../../proto/generated/render.ts';
 import { badArguments, type Invocation } from '../invocation/command.ts';
 import { ifImplemented } from '../invocation/request.ts';
 
 /** Undefined if the server renders no files, or hides its renderer from this caller. */
 export function hostAt(client: Client): Promise<RenderHostResponse | undefined> {
-  return client.renderHost().catch((error: unknown) => {
-    if (codeOf(error) === 'unimplemented' || codeOf(error) === 'permission_denied') return undefined;
-    throw error;
-  });
+  return client.renderHost().catch(undefinedFor('unimplemented', 'permission_denied'));
 }
 
 /** With several endpoints, chance would decide which host --local means. */

@@ -1,7 +1,7 @@
 // Turns a time into revisions. The member narrows them down, and the times of the user's own changes decide the rest.
 
 import type { Client } from '../../../client/index.ts';
-import { codeOf } from '../../../lib/index.ts';
+import { undefinedFor } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import { ChangesRequest, HistoryService, type TimePosition } from '../../../proto/generated/history.ts';
 import { failure } from '../../exit-error.ts';
@@ -20,10 +20,9 @@ export async function findTime(
   timeMs: number,
 ): Promise<TimePosition & { readonly isAfterAll: boolean }> {
   const request = ChangesRequest.fromPartial({ ...keys, since: Number.MAX_SAFE_INTEGER, timeMs });
-  const response = await client.call(HistoryService.changes, request, 'read').catch((error: unknown) => {
-    if (codeOf(error) !== 'unimplemented') throw error;
-    return undefined;
-  });
+  const response = await client
+    .call(HistoryService.changes, request, 'read')
+    .catch(undefinedFor('unimplemented'));
   // A store proxy answers for etcd, and an older version of confetd ignores the time.
   if (response?.timePosition === undefined)
     throw failure(

@@ -3,7 +3,7 @@
 import { cleanKey, inSubtrees } from '../../../backends/index.ts';
 import type { Client } from '../../../client/index.ts';
 import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.ts';
-import { codeOf } from '../../../lib/index.ts';
+import { undefinedFor } from '../../../lib/index.ts';
 import { byteText, isSecretName, isSecretValue } from '../../../lib/text/index.ts';
 
 export const MASK = '(sensitive)';
@@ -39,18 +39,8 @@ export async function maskedSubtrees(
   client: Client,
   hosts: readonly HostWithResources[] | undefined,
 ): Promise<readonly string[]> {
-  const local = await client
-    .sensitiveSubtrees()
-    .catch(undefinedFor('unimplemented'))
-    .catch(undefinedFor('permission_denied'));
+  const local = await client.sensitiveSubtrees().catch(undefinedFor('unimplemented', 'permission_denied'));
   if (hosts === undefined && (local === undefined || (await client.memberList()).members.length > 1))
     return [''];
   return [...new Set([...(local ?? []), ...sensitiveSubtrees(hosts ?? [])])];
-}
-
-function undefinedFor(code: 'unimplemented' | 'permission_denied'): (error: unknown) => undefined {
-  return (error) => {
-    if (codeOf(error) !== code) throw error;
-    return undefined;
-  };
 }

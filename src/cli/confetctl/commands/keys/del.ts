@@ -6,11 +6,9 @@ import { deleteOp } from '../../../../proto/index.ts';
 import { failure } from '../../../exit-error.ts';
 import { deleteRangeJson } from '../../../output/json.ts';
 import { goQuote } from '../../../output/text.ts';
-import { MESSAGE_FLAG } from '../../change/message.ts';
-import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { CHANGE_FLAGS, PREVIOUS, validateChangeFlags } from '../../change/flags.ts';
 import type { Proposal } from '../../change/review.ts';
 import { previousIn, submitChange } from '../../change/submit.ts';
-import { PREVIOUS, validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
 import { hasOwnFlag, keyRange, RANGE_FLAGS, utf8 } from '../../invocation/arguments.ts';
 import { badArguments, command, type Invocation } from '../../invocation/command.ts';
 import { nonePutAfter, readRanges, toSelector } from '../../keys/bulk.ts';
@@ -57,13 +55,11 @@ export const del = command({
     check: flag.boolean(
       'first show how files would change, and delete the keys only if their checks run and pass; with --check=false, --wait and --drain delete even a longer name, or a key that a file needs',
     ),
-    ...REVEAL_FLAG,
-    ...MESSAGE_FLAG,
-    ...WAIT_FLAGS,
+    ...CHANGE_FLAGS,
   },
   async run(invocation, flags, origins, given) {
     const { args, deps } = invocation;
-    validateWaitFlags(flags, origins);
+    validateChangeFlags(flags, origins);
     const request = delRequest(args.map(utf8), flags);
     if (args.length > 1 && !flags.range) {
       if (hasOwnFlag(given, { ...DEL_FLAGS, ...RANGE_FLAG }))

@@ -1,5 +1,5 @@
 import { flag } from '../../../../lib/flags/index.ts';
-import { defer, Mutex, RESERVED_DIRECTORY, toBytes, withoutReserved } from '../../../../lib/index.ts';
+import { defer, Mutex, RESERVED_DIRECTORY, withoutReserved } from '../../../../lib/index.ts';
 import { unlessAborted } from '../../../../lib/io/index.ts';
 import { bytesOf, byteText } from '../../../../lib/text/index.ts';
 import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.ts';
@@ -10,6 +10,7 @@ import { keyRange, type RangeSelector, utf8 } from '../../invocation/arguments.t
 import { badArguments, command } from '../../invocation/command.ts';
 import { type CliDeps, describeExit } from '../../invocation/deps.ts';
 import { warnOfOutage } from '../../invocation/majority.ts';
+import { toSelector } from '../../keys/bulk.ts';
 import { withLeadingSlash } from '../../keys/other-spelling.ts';
 import { type ActiveWatch, startWatch, type WatchHandlers } from './watch-loop.ts';
 
@@ -84,10 +85,7 @@ export const execWatch = command({
 function partsToWatch(range: RangeSelector): readonly RangeSelector[] {
   const [key, end] = [range.key.toString('latin1'), range.rangeEnd.toString('latin1')];
   if (`${key}/`.startsWith(RESERVED_DIRECTORY)) return [range];
-  return withoutReserved({ key, end }).map((part) => ({
-    key: toBytes(part.key),
-    rangeEnd: toBytes(part.end),
-  }));
+  return withoutReserved({ key, end }).map(toSelector);
 }
 
 /** Rejects only if the command can't be started. */

@@ -3,10 +3,8 @@ import { type FlagValues, flag } from '../../../../lib/flags/index.ts';
 import { type Compare, type PutRequest, PutResponse } from '../../../../proto/generated/etcd_rpc.ts';
 import { modifiedAt, putOp } from '../../../../proto/index.ts';
 import { putJson } from '../../../output/json.ts';
-import { MESSAGE_FLAG } from '../../change/message.ts';
-import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { CHANGE_FLAGS, validateChangeFlags } from '../../change/flags.ts';
 import { previousIn, submitChange } from '../../change/submit.ts';
-import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
 import { hasOwnFlag, parseLeaseId, utf8 } from '../../invocation/arguments.ts';
 import { badArguments, command } from '../../invocation/command.ts';
 import { readWholeValue } from '../../invocation/lines.ts';
@@ -65,12 +63,10 @@ export const put = command({
     check: flag.boolean(
       'first show how files would change, and store the key only if their checks run and pass; with --check=false, --wait and --drain store even a value that breaks a file',
     ),
-    ...REVEAL_FLAG,
-    ...MESSAGE_FLAG,
-    ...WAIT_FLAGS,
+    ...CHANGE_FLAGS,
   },
   async run(invocation, flags, origins, given) {
-    validateWaitFlags(flags, origins);
+    validateChangeFlags(flags, origins);
     // etcdctl ignores further arguments.
     if (invocation.args.length > 2 && hasOwnFlag(given, PUT_FLAGS))
       throw badArguments('put takes a key and one value: quote a text that has spaces');

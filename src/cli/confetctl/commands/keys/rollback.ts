@@ -3,10 +3,8 @@ import { flag } from '../../../../lib/flags/index.ts';
 import { deleteOp, modifiedAt, putOp } from '../../../../proto/index.ts';
 import { failure } from '../../../exit-error.ts';
 import { localTime } from '../../../output/time.ts';
-import { MESSAGE_FLAG } from '../../change/message.ts';
-import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { CHANGE_FLAGS, validateChangeFlags } from '../../change/flags.ts';
 import { type Summary, submitChange } from '../../change/submit.ts';
-import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
 import { badArguments, command, type Invocation } from '../../invocation/command.ts';
 import { parseMoment, type Time } from '../../invocation/moment.ts';
 import {
@@ -43,9 +41,7 @@ export const rollback = command({
     check: flag.boolean('with --check=false, --wait and --drain remove even the last server of a backend', {
       default: true,
     }),
-    ...REVEAL_FLAG,
-    ...MESSAGE_FLAG,
-    ...WAIT_FLAGS,
+    ...CHANGE_FLAGS,
   },
   async run(invocation, { check, ...flags }, origins) {
     const prefixes = invocation.args;
@@ -60,7 +56,7 @@ export const rollback = command({
     }
     const moment = parseMoment('revision', flags.revision, invocation.deps.clock.wallMs());
     if (moment === 0) throw badArguments('--revision must be at least 1');
-    validateWaitFlags({ ...flags, ...(flags['dry-run'] && { check: true }) }, origins);
+    validateChangeFlags({ ...flags, ...(flags['dry-run'] && { check: true }) }, origins);
     const client = await invocation.client();
     const latest = await readPrefixes(client, prefixes);
     const revision = typeof moment === 'number' ? moment : await chooseRevision(invocation, prefixes, moment);

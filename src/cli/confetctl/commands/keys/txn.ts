@@ -10,10 +10,8 @@ import {
 import type { ProposedKey } from '../../../../proto/generated/render.ts';
 import { EXIT, ExitError } from '../../../exit-error.ts';
 import { txnJson } from '../../../output/json.ts';
-import { MESSAGE_FLAG } from '../../change/message.ts';
-import { REVEAL_FLAG } from '../../change/reveal.ts';
+import { CHANGE_FLAGS, validateChangeFlags } from '../../change/flags.ts';
 import { previousIn, submitChange } from '../../change/submit.ts';
-import { validateWaitFlags, WAIT_FLAGS } from '../../change/wait-flags.ts';
 import type { RangeSelector } from '../../invocation/arguments.ts';
 import { badArguments, command, type Invocation } from '../../invocation/command.ts';
 import { readLines } from '../../invocation/lines.ts';
@@ -37,13 +35,11 @@ export const txn = command({
     check: flag.boolean('with --check=false, --wait and --drain refuse neither a broken file nor a prefix', {
       default: true,
     }),
-    ...REVEAL_FLAG,
-    ...MESSAGE_FLAG,
-    ...WAIT_FLAGS,
+    ...CHANGE_FLAGS,
   },
   async run(invocation, { check, ...flags }, origins) {
     if (invocation.args.length !== 0) throw badArguments('txn command does not accept argument');
-    validateWaitFlags(flags, origins);
+    validateChangeFlags(flags, origins);
     const printer = await invocation.printer();
     const lines = readLines(invocation.deps.stdin);
     const prompt = (text: string): Promise<void> =>

@@ -2,8 +2,8 @@ import { APPLY_MARK } from '../../../../../lib/index.ts';
 import { bytesOf, byteText, plural } from '../../../../../lib/text/index.ts';
 import { EXIT, ExitError } from '../../../../exit-error.ts';
 import { textOrJson } from '../../../../output/printer.ts';
+import { validateChangeFlags } from '../../../change/flags.ts';
 import { submitChange } from '../../../change/submit.ts';
-import { validateWaitFlags } from '../../../change/wait-flags.ts';
 import { badArguments, command } from '../../../invocation/command.ts';
 import { revisionsText } from '../../../keys/bulk.ts';
 import { type Plan, rejectLeased } from '../../../keys/plan.ts';
@@ -31,7 +31,7 @@ export const apply = command({
     if (flags['exit-code'] && !flags['dry-run']) throw badArguments('--exit-code needs --dry-run');
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
-    validateWaitFlags(flags, origins);
+    validateChangeFlags(flags, origins);
     const isListSync = flags.follow || origins.interval !== 'default';
     const hasSet = origins['template-set'] !== 'default';
     if (!hasSet && origins.confdir === 'flag') throw badArguments('--confdir needs --template-set');
@@ -50,7 +50,7 @@ export const apply = command({
     textOrJson(globals['write-out'], 'text', 'json');
     const file = await readInput(deps, paths, flags.prefix);
     const deployment = hasSet
-      ? await (await import('./deployment.ts')).Deployment.read(invocation, flags)
+      ? await (await import('./deployment.ts')).readDeployment(invocation, flags)
       : undefined;
     const client = await invocation.client();
     invocation.retryFor(flags.timeout);

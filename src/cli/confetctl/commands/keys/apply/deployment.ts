@@ -14,38 +14,17 @@ import { awaitEqual, planTemplates, readTemplateSet, type TemplateSet } from '..
 import type { ApplyFlags } from './flags.ts';
 import { limitsOf } from './steps.ts';
 
-export class Deployment {
-  readonly set: TemplateSet;
-  readonly #invocation: Invocation;
-  readonly #flags: ApplyFlags;
-  /** The digests of a host that has the checkout's configuration: with the set, or with the same templates on its disk. */
-  readonly #digests: readonly string[];
+export async function readDeployment(invocation: Invocation, flags: ApplyFlags) {
+  const set = await readTemplateSet(invocation, flags.confdir, flags['template-set']);
+  // A host has the checkout's configuration with the set, or with the same templates on its disk.
+  const digests = await Promise.all(
+    [set.name, ''].map((name) => invocation.deps.configDigest(flags.confdir, name)),
+  );
+  const client = await invocation.client();
+  return { set, withTemplates, awaitHosts, confirmHosts };
 
-  private constructor(
-    invocation: Invocation,
-    flags: ApplyFlags,
-    set: TemplateSet,
-    digests: readonly string[],
-  ) {
-    this.set = set;
-    this.#invocation = invocation;
-    this.#flags = flags;
-    this.#digests = digests;
-  }
-
-  static async read(invocation: Invocation, flags: ApplyFlags): Promise<Deployment> {
-    const set = await readTemplateSet(invocation, flags.confdir, flags['template-set']);
-    const digests = [set.name, ''].map((name) => invocation.deps.configDigest(flags.confdir, name));
-    return new Deployment(invocation, flags, set, await Promise.all(digests));
-  }
-
-  async withTemplates(keys: Plan): Promise<Plan> {
-    const client = await this.#invocation.client();
-    const { changes, unchanged, pruned } = await planTemplates(
-      client,
-      this.set,
-      limitsOf(this.#invocation, this.#flags),
-    );
+  async function withTemplates(keys: Plan): Promise<Plan> {
+    const { changes, unchanged, pruned } = await planTemplates(client, set, limitsOf(invocation, flags));
     return {
       ...keys,
       changes: [...keys.changes, ...changes],
@@ -55,36 +34,35 @@ export class Deployment {
   }
 
   /** Before the write. A conf.d that has just been copied takes a moment to be loaded and reported. */
-  async awaitHosts(plan: Plan): Promise<void> {
-    const { 'dry-run': isDryRun, timeout } = this.#flags;
-    const progress = this.#invocation.progress();
+  async function awaitHosts(plan: Plan): Promise<void> {
+    const { 'dry-run': isDryRun, timeout } = flags;
+    const progress = invocation.progress();
     progress.show(() => 'comparing the hosts with the checkout');
-    const differences = await awaitEqual(this.#invocation, isDryRun ? 0 : timeout, () =>
-      this.#compareHosts(plan),
+    const differences = await awaitEqual(invocation, isDryRun ? 0 : timeout, () =>
+      compareHosts(plan),
     ).finally(() => progress.done());
     if (differences.length > 0 && !isDryRun) throw mismatch('nothing was stored:', differences);
-    for (const text of differences) await this.#invocation.deps.stderr(`warning: ${text}\n`);
+    for (const text of differences) await invocation.deps.stderr(`warning: ${text}\n`);
   }
 
   /** After the wait, during which a host may have started, or got other files. */
-  async confirmHosts(plan: Plan): Promise<void> {
-    const differences = await this.#compareHosts(plan);
+  async function confirmHosts(plan: Plan): Promise<void> {
+    const differences = await compareHosts(plan);
     if (differences.length > 0) throw mismatch('now', differences);
   }
 
   /** Says what differs on the running hosts whose files may read the plan's keys or templates. */
-  async #compareHosts({ changes, unchanged }: Plan): Promise<readonly string[]> {
-    const client = await this.#invocation.client();
-    const isSelected = hostMatcher(await selectHosts(this.#invocation, this.#flags));
+  async function compareHosts({ changes, unchanged }: Plan): Promise<readonly string[]> {
+    const isSelected = hostMatcher(await selectHosts(invocation, flags));
     const fleet = await readHosts(client);
     const hosts = fleet.hosts.filter(
       ({ name, presence, summary }) =>
-        presence === 'running' && isSelected(name) && !this.#digests.includes(summary?.digest ?? ''),
+        presence === 'running' && isSelected(name) && !digests.includes(summary?.digest ?? ''),
     );
     const resources = await readResources(client, { ...fleet, hosts });
     const keys = [...changes, ...unchanged].map(({ key }) => byteText(key));
     const groups = Map.groupBy(hosts, (host) =>
-      differenceOf({ host, resources: resources.of(host) }, this.set, keys),
+      differenceOf({ host, resources: resources.of(host) }, set, keys),
     );
     return [...groups].flatMap(([text, same]) =>
       text === undefined ? [] : printableLine(`${abbreviateList(same.map(({ name }) => name))}: ${text}`),

@@ -1,8 +1,6 @@
 import { type FlagValues, flag } from '../../../../../lib/flags/index.ts';
 import { EXIT } from '../../../../exit-error.ts';
-import { MESSAGE_FLAG } from '../../../change/message.ts';
-import { REVEAL_FLAG } from '../../../change/reveal.ts';
-import { WAIT_FLAGS } from '../../../change/wait-flags.ts';
+import { CHANGE_FLAGS } from '../../../change/flags.ts';
 import { MAX_TXN_OPS_FLAG } from '../../../keys/bulk.ts';
 
 export const APPLY_FLAGS = {
@@ -15,9 +13,7 @@ export const APPLY_FLAGS = {
   }),
   'dry-run': flag.boolean('show and check the changes without writing them'),
   'exit-code': flag.boolean(`with --dry-run: exit ${EXIT.wouldChange} if a key would change`),
-  ...REVEAL_FLAG,
-  ...MESSAGE_FLAG,
-  ...WAIT_FLAGS,
+  ...CHANGE_FLAGS,
   batches: flag.boolean("split a change that is too large for one transaction; this isn't atomic"),
   ...MAX_TXN_OPS_FLAG,
   interval: flag.seconds('list sync: run COMMAND again after this time; its output is a list'),

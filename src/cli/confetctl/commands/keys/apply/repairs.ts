@@ -3,11 +3,11 @@
 
 import type { Client } from '../../../../../client/index.ts';
 import {
-  codeOf,
   groupsOf,
   lacksPermission,
   mapConcurrently,
   TEMPLATES_DIRECTORY,
+  undefinedFor,
 } from '../../../../../lib/index.ts';
 import { authorText, byteText, printableLine } from '../../../../../lib/text/index.ts';
 import type { KeyValue } from '../../../../../proto/generated/etcd_kv.ts';
@@ -117,9 +117,7 @@ async function mayHaveHistory(
 /** False for etcd, also behind a store proxy, which would search its whole history for each key. */
 async function recordsAuthors(client: Client, key: Buffer): Promise<boolean> {
   const request = { key, since: Number.MAX_SAFE_INTEGER, timeMs: 0 };
-  const response = await readChanges(client, request).catch((error: unknown) => {
-    if (codeOf(error) !== 'unimplemented') throw error;
-  });
+  const response = await readChanges(client, request).catch(undefinedFor('unimplemented'));
   return response?.timePosition !== undefined;
 }
 
