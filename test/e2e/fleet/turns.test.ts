@@ -105,6 +105,25 @@ test('forty jobs with narrow roles all succeed, except the one that would remove
   expect((await ctl('get --prefix /web/ --print-value-only --user root:secret')).stdout).toBe('on\n');
 }, 90_000);
 
+test('jobs that wait for their turn go on when the leader dies, and leave the last server', async () => {
+  const cluster = await Cluster.start({ size: 3, renders: true, args: () => ['--confdir', site()] });
+  onTestFinished(() => cluster.close());
+  const ctl = runnerFor([cluster.endpoints]);
+  const keys = keysOf(8);
+  expect(await ctl('apply - --wait', 0, fileOf(keys, 'on'))).toMatchObject({ exitCode: 0 });
+  const leader = await cluster.leader();
+  const jobs = Promise.all(keys.map((key) => ctl(`del --check ${key}`)));
+  await eventually(async () => {
+    const turns = (await ctl('get --prefix --keys-only /_confetd/turns/')).stdout.match(/turns/g);
+    expect(turns?.length).toBeGreaterThan(2);
+  });
+  await leader.kill();
+  const failures = (await jobs).filter(({ exitCode }) => exitCode !== 0).map(({ stderr }) => stderr);
+  // The job that had its turn may have lost the answer to its write.
+  expect(failures.filter((text) => !text.includes('nothing was written')).length).toBeLessThan(2);
+  expect((await ctl('get --prefix /web/ --print-value-only')).stdout).toBe('on\n');
+});
+
 test('a checked deletion proceeds in a full store', async () => {
   const ctl = runnerFor(await twoMembers('--quota-backend-bytes', '1000000'));
   expect(await ctl('apply - --wait', 0, fileOf(keysOf(2), 'on'))).toMatchObject({ exitCode: 0 });
