@@ -52,6 +52,10 @@ export class Field {
     for (const item of items()) {
       this.#context.tick();
       this.#follow(item, 0, (name, holder) => {
+        if (isList(holder) && holder.some(isMap) && /^\D/.test(name) && this.#text.includes(`.${name}`))
+          throw new FunctionError(
+            phrase`the field "${this.#text}" leads into a list, which has no field "${name}": name an item by its position, or loop over the list`,
+          );
         const others = missed.getOrInsertComputed(name, () => new Set());
         for (const other of namesOf(holder)) others.add(other);
       });

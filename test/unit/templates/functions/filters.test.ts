@@ -76,6 +76,7 @@ describe.each([
     ['where "live" $t true', 'write the field, the value, and then the items'],
     ['where "tags" "prod" $svc', "is a list, which can't be compared"],
     ['where "meta" "eu" $t', "is a map, which can't be compared"],
+    ['where "ports.port" 80 (list (dict "ports" (list (dict "port" 80))))', 'leads into a list'],
     ['pluck "host" $both', 'both the map and its entries have the field host'],
     ['where "live" true "x"', 'a list or a map was expected'],
     ['where "zone" "eu" (gets "/nodes/*")', 'write "value.zone"'],
