@@ -8,18 +8,21 @@ const SECRET_NAME = new RegExp(
     '(?<!(?:allow|with|supports)_)credentials?',
     '(?<!(?:proxy|cgi|wsgi|grpc|memcached|first|second|by)_)(?:db|pg|require)?pass',
     '(?<=._)pwd',
-    '(?:api|secret|private|signing|access|encryption|master|auth|session|hmac|jwt|client|account|storage|shared|license)_?key',
+    '(?:api|secret|private|signing|access|encryption|master|auth|session|hmac|jwt|client|account|storage|shared|license)_?key|api_?keys',
   ].join('|')}))$`,
 );
 /** Rules out most names before they are split into words. */
-const LAST_LETTERS = /(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|dsn|credentials?|base)$/i;
+const LAST_LETTERS = /(?:pass(?:word|wd|phrase)?|pwd|secret|token|keys?|dsn|credentials?|base)$/i;
 /** The code of `A`. The keys of servers usually end in a digit. */
 const FIRST_LETTER = 65;
 
 /** The end of the name of a JSON field that has a text or a number. A placeholder of a template is no secret. */
 const JSON_FIELD =
   /(?:ss|wd|word|phrase|secret|token|key|dsn|credentials?|base)(?="\s*:\s*(?:"(?!"|\{\{)|\d))/gi;
-const URL_WITH_PASSWORD = /:\/\/[^\s:/@"]*:(?!\{\{|\$\{)[^\s/@"]+@|[?&;]password=(?!\{\{|\$\{)[^\s&;"]/;
+/** A URL, whose slashes JSON may escape, or the address of MySQL's driver for Go. */
+const USER_WITH_PASSWORD = /:\\?\/\\?\/[^\s:/@"]*:(?!\{\{|\$\{)[^\s/@"]+@|^[^\s:/@"]+:[^\s@]+@(?:tcp|unix)\(/;
+/** A parameter of a URL or of a connection string. */
+const PASSWORD_PARAMETER = /[?&; ][Pp]assword=(?!\{\{|\$\{)[^\s&;"]/;
 
 /** PEM, PGP, and the identifier of the encrypted key in a PKCS #12 store. */
 const PRIVATE_KEY = new RegExp(`PRIVATE KEY(?: BLOCK)?-----|${'\r\x01\f\n\x01\x02'}`);
@@ -31,7 +34,8 @@ const ENCODED = /^(?:LS0tLS1CRUdJTi|MI[IAM])/;
 const MIN_KEY_LENGTH = 16;
 
 /** Whether the name of a key, a variable or a field is a usual one for a credential, as `apiToken` and `DB_PASS` are. */
-export function isSecretName(name: string): boolean {
+export function isSecretName(numbered: string): boolean {
+  const name = numbered.at(-2) === '_' ? numbered.replace(/_\d$/, '') : numbered;
   if (name.charCodeAt(name.length - 1) < FIRST_LETTER || !LAST_LETTERS.test(name)) return false;
   const words = name.replace(/[^A-Za-z]+|(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])/g, '_');
   // Laravel's variable is a secret, whereas `/app/key` may be anything.
@@ -57,13 +61,14 @@ function decodedIfBase64(value: string): string {
   }
 }
 
-/** Whether a value has a private key, a URL with a password, or a JSON field that is named like a credential. */
+/** Whether a value has a private key, a URL or a connection string with a password, or a JSON field that is named like a credential. */
 export function isSecretValue(value: string | undefined): boolean {
   return value !== undefined && (isKeyMaterial(value) || hasCredential(value));
 }
 
 function hasCredential(value: string): boolean {
-  if (value.includes('://') && URL_WITH_PASSWORD.test(value)) return true;
+  if (value.includes('@') && USER_WITH_PASSWORD.test(value)) return true;
+  if (value.includes('assword=') && PASSWORD_PARAMETER.test(value)) return true;
   if (!value.includes('"')) return false;
   JSON_FIELD.lastIndex = 0;
   while (JSON_FIELD.test(value)) {

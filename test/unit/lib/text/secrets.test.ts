@@ -14,7 +14,7 @@ test.each(['/tokens/a', '/token/ttl', 'secretary', '/tokens', 'password_file', '
 test.each(
   `API_KEY /api/key apiKey apikey SECRET_KEY SECRET_KEY_BASE JWT_SIGNING_KEY AWS_SECRET_ACCESS_KEY PGPASSWORD DB_PASS
   /db/pass /db/passwd MYSQL_PWD dsn SENTRY_DSN private_key APP_KEY /gcp/credentials requirepass
-  NGROK_AUTHTOKEN clientsecret AZURE_STORAGE_KEY`.split(/\s+/),
+  NGROK_AUTHTOKEN clientsecret AZURE_STORAGE_KEY API_KEYS DB_PASSWORD_2`.split(/\s+/),
 )('%s is a usual name of a credential', (name) => expect(isSecretName(name)).toBe(true));
 
 test.each(
@@ -26,6 +26,12 @@ test.each([
   ['postgres://shop:pw@db/shop', true],
   ['redis://:pw@cache', true],
   ['jdbc:postgresql://db/shop?user=a&password=pw', true],
+  ['host=db user=shop password=pw', true],
+  ['Server=db;User Id=shop;Password=pw;', true],
+  ['shop:pw@tcp(db:3306)/shop', true],
+  [String.raw`{"url":"postgres:\/\/shop:pw@db\/shop"}`, true],
+  ['host=db password={{pw}} user=shop', false],
+  ['shop@tcp(db:3306)/shop', false],
   ['{"sort_key": "a", "db": {"apiKey": "k"}}', true],
   ['[{"password":1234}]', true],
   ['postgres://shop@db:5432/shop', false],
