@@ -1,4 +1,4 @@
-import type { Log } from '../../lib/io/index.ts';
+import { type Log, sleep } from '../../lib/io/index.ts';
 import type { HookFiles } from '../../render/hooks/index.ts';
 import { controlHandler } from '../requests/control.ts';
 import { type DrainedRenderer, drainHandler } from '../requests/drain.ts';
@@ -41,7 +41,7 @@ export class FleetRequests {
     const handlers = {
       wait: isEphemeral ? withServiceGrace<'wait'>(wait, deps.clock) : wait,
       files: filesHandler(render, deps.clock),
-      control: controlHandler(render),
+      control: controlHandler(render, (ms, signal) => sleep(deps.clock, ms, signal)),
       drain: isEphemeral ? withServiceGrace(drain, deps.clock) : drain,
     };
     this.#state = new Responder(handlers, { ...others, ...deps });

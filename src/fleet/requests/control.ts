@@ -1,10 +1,11 @@
-import { ConfetdError, codeOf, formatDuration, messageOf } from '../../lib/index.ts';
+import { ConfetdError, codeOf, formatDuration, groupBy, messageOf } from '../../lib/index.ts';
 import { filesNamed, truncatedList } from '../../lib/text/index.ts';
 import type {
   RenderAcceptResponse,
   RenderPauseResponse,
   RenderStatusResponse,
 } from '../../proto/generated/render.ts';
+import { isProblem, stateName, stateText } from '../../proto/index.ts';
 import { truncateMiddle } from '../hosts/bounds.ts';
 import type { FleetAnswer, FleetRequest } from './records.ts';
 import type { Handler } from './responder.ts';
@@ -27,6 +28,12 @@ const EVERYTHING = "this host's files and hooks";
 /** A file that is pending for longer waits for something else than the keys. */
 const WAIT_BEFORE_ACCEPT_MS = 5_000;
 
+const RESULT_POLL_MS = 500;
+const MAX_RESULT_POLLS = 24;
+
+/** Returns a host's status after a delay; undefined if nobody waits for it any more. */
+type LaterStatus = (delayMs: number) => Promise<RenderStatusResponse | undefined>;
+
 /** What one call has affected. `keptIn`: see `RenderPauseResponse`. */
 interface Effect {
   readonly affected: readonly string[];
@@ -36,6 +43,7 @@ interface Effect {
 /** Carries out the controls that arrive through the store. */
 export function controlHandler(
   renderer: RequestedRenderer & Controls & { status(): Promise<RenderStatusResponse> },
+  sleep: (delayMs: number, signal: AbortSignal) => Promise<void>,
 ): Handler<'control'> {
   return async (control, revision, signal) => {
     let status = await renderer.status();
@@ -49,7 +57,10 @@ export function controlHandler(
       if (status.sourceState === 'lost') return undefined;
     }
     if (signal.aborted) return undefined;
-    const { state, text } = await applyControl(control, status, renderer);
+    const { state, text } = await applyControl(control, status, renderer, async (delayMs) => {
+      await sleep(delayMs, signal);
+      return signal.aborted ? undefined : await renderer.status();
+    });
     return { state, text: truncateMiddle(text) };
   };
 }
@@ -59,6 +70,7 @@ export async function applyControl(
   control: Control,
   status: RenderStatusResponse,
   host: Controls,
+  laterStatus?: LaterStatus,
 ): Promise<FleetAnswer<'control'>> {
   if (control.target !== undefined && !status.filesKnown && destsOf(control, status).length === 0)
     return { state: 'failed', text: "the daemon doesn't know all of its files yet: try again" };
@@ -81,6 +93,11 @@ export async function applyControl(
       }
     }
   }
+  const dests = results.flatMap(({ affected }) => affected);
+  if (control.action === 'retry' && control.awaitsResult && laterStatus && dests.length > 0) {
+    const { state, text } = await awaitRetry(dests, status, laterStatus);
+    return { state, text: text + notes };
+  }
   if (results.length > 0) return { state: 'done', text: describe(control, results) + notes };
   const known = [...status.resources.map(({ dest }) => dest), ...status.hooks.map(({ name }) => name)];
   const hint = known.length === 0 ? '' : `; there are: ${truncatedList(known, MAX_NAMED)}`;
@@ -88,6 +105,42 @@ export async function applyControl(
     state: 'absent',
     text: (absence ?? `has no file or hook ${control.target?.argument}${hint}`) + notes,
   };
+}
+
+/** Follows the files and hooks of a retry until each is up to date or has failed once more, or the time is up. */
+async function awaitRetry(
+  dests: readonly string[],
+  before: RenderStatusResponse,
+  laterStatus: LaterStatus,
+): Promise<FleetAnswer<'control'>> {
+  const earlier = attemptsIn(before);
+  let results: ReadonlyMap<string, readonly string[]> = new Map([['retrying', dests]]);
+  let hasFailed = false;
+  for (let polls = 0, isOver = false; polls < MAX_RESULT_POLLS && !isOver; polls++) {
+    const status = await laterStatus(RESULT_POLL_MS).catch(() => undefined);
+    if (status === undefined) break;
+    const attempts = attemptsIn(status);
+    results = groupBy(dests, (dest) => {
+      const { state = 'unknown', failures = 0 } = attempts.get(dest) ?? {};
+      if (state === 'up_to_date') return 'up to date now';
+      const isAgain = state === 'failed' && failures > (earlier.get(dest)?.failures ?? 0);
+      return isAgain ? 'failed again' : `still ${stateText(state)}`;
+    });
+    hasFailed = dests.some((dest) => isProblem(attempts.get(dest)?.state ?? 'pending'));
+    isOver = !results.has('still failed') && !results.has('still pending');
+  }
+  const parts = [...results].map(([result, names]) => `${result}: ${truncatedList(names, MAX_NAMED)}`);
+  return { state: hasFailed ? 'failed' : 'done', text: parts.join('; ') };
+}
+
+function attemptsIn({ resources, hooks }: RenderStatusResponse) {
+  const all = [...resources, ...hooks.map((hook) => ({ ...hook, dest: hook.name, failedReloads: 0 }))];
+  return new Map(
+    all.map((one) => [
+      one.dest,
+      { state: stateName(one.status), failures: one.failures + one.failedReloads },
+    ]),
+  );
 }
 
 /** The files of a control whose emergency edit it doesn't end. Of all edits, only those have `resume` as a remedy. */

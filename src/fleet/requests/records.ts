@@ -110,6 +110,8 @@ const ControlRequestSchema = v.object({
   /** As in `RenderPauseRequest`. */
   forMs: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
   by: v.optional(AuthorSchema),
+  /** The answer to a retry says how that has ended. Release 0.2.0 ignores this, and answers at once. */
+  awaitsResult: v.optional(v.boolean()),
 });
 
 export const MAX_DRAIN_ADDRESSES = 256;

@@ -197,6 +197,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"hook_output","jsonName":"hookOutput","number":30,"type":"string"},
     {"name":"syntax","number":31,"type":"string"},
     {"name":"syntax_reason","jsonName":"syntaxReason","number":32,"type":"string"},
+    {"name":"overwrites_edit","jsonName":"overwritesEdit","number":40,"type":"bool","oneof":"_overwrites_edit"},
+    {"name":"render_problem","jsonName":"renderProblem","number":41,"type":"message","typeName":"confetdpb.Reason","oneof":"_render_problem"},
   ],
   "confetdpb.FileText": [
     {"name":"path","number":1,"type":"string"},

@@ -500,6 +500,9 @@ export interface RenderWhyResponse {
   /** How the file is read, and why, as a clause that follows "because". Both are '' before the first render. */
   syntax: string;
   syntaxReason: string;
+  /** Only for a paused file: `diff` replaces content that confetd hasn't written, or there is none because the render fails. */
+  overwritesEdit?: boolean | undefined;
+  renderProblem?: Reason | undefined;
 }
 
 export const RenderWhyResponse_DiffOutcome = {
@@ -3204,6 +3207,8 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     hookOutput: "",
     syntax: "",
     syntaxReason: "",
+    overwritesEdit: undefined,
+    renderProblem: undefined,
   };
 }
 
@@ -3289,6 +3294,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     }
     if (message.syntaxReason !== "") {
       writer.uint32(258).string(message.syntaxReason);
+    }
+    if (message.overwritesEdit !== undefined) {
+      writer.uint32(320).bool(message.overwritesEdit);
+    }
+    if (message.renderProblem !== undefined) {
+      Reason.encode(message.renderProblem, writer.uint32(330).fork()).join();
     }
     return writer;
   },
@@ -3468,6 +3479,18 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             message.syntaxReason = reader.string();
             continue;
           }
+          case 40: {
+            if (tag !== 320) throw wrongWireType(tag);
+
+            message.overwritesEdit = reader.bool();
+            continue;
+          }
+          case 41: {
+            if (tag !== 330) throw wrongWireType(tag);
+
+            message.renderProblem = Reason.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3530,6 +3553,10 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     message.hookOutput = object.hookOutput ?? "";
     message.syntax = object.syntax ?? "";
     message.syntaxReason = object.syntaxReason ?? "";
+    message.overwritesEdit = object.overwritesEdit ?? undefined;
+    message.renderProblem = (object.renderProblem !== undefined && object.renderProblem !== null)
+      ? Reason.fromPartial(object.renderProblem)
+      : undefined;
     return message;
   },
 };

@@ -29,8 +29,10 @@ export class HistoryRecorder {
   }
 
   recordEvaluation(file: ManagedFile, evaluation: Readonly<Evaluation>): void {
-    const { reason, desired, observed, differences, deferred } = evaluation;
+    const { reason, desired, observed, differences, deferred, paused } = evaluation;
     const { resource, history, renderer } = file;
+    history.paused = paused?.desired;
+    history.pausedFailure = paused?.failure;
     if ((desired ?? deferred) !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
     const before = deferred?.before ?? observed?.file?.content;
     if (differences.length > 0 || deferred !== undefined)

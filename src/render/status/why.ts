@@ -11,8 +11,9 @@ import {
 } from '../../proto/generated/render.ts';
 import { type Lookup, type RenderContext, serviceName } from '../../templates/index.ts';
 import { type DesiredDeps, environmentOf, type ManagedFile, MirrorView } from '../desired/index.ts';
+import { encodeReason } from './encode.ts';
 import { encodeCommand, encodeHistoryEntry } from './encode-records.ts';
-import { diffOf, shownChange } from './shown-change.ts';
+import { changeAtResume, diffOf, shownChange } from './shown-change.ts';
 
 /** Maximum number of entries per list, whatever the request says. */
 const MAX_LISTED = 10_000;
@@ -31,7 +32,7 @@ export async function why(
   status: ResourceStatus,
   { limit, reveal }: { readonly limit: number; readonly reveal: boolean },
   keys: Mirror,
-  { clock, env }: Pick<DesiredDeps, 'clock' | 'env'>,
+  { clock, env, files }: Pick<DesiredDeps, 'clock' | 'env' | 'files'>,
 ): Promise<RenderWhyResponse & { readonly diffIsForeign: boolean }> {
   const {
     resource,
@@ -43,7 +44,7 @@ export async function why(
   const { verify } = file.record.value;
   const budget = new Budget(Math.min(limit, MAX_LISTED));
   const lookedUp = await lookUp(file, budget, keys, clock);
-  const change = shownChange(file, status);
+  const change = (await changeAtResume(file, status, files)) ?? shownChange(file, status);
   const excerpt = change?.excerpt;
   const explained: RenderWhyResponse = {
     status,
@@ -64,6 +65,8 @@ export async function why(
     diff: excerpt === undefined ? '' : diffOf(file.dest, excerpt),
     diffOutcome: change?.outcome ?? DiffOutcome.UNSPECIFIED,
     diffRevision: change?.revision ?? 0,
+    ...(change?.overwritesEdit && { overwritesEdit: true }),
+    ...(history.pausedFailure && { renderProblem: encodeReason(history.pausedFailure, { dest: file.dest }) }),
     diffIsPrivate: history.isPrivate,
     sensitive: status.sensitive || [excerpt, history.written?.excerpt].some((one) => one?.isSensitive),
     content: undefined,

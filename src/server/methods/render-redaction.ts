@@ -155,7 +155,8 @@ export class Redactor {
   }
 
   why({ diffIsForeign = false, ...explanation }: Explanation): RenderWhyResponse {
-    const { status, subtrees, diffIsPrivate, content, caused, reconciles, verify } = explanation;
+    const { status, subtrees, diffIsPrivate, content, caused, reconciles, verify, renderProblem } =
+      explanation;
     const dest = status?.dest ?? '';
     const redact = (reconcile: RenderReconcile): RenderReconcile => ({
       ...reconcile,
@@ -168,6 +169,7 @@ export class Redactor {
       status: status && this.#file(status),
       caused: caused && redact(caused),
       reconciles: reconciles.map(redact),
+      renderProblem: renderProblem && this.#reason(renderProblem, dest),
       verify: redactCommand(verify, this.#outputNote(dest)),
       content:
         content && !showsText

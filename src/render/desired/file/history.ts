@@ -74,6 +74,9 @@ export class FileHistory {
    * excerpt. It is set at the evaluation, because after the swap the record describes the new content.
    */
   replacesForeign = false;
+  /** See `Evaluation.paused`. The whole content is kept, because somebody may edit any line of a paused file. */
+  paused: { readonly content: Buffer | undefined; readonly revision: number } | undefined;
+  pausedFailure: Reason | undefined;
   readonly undo = new UndoTracker();
   #entries: readonly HistoryEntry[] = [];
   #cause: RenderCause | undefined;
@@ -170,20 +173,23 @@ export class FileHistory {
   }
 
   recordWritten(versions: Versions): void {
-    this.#written = this.#changeOf(versions);
+    this.#written = this.changeOf(versions);
     this.forgetUnwritten();
   }
 
   recordUnwritten(versions: Versions, isRejected: boolean): void {
-    this.#unwritten = { ...this.#changeOf(versions), isRejected, baseSha256: sha256(versions.before) };
+    this.#unwritten = { ...this.changeOf(versions), isRejected, baseSha256: sha256(versions.before) };
   }
 
   forgetUnwritten(): void {
     this.#unwritten = undefined;
   }
 
-  #changeOf({ before, after, revision, isSensitive }: Versions): RecordedChange {
-    return { excerpt: excerptOf(before, after, isSensitive, this.replacesForeign), revision };
+  changeOf(
+    { before, after, revision, isSensitive }: Versions,
+    isForeign = this.replacesForeign,
+  ): RecordedChange {
+    return { excerpt: excerptOf(before, after, isSensitive, isForeign), revision };
   }
 }
 

@@ -18,17 +18,20 @@ function answer(
     if (dest === '/b' && error !== undefined) throw error;
     return [dest];
   };
-  const handler = controlHandler({
-    status: async () => RenderStatusResponse.fromPartial({ resources, filesKnown: true, ...status }),
-    wait: async () => RenderWaitResponse.fromPartial({}),
-    pause: async (dest) => {
-      await act(dest);
-      return { keptIn: '' };
+  const handler = controlHandler(
+    {
+      status: async () => RenderStatusResponse.fromPartial({ resources, filesKnown: true, ...status }),
+      wait: async () => RenderWaitResponse.fromPartial({}),
+      pause: async (dest) => {
+        await act(dest);
+        return { keptIn: '' };
+      },
+      resume: act,
+      retry: act,
+      accept: async (dest) => ({ dests: await act(dest), effect: '' }),
     },
-    resume: act,
-    retry: act,
-    accept: async (dest) => ({ dests: await act(dest), effect: '' }),
-  });
+    async () => {},
+  );
   return handler(
     {
       hosts: '',

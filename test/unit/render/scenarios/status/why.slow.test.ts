@@ -232,7 +232,7 @@ describe('what caused the last render', () => {
     });
   });
 
-  test('that waits in a pause is shown only while the file on disk is the one that it would replace', async () => {
+  test('that waits in a pause is compared with the file as it is on disk now', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.renderer.controls.pause('/out/x', 0, '');
     await rig.put({ '/a': '2' });
@@ -241,8 +241,11 @@ describe('what caused the last render', () => {
       diffOutcome: Outcome.WAITING,
     });
     rig.files.put('/out/x', 'by hand');
-    await rig.renderer.look('cheap');
-    expect(await ask(rig)).toMatchObject({ diff: '', diffOutcome: Outcome.UNSPECIFIED });
+    expect(await ask(rig)).toMatchObject({
+      diff: expect.stringContaining('-by hand'),
+      diffOutcome: Outcome.WAITING,
+      overwritesEdit: true,
+    });
     await rig.put({ '/a': '3' });
     expect(await ask(rig)).toMatchObject({
       diff: expect.stringMatching(/-by hand.*\+3/s),

@@ -28,7 +28,8 @@ export function fileText(response: RenderWhyResponse, nowMs: number, connection:
     .join('\n');
 }
 
-function diffLines({ diff, diffOutcome, diffRevision }: RenderWhyResponse): string[] {
+function diffLines({ diff, diffOutcome, diffRevision, renderProblem }: RenderWhyResponse): string[] {
+  if (renderProblem) return ['without the pause, the file would fail:', ...renderProblem.message.split('\n')];
   if (diff === '') return [];
   // An older daemon doesn't say what has become of the change.
   const outcome = diffOutcome ? enumJson(RenderWhyResponse_DiffOutcome, diffOutcome) : 'last';
