@@ -59,7 +59,12 @@ export class Definitions {
   /** The definition that a resource has, or would have. Never rejects. */
   async of(resource: Resource): Promise<Definition> {
     const { template, error, digest = '' } = await this.template(resource);
-    return { resource, template, templateError: error, templateDigest: digest };
+    return {
+      resource,
+      template,
+      templateError: template === undefined ? error : undefined,
+      templateDigest: digest,
+    };
   }
 
   /** Replaces all definitions. `parents` have a `for_each`: errors in their templates count even without items. */
@@ -119,7 +124,7 @@ export class Definitions {
   async #define(resource: Resource, errors: ConfigErrorList): Promise<Definition> {
     const { records, sensitivity } = this.#deps;
     await sensitivity.assess(resource);
-    const { template, error, digest = '' } = await this.template(resource);
+    const { error } = await this.template(resource);
     if (error !== undefined) errors.add(error, resource);
     // A record that can't be read is ignored here: the evaluation of the file loads it again, and reports the failure.
     await records
@@ -127,12 +132,7 @@ export class Definitions {
       .load()
       .catch(() => undefined);
     sensitivity.onRecord(resource, records.of(resource.dest).value.applied);
-    return {
-      resource,
-      template,
-      templateError: template === undefined ? error : undefined,
-      templateDigest: digest,
-    };
+    return await this.of(resource);
   }
 
   #remove(dest: string): void {

@@ -159,6 +159,30 @@ test('a rejection says if it comes from the last valid version of a broken templ
   expect(await blamed(`${PORT}\n`)).toEqual([]);
 });
 
+test("a broken edit of a template doesn't change the reason that a prediction gives", async () => {
+  const { rig, write, resources } = await setUp(
+    { a: '{{getv "/web/a"}}' },
+    { '/web/a': '1' },
+    { subtrees: ['/web'], minEntries: 1 },
+  );
+  const loadAt = (_: unknown, revision: number) =>
+    sourceOf(revision < 5 ? { '/web/a': '1' } : {}, revision).load();
+  Object.assign(rig.renderer.source, { history: { loadAt } });
+  const request = {
+    keys: [{ key: '/web/a', value: undefined }],
+    purpose: 'preview',
+    pastRevision: 5,
+  } as const;
+  const predicted = async () => {
+    const { files } = await rig.renderer.describeChange(request, 0, new AbortController().signal);
+    return files.map(({ problem }) => problem?.code);
+  };
+  expect(await predicted()).toEqual(['TooFewKeys']);
+  write('a', '{{getv (}}');
+  await rig.configure(...resources);
+  expect(await predicted()).toEqual(['TooFewKeys']);
+});
+
 test("a reload that hangs doesn't delay the verdict, and the edits behind it count", async () => {
   const { rig, write, resources, rejecting } = await setUp({ a: SERVERS }, {}, { reloadCmd: 'reload' });
   await new Promise<void>((onReload) => {
