@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { type Clock, type Log, rateLimitedLog } from '../lib/io/index.ts';
 import type { AdminGroup } from './authorization/admin-group.ts';
 import { isPageToken, presentedPageToken } from './authorization/page-token.ts';
 import { exempt, restrict, restrictionMessage } from './authorization/restricted-callers.ts';
@@ -21,6 +22,19 @@ export interface Authentication {
   track?(socket: Socket): Promise<void>;
 }
 
+interface GateOptions {
+  /** Without one, as with `--admin-group '*'`, every client is served. */
+  readonly adminGroup?: Pick<AdminGroup, 'denial'> | undefined;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Logs a denial, which names the account, because a program that is locked out may not show it to anybody. */
+export function refusalLogger({ log, clock }: GateOptions): (reason: string) => void {
+  const limited = rateLimitedLog(log, clock);
+  return (reason) => limited.warn({}, `refused a request: ${reason.replace(/^confetd: /, '')}`);
+}
+
 const HEALTH_METHOD = /^\/grpc\.health\.v1\.Health\/\w+$/;
 
 /**
@@ -33,12 +47,14 @@ export class AdminGroupGate {
   readonly #group: Pick<AdminGroup, 'denial'> | undefined;
   readonly #authentication: Authentication | undefined;
   readonly #restricted = new Set<Socket>();
+  readonly #logRefusal: (reason: string) => void;
 
-  /** Without `group`, as with `--admin-group '*'`, every client is served. Without `authentication`, authentication counts as disabled. */
-  constructor(group: Pick<AdminGroup, 'denial'> | undefined, authentication?: Authentication) {
-    this.#group = group;
+  /** Without `authentication`, authentication counts as disabled. */
+  constructor(options: GateOptions, authentication?: Authentication) {
+    this.#group = options.adminGroup;
+    this.#logRefusal = refusalLogger(options);
     this.#authentication = authentication;
-    if (group === undefined || authentication === undefined) return;
+    if (this.#group === undefined || authentication === undefined) return;
     let wasEnabled = authentication.isEnabled;
     authentication.onChange(() => {
       // The open streams and unfinished requests of these clients were authorized by permissions that are no longer
@@ -69,6 +85,7 @@ export class AdminGroupGate {
       const details = this.#denial(stream.socket);
       if (details === undefined || HEALTH_METHOD.test(stream.headers.path)) serve(stream);
       else {
+        this.#logRefusal(details);
         endWithError(stream, { code: Status.PERMISSION_DENIED, details });
         stream.drainConnection();
       }
@@ -86,6 +103,7 @@ export class AdminGroupGate {
         serve(request, response);
         return;
       }
+      this.#logRefusal(denial);
       const message =
         pageToken === undefined
           ? denial

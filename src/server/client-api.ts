@@ -65,7 +65,7 @@ export class ClientApi extends Listener {
     const counts = registry === undefined ? undefined : new CallCounts(registry, clock);
     const queue = new RequestQueue(clock);
     const deps = { clock, log, queue, maxReceiveBytes: maxReceiveBytes(methods.limits) };
-    const gate = new AdminGroupGate(options.adminGroup, options.member.authRules);
+    const gate = new AdminGroupGate(options, options.member.authRules);
     const requestBudget = new RequestBudget(options.requestBudgetBytes);
     const serve = grpcServer([...served, reflection(served)], deps, counts);
     const grpc = new Http2Server({

@@ -3,6 +3,7 @@ import { isTrusted } from '../lib/fs/index.ts';
 import { ConfetdError } from '../lib/index.ts';
 import { type Clock, type Log, withTimeout } from '../lib/io/index.ts';
 import { type ConnectionOwner, importSocketOwner } from '../lib/linux/index.ts';
+import { refusalLogger } from './admin-group-gate.ts';
 import type { AdminGroup } from './authorization/admin-group.ts';
 import { localRootConnections } from './authorization/connection-accounts.ts';
 import { RequestBudget } from './connection/request-budget.ts';
@@ -30,10 +31,12 @@ export interface LocalApiOptions {
 export class LocalApi {
   readonly #options: LocalApiOptions;
   readonly #http2: Http2Server;
+  readonly #logRefusal: (reason: string) => void;
 
   constructor(options: LocalApiOptions) {
     const { clock, log } = options;
     this.#options = options;
+    this.#logRefusal = refusalLogger(options);
     this.#http2 = new Http2Server({
       serve: (stream) => this.#serve(stream),
       limits: DEFAULT_HTTP2_LIMITS,
@@ -50,8 +53,10 @@ export class LocalApi {
     if (owner.kind === 'local' && owner.uid === 0) localRootConnections.add(socket);
     markAsUnix(socket);
     this.#http2.accept(socket, (stream) => {
-      if (denial !== undefined) this.#fail(stream, new ConfetdError('permission_denied', denial));
-      return denial !== undefined;
+      if (denial === undefined) return false;
+      this.#logRefusal(denial);
+      this.#fail(stream, new ConfetdError('permission_denied', denial));
+      return true;
     });
   }
 

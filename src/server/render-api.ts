@@ -49,7 +49,7 @@ export interface RenderApiOptions {
 export class RenderApi extends Listener {
   constructor(options: RenderApiOptions) {
     const { render, stores = [], browsers, hasStoreCredentials, adminGroup, clock, log, tls } = options;
-    const gate = new AdminGroupGate(adminGroup);
+    const gate = new AdminGroupGate(options);
     const serve = gate.grpc(renderOnlyGrpc(options));
     const registry = new Registry();
     const poller = registerRenderMetrics(registry, render, clock);

@@ -73,7 +73,7 @@ export class ProxyApi extends Listener {
 
   constructor(options: ProxyApiOptions) {
     const { render, registry, grpc, http, browsers, limits, pageToken, self, clock, log, tls } = options;
-    const gate = new AdminGroupGate(options.adminGroup, options.authentication);
+    const gate = new AdminGroupGate(options, options.authentication);
     let services = options.forwarding;
     let serve: ServeStream = (stream) => grpc.serve(stream);
     if (render !== undefined) {

@@ -82,6 +82,9 @@ test('a running gRPC client is served as soon as its account has joined the grou
   });
   const read = () => proxy.client.range({ key: Buffer.from('a') });
   await Promise.all([read(), read(), read()].map((call) => expect(call).rejects.toThrow("ann isn't one")));
+  for (let count = 0; count < 5; count++) await expect(read()).rejects.toThrow("ann isn't one");
+  const logged = proxy.log.lines.filter((line) => line.startsWith('refused a request: '));
+  expect(logged).toEqual(Array(5).fill(expect.stringContaining("ann isn't one")));
   groups.push(7);
   await expect(read()).resolves.toBeDefined();
 });
