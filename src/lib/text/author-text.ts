@@ -12,12 +12,18 @@ export interface NamedAuthor {
   readonly member: string;
 }
 
-/** Names the author of a change, such as `alice through m1`. */
+/** The name of a member that has no `--name`, which says nothing about its host. */
+const UNNAMED_MEMBER = 'default';
+
+/** Names the author of a change for people, such as `alice`, or `root on web1` for a Unix account of a member's host. */
 export function authorText(author: NamedAuthor): string {
-  return author.isInternal ? authorName(author) : `${authorName(author)} through ${author.member}`;
+  const { user, certificate, account, isInternal, member } = author;
+  if (isInternal) return 'the store';
+  if (user !== '' || certificate !== '' || account === undefined) return authorName(author);
+  return member === UNNAMED_MEMBER ? account : `${account} on ${member}`;
 }
 
-/** Names the author without the member that a client has used, such as `alice`. */
+/** Names the author so that a hook can tell the kinds apart, such as `alice` or `account root`. */
 export function authorName({ user, certificate, account, isInternal, member }: NamedAuthor): string {
   if (isInternal) return `${member} itself`;
   if (user !== '') return user;

@@ -76,7 +76,7 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
     expect((await store.confetctl('history', '/none')).stdout).toBe(
       'no changes\nTo include the keys below this one, add --prefix\n',
     );
-    const author = isEtcd ? 'unknown time  unknown author' : `account ${userInfo().username} through`;
+    const author = isEtcd ? 'unknown time  unknown author' : `  ${userInfo().username} `;
     expect((await store.confetctl('history', '/h/d')).stdout).toContain(author);
   });
 

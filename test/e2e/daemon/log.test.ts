@@ -41,7 +41,7 @@ test.each(['json', 'text'])(
 
     const found = await search(log);
     expect(found.split('\n')).toEqual([expect.stringContaining(dest), '']);
-    const [, at = ''] = /delete \/services\/web\/3 by root through a at ([\d:.TZ-]+)"/.exec(found) ?? [];
+    const [, at = ''] = /delete \/services\/web\/3 by root at ([\d:.TZ-]+)"/.exec(found) ?? [];
     expect(Date.parse(at)).toBeGreaterThanOrEqual(before);
     expect(Date.parse(at)).toBeLessThanOrEqual(after);
     const lines = readFileSync(log, 'utf8').trimEnd().split('\n');

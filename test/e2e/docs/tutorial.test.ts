@@ -26,7 +26,7 @@ $1 ${etcd} --config-file confetd.yml 2> hosts/$2/etcd.log &
 $1 confetd --name $2 --backend etcdv3 --node ${nodes} ${tls} --state-dir state --proxy on --listen-client-urls http://$3:2389`,
     )
     .replace('confetctl put --check', 'ETCDCTL_ENDPOINTS=http://127.0.0.2:2389 $&')
-    .replace(/\S+ \S+ +certificate root through a/g, 'unknown time  unknown author');
+    .replace(/\S+ \S+ +certificate root/g, 'unknown time  unknown author');
 }
 
 test.each(eachStore())(

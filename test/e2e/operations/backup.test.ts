@@ -57,7 +57,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: snapshots', { timeout: LAN_TES
       await lan.runOnAll(HOSTS, page.block(step));
     for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
     expect(await lan.run('c', 'confetctl history /app/a')).toMatch(
-      /^\d+ {2}\S+ \S+ {2}account \S+ through .+ {2}created: "1"\n$/,
+      /^\d+ {2}\S+ \S+ {2}\S+ on .+ {2}created: "1"\n$/,
     );
   });
 

@@ -44,7 +44,7 @@ describe('confetctl why', () => {
     expect(stdout).toContain(`              ${directory}/templates/parts/servers.hbs\n`);
     expect(stdout).toContain('  syntax      lines, because no other is known for this file\n');
     expect(stdout).toMatch(
-      /^last change: revision 5, \d{4}-\d\d-\d\dT[\d:]+Z \(\d+s ago\)\n {2}delete {6}\/prod\/web\/servers\/a {2}revision 5, by account \S+ through default at \S+\n {2}then {8}written at revision 5, .*\n {2}lines {7}1 added, 1 removed\n/m,
+      /^last change: revision 5, \d{4}-\d\d-\d\dT[\d:]+Z \(\d+s ago\)\n {2}delete {6}\/prod\/web\/servers\/a {2}revision 5, by \S+ at \S+\n {2}then {8}written at revision 5, .*\n {2}lines {7}1 added, 1 removed\n/m,
     );
     for (const [name, command] of [
       ['check', `grep -q 80 ${dest}`],
@@ -77,7 +77,7 @@ describe('confetctl why', () => {
       `${dest}: failed; it has revision 5, the keys are at 6\n  because     ${checkFailed('exit 1')}`,
     );
     expect(failed).toMatch(
-      /^ {2}put {9}\/prod\/web\/port {2}revision 6, by account \S+ .*\n {2}then {8}failed at revision 6, .*\n {2}lines {7}1 added, 1 removed\n {2}check {7}grep .* exit 1, .*\nbefore that, at revision 5:\n {2}verify /m,
+      /^ {2}put {9}\/prod\/web\/port {2}revision 6, by \S+ .*\n {2}then {8}failed at revision 6, .*\n {2}lines {7}1 added, 1 removed\n {2}check {7}grep .* exit 1, .*\nbefore that, at revision 5:\n {2}verify /m,
     );
     await daemon.stop();
   });

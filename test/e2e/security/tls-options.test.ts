@@ -244,8 +244,6 @@ test('the history names the certificates of clients, also without --client-cert-
     web.keyFile,
   ];
   expect(await runConfetctl([...flags, 'put', 'a', '1'])).toMatchObject({ code: 0 });
-  expect((await runConfetctl([...flags, 'history', 'a'])).stdout).toContain(
-    'certificate web through default',
-  );
+  expect((await runConfetctl([...flags, 'history', 'a'])).stdout).toContain('  certificate web  ');
   await process.end('SIGTERM');
 });

@@ -26,7 +26,7 @@ test('a change is one line for each file, with the revision, the keys, and who c
     expect.objectContaining({
       revision: 2,
       because:
-        'delete /s/a by alice through m1 at 2026-12-23T03:12:07.000Z, put /s/c by alice through m1 at 2026-12-23T03:12:07.000Z',
+        'delete /s/a by alice at 2026-12-23T03:12:07.000Z, put /s/c by alice at 2026-12-23T03:12:07.000Z',
     }),
   ]);
   rig.source.author = undefined;

@@ -58,7 +58,7 @@ export async function historyFilter(
       return false;
     const named = origin && namedAuthor(origin);
     if (author === '' || (named && namesOf(named).includes(author))) return true;
-    otherAuthors.add(named ? authorName(named) : UNKNOWN_AUTHOR);
+    otherAuthors.add(named ? authorText(named) : UNKNOWN_AUTHOR);
     return false;
   };
   return {
@@ -84,7 +84,7 @@ export function namedAuthor(origin: ChangeOrigin): NamedAuthor {
   };
 }
 
-/** An author matches as the history shows it, with or without the member, and by its bare name. */
+/** An author matches as the history shows it, as a hook gets it, and by its bare name. */
 function namesOf(author: NamedAuthor): readonly (string | undefined)[] {
   const { isInternal, member, user, certificate, account } = author;
   return [authorText(author), authorName(author), isInternal ? member : user || certificate || account];

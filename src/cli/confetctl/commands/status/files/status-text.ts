@@ -245,7 +245,7 @@ function describeLoad(service: string | undefined): string {
   return hasKnownFiles(service) ? `loaded by ${service}` : `${service} has reloaded`;
 }
 
-/** Names who changed a key, such as `alice through m1`; empty if the source doesn't say. */
+/** Names who changed a key, such as `alice`; empty if the source doesn't say. */
 export function describeAuthor({ changedBy, deleted }: ChangedKey): string {
   if (changedBy === undefined) return '';
   return `${authorText(changedBy)}${changedBy.isInternal && deleted ? ' (lease ended)' : ''}`;

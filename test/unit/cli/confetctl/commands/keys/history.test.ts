@@ -48,10 +48,10 @@ test('shows the author, time and content of each change', async () => {
   const { stdout, requests } = await history([{ changes, compactRevision: 3 }], '/a', '--rev', '9');
   expect(stdout).toBe(
     [
-      '7  2026-12-23 03:12:07  alice through m1              "old" → "new"',
-      '6  2026-12-23 03:12:07  certificate web-1 through m1  created: "new"',
-      '5  2026-12-23 03:12:07  member abc itself             deleted (lease ended): "x"',
-      '4  unknown time         unknown author                deleted',
+      '7  2026-12-23 03:12:07  alice              "old" → "new"',
+      '6  2026-12-23 03:12:07  certificate web-1  created: "new"',
+      '5  2026-12-23 03:12:07  the store          deleted (lease ended): "x"',
+      '4  unknown time         unknown author     deleted',
       'older changes were compacted at revision 3',
       '',
     ].join('\n'),
@@ -62,8 +62,8 @@ test('shows the author, time and content of each change', async () => {
 test('aligns the changes by the columns that their authors take', async () => {
   const changes = ['alice', '李明'].map((user) => ({ ...put, origin: { ...origin, user } }));
   expect((await history([{ changes }], '/a')).stdout.split('\n').slice(0, 2)).toEqual([
-    '7  2026-12-23 03:12:07  alice through m1  created: "new"',
-    '7  2026-12-23 03:12:07  李明 through m1   created: "new"',
+    '7  2026-12-23 03:12:07  alice  created: "new"',
+    '7  2026-12-23 03:12:07  李明   created: "new"',
   ]);
 });
 
@@ -74,8 +74,8 @@ test('reads page after page, up to the limit', async () => {
   }));
   const { stdout, requests } = await history(pages, '/a', '--prefix', '--limit', '2');
   expect(stdout.split('\n')).toEqual([
-    '8  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
-    '7  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
+    '8  2026-12-23 03:12:07  anonymous  /a  created: "new"',
+    '7  2026-12-23 03:12:07  anonymous  /a  created: "new"',
     'there may be older changes: --limit 0 shows all',
     '',
   ]);

@@ -197,7 +197,7 @@ describe('why', () => {
     );
     expect(stdout).toContain('keys: 100000\n  /a  revision 3\n  and 99999 more (--limit)\n');
     expect(stdout).toMatch(
-      /last change: revision 7, \S+ \(1m3\ds ago\)\n {2}put {9}\/a {2}revision 7, by alice through m1 at 2026-12-23T04:32:07Z\n {14}and 11 more\n/,
+      /last change: revision 7, \S+ \(1m3\ds ago\)\n {2}put {9}\/a {2}revision 7, by alice at 2026-12-23T04:32:07Z\n {14}and 11 more\n/,
     );
   });
 

@@ -123,8 +123,8 @@ test('shows the error and the cause of a change that a service has rejected', ()
       '    nginx rejected the new file: no new workers',
       '    [emerg] bind() failed',
       '    It is tried again',
-      '    changed 12s ago: /web/a by alice through m1, delete /b by alice through m1',
-      '      and 3 more (+2 -1 lines)',
+      '    changed 12s ago: /web/a by alice, delete /b by alice and 3 more (+2 -1',
+      '      lines)',
       '',
     ].join('\n'),
   );
