@@ -411,7 +411,10 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       source === 'reload' ? (this.#state.lastMain?.pid ?? 0) : undefined,
     );
     return found && source === 'reload'
-      ? [...found, ...this.#reloadWarnings.map((warning) => ({ ...warning, isOwn: true }))]
+      ? [
+          ...found,
+          ...this.#reloadWarnings.map((warning) => ({ ...warning, isOwn: true, kind: 'remark' as const })),
+        ]
       : found;
   }
 

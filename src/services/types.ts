@@ -453,8 +453,11 @@ export interface ServiceWarning {
   readonly isOwn?: boolean;
   /** Set for an upstream or a backend that is in use, and has no server. With `isOwn`, the change has caused that. */
   readonly isEmptyBackend?: boolean;
-  /** Set if a certificate lacks a name that is served: one that the previous certificate had, or any other. */
-  readonly kind?: 'lostName' | 'newName';
+  /**
+   * `lostName`, `newName`: a certificate lacks a name that is served, which the previous certificate had or hadn't.
+   * `remark`: confetd has added the warning to those that the service has logged.
+   */
+  readonly kind?: 'lostName' | 'newName' | 'remark';
   /** The changed files that have caused it, if confetd knows them. */
   readonly dests?: readonly string[];
 }

@@ -2,7 +2,7 @@ import { cleanKey } from '../../backends/index.ts';
 import { unlessAborted, withDeadline } from '../../lib/io/index.ts';
 import type { RenderWaitResponse } from '../../proto/generated/render.ts';
 import type { ManagedFile } from '../desired/index.ts';
-import { awaitBackends } from '../reconcile/index.ts';
+import { awaitBackends, editOf } from '../reconcile/index.ts';
 import {
   awaitServers,
   encodeAwaited,
@@ -42,10 +42,19 @@ export async function waitForFiles(
   const polledAt = Math.min(Math.max(periodicWork.lookupsChangedAt, feed.layersChangedAt), mirror.revision);
   const last = options.includesEarlier ? Math.max(revision, polledAt) : revision;
   const examined = new Set<ManagedFile>();
+  const restored = new Set<ManagedFile>();
   const examine = async (files: readonly ManagedFile[]): Promise<boolean> => {
     for (const file of files) examined.add(file);
     if (options.isForDrain) controller.expedite(files, last, done.signal);
-    return await controller.look(files, 'cheap', { deadlineMs });
+    const isComplete = await controller.look(files, 'cheap', { deadlineMs });
+    // The next poll would put these back too. A wait for a change doesn't, because a `reload_cmd` may move its file away.
+    const removed = options.includesEarlier
+      ? files.filter((file) => !restored.has(file) && isRestorable(file))
+      : [];
+    for (const file of removed) restored.add(file);
+    const range = { from: Math.min(last, mirror.revision), to: mirror.revision };
+    if (removed.length > 0) controller.markDirty(removed, { trigger: 'resync', request: 'retry', range });
+    return isComplete;
   };
   // A drain examines every load balancer of the host.
   const mentions = ({ resource: { service } }: ManagedFile): boolean =>
@@ -100,6 +109,12 @@ export async function waitForFiles(
   const awaited = await awaitBackends(files, questionOf(request, new Set(keys.map(cleanKey))), endMs, parts);
   const judged = await progress.wait({ ...request, timeoutMs: remainingMs(), examine: async () => true });
   return { ...judged, notices: [...notUp, ...awaited.map(encodeAwaited), ...judged.notices] };
+}
+
+/** Whether a file was removed by hand, and neither `on_drift` nor a problem keeps confetd from writing it again. */
+function isRestorable(file: ManagedFile): boolean {
+  const edit = file.reason === undefined ? editOf(file) : undefined;
+  return edit?.code === 'Modified' && edit.isRemoved === true && edit.awaitsRepair === true;
 }
 
 /**

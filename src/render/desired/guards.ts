@@ -80,8 +80,10 @@ export interface DriftInput {
   readonly isDrift: boolean;
   readonly onDrift: 'repair' | 'report';
   readonly differences: readonly string[];
+  readonly isRemoved?: boolean;
 }
 
-export function modified({ isDrift, onDrift, differences }: DriftInput): Block<'Modified'> {
-  return isDrift && onDrift === 'report' ? { code: 'Modified', detail: differences.join(', ') } : undefined;
+export function modified({ isDrift, onDrift, differences, isRemoved }: DriftInput): Block<'Modified'> {
+  if (!isDrift || onDrift !== 'report') return undefined;
+  return { code: 'Modified', detail: differences.join(', '), ...(isRemoved && { isRemoved }) };
 }

@@ -1,4 +1,4 @@
-import { codeOf, isBug, messageOf, positionOf, systemCode } from '../../lib/index.ts';
+import { codeOf, isBug, isOutOfSpace, messageOf, positionOf, systemCode } from '../../lib/index.ts';
 import type { Reason } from './reasons/table.ts';
 
 /** Why changes have failed. `retries.ts` says how each cause is retried. */
@@ -37,7 +37,8 @@ export function reasonOf(error: unknown): Reason {
   if (error instanceof ReasonError) return error.reason;
   const detail = messageOf(error);
   if (isBug(error)) return { code: 'UnexpectedError', detail };
-  const errno = systemCode(error) ?? (error instanceof Error ? systemCode(error.cause) : undefined);
+  const code = systemCode(error) ?? (error instanceof Error ? systemCode(error.cause) : undefined);
+  const errno = isCausedByFullDisk(error) ? 'ENOSPC' : code;
   switch (codeOf(error)) {
     case 'template':
       return { code: 'TemplateFailed', detail, position: positionOf(error) };
@@ -48,4 +49,8 @@ export function reasonOf(error: unknown): Reason {
     default:
       return { code: 'WriteFailed', errno, detail };
   }
+}
+
+function isCausedByFullDisk(error: unknown): boolean {
+  return isOutOfSpace(error) || (error instanceof Error && isCausedByFullDisk(error.cause));
 }

@@ -44,15 +44,16 @@ export function isEmptyBackend({ id }: Pick<FoundWarning, 'id'>): boolean {
 }
 
 export function reasonOfWarning(
-  warning: Pick<ShownWarning, 'id' | 'text' | 'revision'>,
+  warning: Pick<ShownWarning, 'id' | 'text' | 'revision'> & Partial<Pick<ShownWarning, 'source'>>,
   service: string,
 ): Warning {
-  const { id, text: output, revision: since } = warning;
+  const { id, text: output, revision: since, source } = warning;
+  const isRemark = source === 'analysis' || id.startsWith('remark ');
   if (id.startsWith('lostName ')) return { code: 'ServedNameLost', detail: output };
   if (id.startsWith('newName ')) return { code: 'ServedNameUncovered', detail: output };
   return isEmptyBackend(warning)
     ? { code: 'LastServerRemoved', service, detail: output }
-    : { code: 'ServiceWarning', service, output, since };
+    : { code: 'ServiceWarning', service, output, since, ...(isRemark && { isRemark }) };
 }
 
 export interface CausingKey {

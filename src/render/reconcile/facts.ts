@@ -92,7 +92,12 @@ export function editOf({
   const differences = hasOtherContent ? [...attributes, content] : attributes;
   const detail = differences.join(', ');
   if (emergencyEdit.isKept) return { code: 'Modified', detail, isEmergency: true };
-  return { code: 'Modified', detail, awaitsRepair: onDrift === 'repair' };
+  return {
+    code: 'Modified',
+    detail,
+    awaitsRepair: onDrift === 'repair',
+    ...(!exists && { isRemoved: true }),
+  };
 }
 
 /** The checks that haven't examined the file in place. */

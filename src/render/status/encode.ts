@@ -10,6 +10,7 @@ import {
   type StateName,
   type Status,
   stateOf,
+  summarizeReason,
   type Warning,
 } from '../model/index.ts';
 
@@ -47,12 +48,12 @@ export function encodeState(state: StateName): api.Status_State {
 /** A field crosses the API if render.proto has one of the same name. The others only shape the message. */
 export function encodeReason(reason: Reason | Warning, situation: Situation): api.Reason {
   const { dest } = situation;
-  const { summary, quotes } = REASONS[reason.code];
+  const { quotes } = REASONS[reason.code];
   const cause = 'cause' in reason ? reason.cause : undefined;
   const fields: PartialMessage<api.Reason> = {
     ...reason,
     ...carriedGrades(reason),
-    summary,
+    summary: summarizeReason(reason),
     quotes: quotes && QUOTES[quotes],
     steps: nextSteps(reason, situation) as api.NextStep[],
     message: describeReason(reason, dest),

@@ -161,7 +161,9 @@ export class Reporter implements ReconcileListener {
     const { resource, history } = file;
     const { name, dest } = resource;
     this.#histories.recordSwap(file);
-    const because = isDrift ? 'the file was edited by hand' : history.because(dirty);
+    const because = isDrift
+      ? `the file was ${observed.file ? 'edited' : 'removed'} by hand`
+      : history.because(dirty);
     const what = desired.content === undefined ? 'removed' : 'updated';
     this.#deps.log.info(
       { dest, resource: name, revision: desired.revision, because },

@@ -11,8 +11,8 @@ import { reasonText } from '../../support/reasons.ts';
 import { mainFile } from '../how-to/nginx-host.ts';
 import { HAPROXY, NGINX, resourceFiles } from './proxies.ts';
 
-const warns = (service: string, output: string): string =>
-  reasonText({ code: 'ServiceWarning', service, output, since: 0 });
+const warns = (service: string, output: string, isRemark = false): string =>
+  reasonText({ code: 'ServiceWarning', service, output, since: 0, isRemark });
 const CONFLICT = warns('nginx', 'conflicting server name "shop.test"');
 
 /** A daemon that can be restarted with the same data. */
@@ -179,7 +179,7 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
 });
 
 describe.skipIf(!peers('nginx'))('a site before the catch-all server of its address', () => {
-  const DISPLACED = warns('nginx', '"staging.test" comes before the catch-all server in ');
+  const DISPLACED = warns('nginx', '"staging.test" comes before the catch-all server in ', true);
 
   /** `enabled/main` has the catch-all server, and so follows the managed files `a` and `b`. */
   async function start() {

@@ -40,6 +40,8 @@ export interface Situation {
 export interface ReasonEntry<Fields> {
   /** A fixed phrase. A caller who may not see the message gets this instead. */
   readonly summary: string;
+  /** Another fixed phrase, for the cases in which `summary` would mislead. */
+  otherSummary?(fields: Fields): string | undefined;
   /** What the message may quote, which decides who sees it: see `Reason.Quotes` in render.proto. By default, anything. */
   readonly quotes?: 'nothing' | 'names' | 'ownFile';
   /** Whether a warning tells what has happened at the last change, rather than what is wrong now. */

@@ -8,7 +8,6 @@ import {
   always,
   commandText,
   correctionSteps,
-  detailOf,
   entry,
   lines,
   run,
@@ -119,19 +118,21 @@ export const FAILED = {
       isLoadError ? loadErrorSteps(situation) : correctionSteps(situation),
   }),
 
-  /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
-  WriteFailed: entry<{ errno?: string | undefined; detail: string }>({
+  /** The destination can't be read or replaced. */
+  WriteFailed: entry<DiskFailure>({
     summary: "it can't be written",
     keepsOldFile: always,
     quotes: 'ownFile',
-    message: ({ detail, errno }) => detail + writeAdvice(errno),
+    otherSummary: fullDisk,
+    message: (failure) => diskText(failure) + writeAdvice(failure.errno),
     steps: (_, situation) => [retryAfterCorrection(situation)],
   }),
 
-  StateFailed: entry<{ errno?: string | undefined; detail: string }>({
+  StateFailed: entry<DiskFailure>({
     summary: "its record in the state directory can't be read or saved",
     quotes: 'ownFile',
-    message: detailOf,
+    otherSummary: fullDisk,
+    message: diskText,
     steps: (_, situation) => [retryAfterCorrection(situation)],
   }),
 
@@ -399,6 +400,17 @@ function serviceText({ detail, output }: ServiceResult): string {
 }
 
 /** The system's message may name only a temporary file, and doesn't say what to change. */
+/** `errno` is a code such as ENOSPC, if the system has given one. */
+type DiskFailure = { errno?: string | undefined; detail: string };
+
+function fullDisk({ errno }: DiskFailure): string | undefined {
+  return errno === 'ENOSPC' || errno === 'EDQUOT' ? 'the disk is full' : undefined;
+}
+
+function diskText(failure: DiskFailure): string {
+  return [fullDisk(failure) ?? [], failure.detail].flat().join(': ');
+}
+
 function writeAdvice(errno: string | undefined): string {
   if (errno === 'EACCES')
     return ': run confetd as a user who may write to dest or its directory, or change dest';

@@ -53,7 +53,9 @@ export const PENDING = {
   /** `host` is set if another host runs the hook. */
   HookRunning: entry<{ host?: string | undefined }>({
     summary: 'is running',
-    message: ({ host }) => (host === undefined ? 'is running' : `is running on ${host || 'another host'}`),
+    otherSummary: ({ host }) => (host === undefined ? undefined : 'waits for another host'),
+    message: ({ host }) =>
+      host === undefined ? 'is running' : `waits while ${host || 'another host'} runs it`,
   }),
 
   /** The hook can't get its keys, or can't coordinate with other hosts. `detail` is unset while it starts. */

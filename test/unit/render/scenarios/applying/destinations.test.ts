@@ -16,6 +16,7 @@ describe('destinations', () => {
     await rig.start(resource('x', { reloadCmd: 'reload' }));
     expect(rig.out('x')).toBe('old');
     expect(rig.status('x').lastError).toContain(code);
+    expect(rig.status('x').lastError.startsWith('the disk is full: ')).toBe(code !== 'EIO');
     expect(rig.status('x').pending).toContain('retry in 1s');
     expect(rig.commands).toEqual([]);
     broken = false;

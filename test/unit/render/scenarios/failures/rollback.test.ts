@@ -166,7 +166,9 @@ describe('backup', () => {
     await rig.start(resource('x', { backup: 1 }));
     expect(rig.out('x')).toBe('original');
     expect(rig.files.paths('/out')).toEqual(['/out/x']);
-    expect(rig.status('x').lastError).toMatch(/^can't back up \/out\/x to \/state\/backup: ENOSPC/);
+    expect(rig.status('x').lastError).toMatch(
+      /^the disk is full: can't back up \/out\/x to \/state\/backup: ENOSPC/,
+    );
   });
 
   test('says once that there is nowhere to keep it without a state directory, and fails if that is strict', async () => {

@@ -260,10 +260,10 @@ describe('guards', () => {
 
   test.each([
     ['edited by hand', async (rig: Rig) => rig.files.put('/out/x', 'by hand')],
-    ['removed', (rig: Rig) => rig.files.remove('/out/x')],
+    ['removed by hand', (rig: Rig) => rig.files.remove('/out/x')],
   ])(
     'does not call a file up to date that was %s since, and only a resync repairs it',
-    async (_what, change) => {
+    async (what, change) => {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
       await rig.start(resource('x', { reloadCmd: 'reload' }));
       await rig.renderer.look('cheap');
@@ -273,7 +273,7 @@ describe('guards', () => {
       await rig.renderer.look('cheap');
       expect(rig.status('x')).toMatchObject({
         state: 'blocked',
-        lastError: expect.stringContaining('edited by hand'),
+        lastError: expect.stringContaining(what),
       });
       await rig.advance(60_000);
       expect(rig.out('x')).not.toBe('1');

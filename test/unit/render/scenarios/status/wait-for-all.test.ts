@@ -159,3 +159,22 @@ test('a restart that begins while the files are examined is outlasted', async ()
   endRestart();
   expect(await waited).toMatchObject({ problems: [], notices: [] });
 });
+
+test.each([
+  ['repair', '1', []],
+  ['report', undefined, ['/out/x Modified']],
+] as const)(
+  'a removed file is called removed, and with on_drift = %s, the wait leaves %s',
+  async (onDrift, content, problems) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    await rig.start(resource('x', { onDrift }));
+    await rig.files.remove('/out/x');
+    await rig.renderer.look('cheap');
+    expect(rig.renderer.status().resources[0]?.status?.reason).toMatchObject({
+      summary: 'removed by hand',
+      message: expect.stringMatching(/^removed by hand/),
+    });
+    expect((await waitForAll(rig, 1)).problems).toEqual(problems);
+    expect(rig.out('x')).toBe(content);
+  },
+);
