@@ -12,6 +12,7 @@
 
 import { takePageToken } from './api/page-token.ts';
 import { maintainConnection, reconnect } from './live.ts';
+import { guardOverrides } from './overrides.ts';
 import { mountPage } from './page.tsx';
 import { guardPendingEdits } from './pending-edits.ts';
 import { onHashChange } from './route.ts';
@@ -20,6 +21,7 @@ import { trackUser } from './sign-out.ts';
 takePageToken();
 void maintainConnection();
 guardPendingEdits();
+guardOverrides();
 trackUser();
 addEventListener('hashchange', () => {
   if (takePageToken()) reconnect();

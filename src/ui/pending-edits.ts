@@ -1,7 +1,8 @@
 import { signal } from '@preact/signals';
 import type { ByteString } from '../lib/index.ts';
+import { displayLine } from './api/bytes.ts';
 import type { KeyValue, KeyWrite } from './api/kv.ts';
-import { hasTypedText } from './typed-text.tsx';
+import { dropSuspendedDrafts, hasDrafts } from './typed-text.tsx';
 
 export interface Edit extends KeyWrite {
   readonly base: KeyValue | undefined;
@@ -33,6 +34,11 @@ export function removePendingEdit(key: ByteString): void {
   if (pendingEdits.value.length === 0) pendingMessage.value = '';
 }
 
+/** Removes an edit from the transaction, if the user confirms that. */
+export function discardPendingEdit(key: ByteString): void {
+  if (confirm(`Discard the unsaved change of ${displayLine(key)}?`)) removePendingEdit(key);
+}
+
 /** Replaces the edit of the key `replaces`, and an earlier one of the same key, which a transaction may write only once. */
 export function addPendingEdit(edit: Edit, replaces: ByteString, message: string): void {
   pendingMessage.value = [pendingMessage.value, message].filter((text) => text !== '').join('; ');
@@ -42,9 +48,20 @@ export function addPendingEdit(edit: Edit, replaces: ByteString, message: string
   ];
 }
 
+/** Whether leaving the page would lose pending edits or typed text. */
+export function hasUnsaved(): boolean {
+  return pendingEdits.value.length > 0 || hasDrafts();
+}
+
+/** Drops what would outlast its form, so that the page can be loaded for another user without a question. */
+export function dropUnsaved(): void {
+  pendingEdits.value = [];
+  dropSuspendedDrafts();
+}
+
 /** Asks before the tab is closed or reloaded with pending edits or typed text. */
 export function guardPendingEdits(): void {
   addEventListener('beforeunload', (event) => {
-    if (pendingEdits.value.length > 0 || hasTypedText()) event.preventDefault();
+    if (hasUnsaved()) event.preventDefault();
   });
 }

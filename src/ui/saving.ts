@@ -9,6 +9,8 @@ import { cluster } from './state.ts';
 export type Outcome =
   /** `isMessageKept` is undefined if the keys have the new values, but no response says which write has set them. */
   | { readonly type: 'saved'; readonly isMessageKept?: boolean }
+  /** Nothing was written, because another write has already stored the same values. */
+  | { readonly type: 'already stored' }
   /** Nothing was written. `current` has the version of each key, or undefined for a missing one. */
   | { readonly type: 'conflict'; readonly current: readonly (KeyValue | undefined)[] }
   /** The request got no response, and the keys haven't changed. */
@@ -42,8 +44,7 @@ export async function save(writes: readonly KeyWrite[], options: SaveOptions): P
   try {
     const { current, isMessageKept } = await compareAndSwap(writes, options.message);
     if (current === undefined) return { type: 'saved', isMessageKept };
-    // An earlier attempt may have been stored after all.
-    return areStored(writes, current) ? SAVED : { type: 'conflict', current };
+    return areStored(writes, current) ? { type: 'already stored' } : { type: 'conflict', current };
   } catch (error) {
     if (!isUnanswered(error)) throw error;
   }

@@ -3,7 +3,7 @@
 import { effect, signal } from '@preact/signals';
 import { endToken, forgetToken } from './api/session.ts';
 import { reconnect } from './live.ts';
-import { pendingEdits } from './pending-edits.ts';
+import { dropUnsaved, hasUnsaved } from './pending-edits.ts';
 import { session } from './state.ts';
 
 const RETRY_MS = 1_000;
@@ -11,11 +11,15 @@ const RETRY_MS = 1_000;
 /** Set from the click on "Sign out" until the page is loaded again. The page then shows no data. */
 export const isSigningOut = signal(false);
 
-/** Clears the page at once. As soon as the host responds, ends the token and loads the page again. */
+/**
+ * Clears the page at once, unless the user wants to keep unsaved changes. As soon as the host responds, ends the token
+ * and loads the page again.
+ */
 export async function signOut(): Promise<void> {
+  if (hasUnsaved() && !confirm('Sign out, and discard your unsaved changes?')) return;
   const token = forgetToken();
   isSigningOut.value = true;
-  pendingEdits.value = [];
+  dropUnsaved();
   // The fragment names a key or a file.
   history.replaceState(null, '', location.pathname);
   reconnect();
@@ -39,7 +43,7 @@ export function startSession(user: string): void {
     reconnect();
     return;
   }
-  pendingEdits.value = [];
+  dropUnsaved();
   history.replaceState(null, '', location.pathname);
   location.reload();
 }

@@ -9,7 +9,7 @@ export function TypedText() {
   return <span hidden data-typed />;
 }
 
-export function hasTypedText(scope: ParentNode = document): boolean {
+function hasTypedText(scope: ParentNode): boolean {
   return scope.querySelector('[data-typed]') !== null;
 }
 
@@ -18,8 +18,37 @@ export function mayDiscard(scope: ParentNode = document): boolean {
   return !hasTypedText(scope) || confirm('Discard what you have typed?');
 }
 
+/** Closes its dialog, or else the page's editor. Asks first if that has typed text. */
+export function CancelButton({
+  close,
+  label = 'Cancel',
+}: {
+  readonly close: () => void;
+  readonly label?: string;
+}) {
+  return (
+    <button
+      type="button"
+      onClick={({ currentTarget }) => {
+        if (mayDiscard(currentTarget.closest('dialog') ?? document)) close();
+      }}
+    >
+      {label}
+    </button>
+  );
+}
+
 /** The state of the forms that an expired session has closed. Another user gets a newly loaded page. */
 const suspended = new Map<string, Signal<unknown>>();
+
+/** Whether the page has typed text, also in a form that waits for its user to sign in again. */
+export function hasDrafts(): boolean {
+  return suspended.size > 0 || hasTypedText(document);
+}
+
+export function dropSuspendedDrafts(): void {
+  suspended.clear();
+}
 
 /** Like `useSignal`, but if the session expires, the next component with this `id` continues with the value. */
 export function useDraft<Value>(id: string, initial: Value): Signal<Value> {
@@ -28,7 +57,8 @@ export function useDraft<Value>(id: string, initial: Value): Signal<Value> {
     suspended.delete(id);
     return () => {
       const current = session.peek();
-      if (current?.isAuthEnabled && current.user === undefined) suspended.set(id, draft);
+      const hasExpired = current?.isAuthEnabled && current.user === undefined;
+      if (hasExpired && draft.peek() !== initial) suspended.set(id, draft);
     };
   }, [id]);
   return draft;

@@ -60,10 +60,10 @@ export async function loadRollback(keys: readonly ByteString[], revision: number
 }
 
 /**
- * Loads the lease with which a change has put its key.
+ * Loads the lease that a key had at a revision.
  * @throws {RpcError} If that lease has ended.
  */
-export async function loadLease({ key, revision }: HistoryChange): Promise<string> {
+export async function loadLease(key: ByteString, revision: number): Promise<string> {
   const lease = (await readVersions([key], revision))[0]?.lease ?? '0';
   if ((await findEndedLeases([lease])).has(lease))
     throw refusal('the lease of this version has ended: let its service register again, or edit the key');

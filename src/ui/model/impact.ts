@@ -52,14 +52,19 @@ export function fileImpact(
   const changing: string[] = [];
   const unchanged: string[] = [];
   const paths = copiesOf([dest], views);
+  const hasKeptKeys = (view: HostView) => {
+    const kept = keptRevision(view, findFile(view.files, paths));
+    return kept !== undefined && history !== undefined && restores(kept, subtrees, writes, history);
+  };
+  // If the same keys lead to another file than the serving host has kept, its template has changed since.
+  const hasNewTemplate =
+    effect !== Effect.UNCHANGED && views.some((view) => isServingHost(view.host.name) && hasKeptKeys(view));
   for (const view of views) {
     const path = findFile(view.files, paths);
     if (path === undefined) continue;
-    const kept = keptRevision(view, path);
-    const isUnchanged =
-      kept !== undefined &&
-      ((effect === Effect.UNCHANGED && isServingHost(view.host.name)) ||
-        (history !== undefined && restores(kept, subtrees, writes, history)));
+    const isUnchanged = isServingHost(view.host.name)
+      ? effect === Effect.UNCHANGED && keptRevision(view, path) !== undefined
+      : !hasNewTemplate && hasKeptKeys(view);
     (isUnchanged ? unchanged : changing).push(view.host.name);
   }
   return { changing, unchanged };

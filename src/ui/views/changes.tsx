@@ -1,6 +1,5 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import { shellOperand, shellQuote } from '../../lib/text/index.ts';
 import { decodeUtf8, displayLine, displayOutput } from '../api/bytes.ts';
 import type { HistoryChange } from '../api/history.ts';
@@ -18,7 +17,7 @@ import { KeyLink } from './key-link.tsx';
 import { HistoricalDiff } from './keys/preview.tsx';
 import { UndoButton } from './keys/undo.tsx';
 import { Time } from './time.tsx';
-import { TemplateDiff, ValueChange } from './value-change.tsx';
+import { needsDiff, ValueChange, ValueDiff } from './value-change.tsx';
 
 const INITIAL_ROWS = 10;
 const ROWS_PER_PAGE = 30;
@@ -137,7 +136,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
   );
   const directory = isTruncated ? (size?.directory ?? '') : commonDirectory(keys);
   const candidates = candidateFiles(keys, localStatus.value);
-  const hasDiff = candidates.length > 0 || keys.some((key) => key.startsWith(TEMPLATES_DIRECTORY));
+  const hasDiff = candidates.length > 0 || changes.some(needsDiff);
   return (
     <>
       <tr>
@@ -202,7 +201,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
         <tr class="open">
           <td colSpan={5}>
             {changes.map((change) => (
-              <TemplateDiff key={change.key} change={change} />
+              <ValueDiff key={change.key} change={change} />
             ))}
             {candidates.length > 0 && <HistoricalDiff changes={changes} />}
           </td>

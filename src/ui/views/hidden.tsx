@@ -6,9 +6,11 @@ import { session } from '../state.ts';
 
 /** Stands for the text or the diff of a file that the daemon hides from this user, although the file isn't sensitive. */
 export function privateTextNote(): string {
-  const { isAuthEnabled, access } = session.value ?? {};
+  const { isAuthEnabled, access, readOnlyReason } = session.value ?? {};
   const remedy = !isAuthEnabled
-    ? 'Sign in to see it, once the store has users: see docs/how-to/access.md.'
+    ? readOnlyReason === 'needs link'
+      ? 'To see it, open the link that npm start or confetd --demo has printed.'
+      : 'Only a user of the store can see it, and authentication is off: see docs/how-to/access.md.'
     : access?.allows('read', RESERVED.key, RESERVED.end)
       ? 'Only a user who may read all keys can see it.'
       : `It is only for ${REPORTS_PERMISSION}`;

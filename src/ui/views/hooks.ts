@@ -73,5 +73,7 @@ export function useAction<Input = void>(perform: (input: Input) => Promise<void>
 /** Formats a failed request as a sentence. Any other error is a bug in the page, and is rethrown. */
 export function errorMessage(error: unknown): string {
   if (!(error instanceof RpcError)) throw error;
+  if (error.message.endsWith('required revision has been compacted'))
+    return 'That revision is no longer available, because the history was compacted.';
   return `${capitalize(error.message.replace(/^(?:etcdserver|confetd): /, ''))}.`;
 }

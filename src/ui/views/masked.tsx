@@ -13,10 +13,11 @@ interface ShortValueProps {
   readonly maxBytes?: number;
 }
 
-/** A value on a single line or, if the value is masked, a button that reveals it. */
-export function ShortValue({ name, value, maxBytes }: ShortValueProps) {
+/** The start of a value's first line or, if the value is masked, a button that reveals it. */
+export function ShortValue({ name, value, maxBytes = 200 }: ShortValueProps) {
+  const shownBytes = value.slice(0, maxBytes).search(/\r?\n|$/);
   if (!isMasked(name, value))
-    return value === '' ? <i>empty</i> : <code>{displayLine(value, maxBytes)}</code>;
+    return value === '' ? <i>empty</i> : <code>{displayLine(value, shownBytes)}</code>;
   const label = `Show the value of ${displayLine(name)}`;
   return (
     <button

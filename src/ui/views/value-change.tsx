@@ -1,3 +1,4 @@
+import { useMemo } from 'preact/hooks';
 import { TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import { displayLine } from '../api/bytes.ts';
 import type { HistoryChange } from '../api/history.ts';
@@ -6,14 +7,14 @@ import { diffValues } from '../model/diff.ts';
 import { Diff } from './diff.tsx';
 import { MaskedValue, ShortValue } from './masked.tsx';
 
-/** Longer values are truncated; the key's own view shows them in full. */
+/** Longer values are truncated, and their change is shown as a diff. */
 const MAX_VALUE_BYTES = 60;
 
 interface Props {
   readonly change: Pick<HistoryChange, 'key' | 'value' | 'previous'>;
 }
 
-/** Shows the old and the new value. A template is too long for that: see {@link TemplateDiff}. */
+/** Shows the old and the new value. For a template or a long value, also show {@link ValueDiff}. */
 export function ValueChange({ change: { key, value, previous } }: Props) {
   if (key.startsWith(TEMPLATES_DIRECTORY))
     return (
@@ -32,9 +33,19 @@ export function ValueChange({ change: { key, value, previous } }: Props) {
   );
 }
 
-/** Shows how a stored template changes. Renders nothing for any other key. */
-export function TemplateDiff({ change: { key, value, previous } }: Props) {
-  if (!key.startsWith(TEMPLATES_DIRECTORY)) return null;
+/** Whether {@link ValueChange} leaves a part of the change out. A masked value doesn't reveal that it is long. */
+export function needsDiff({ key, value = '', previous = '' }: Props['change']): boolean {
+  const isCut = (side: string) => side.length > MAX_VALUE_BYTES || side.includes('\n');
+  return (
+    key.startsWith(TEMPLATES_DIRECTORY) || ([value, previous].some(isCut) && !isMasked(key, value, previous))
+  );
+}
+
+/** Shows the change of a stored template or of a long value. Renders nothing for any other change. */
+export function ValueDiff({ change }: Props) {
+  const { key, value, previous } = change;
+  const lines = useMemo(() => diffValues(previous, value), [previous, value]);
+  if (!needsDiff(change)) return null;
   const name = displayLine(key);
   return (
     <div class="preview">
@@ -42,7 +53,7 @@ export function TemplateDiff({ change: { key, value, previous } }: Props) {
       {isMasked(key, value, previous) ? (
         <MaskedValue name={key} value={`${previous}${value}`} />
       ) : (
-        <Diff label={`Change of ${name}`} lines={diffValues(previous, value)} />
+        <Diff label={`Change of ${name}`} lines={lines} />
       )}
     </div>
   );

@@ -93,7 +93,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
       'mine',
       'and more',
     ]);
-    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByRole('button', { name: 'Overwrite' }).click();
     await page.getByRole('row').filter({ hasText: 'theirs → mine' }).waitFor();
     await page.getByRole('button', { name: 'Delete…' }).click();
     await page.getByRole('button', { name: 'Delete the key' }).click();

@@ -259,7 +259,7 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     await expect.poll(() => valueField(page).inputValue(), POLL_OPTIONS).toBe(formatted(2));
   });
 
-  test('a value that nginx rejects is saved only by a second click, and its undo changes no file', async () => {
+  test('a value that nginx rejects is saved only by another button, and its undo changes no file', async () => {
     await put(daemon, '/nginx/keepalive', '30');
     await using opened = await open();
     const { page } = opened;
@@ -320,7 +320,7 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     expect(await alert.textContent()).not.toContain('/app/new');
     expect(await revision()).toBe(before);
     await dialog.getByText('theirs → deleted').waitFor();
-    await button(page, 'Save').click();
+    await button(page, 'Overwrite').click();
     await page.getByRole('region', { name: 'Transaction' }).waitFor({ state: 'detached' });
     expect(await revision()).toBe(before + 1);
     const values = () => Promise.all(['/nginx/keepalive', '/app/old', '/app/new'].map(get));
@@ -390,6 +390,7 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     await page.getByText('fails its check').waitFor({ timeout: 60_000 });
     expect(await page.content()).not.toContain('hunter2');
     expect(await page.evaluate('JSON.stringify([localStorage, sessionStorage])')).not.toContain('hunter2');
+    page.once('dialog', (question) => void question.accept());
     await button(page, 'Discard the change of /db/password').click();
     await page.getByRole('region', { name: 'Transaction' }).waitFor({ state: 'detached' });
     expect(await get('/db/password')).toBe('hunter2');
@@ -425,6 +426,7 @@ test.skipIf(CHROMIUM === undefined)(
       .getByText(/must be a whole number/)
       .waitFor();
     expect(await button(page, 'Reveal sensitive text').count()).toBe(0);
+    page.once('dialog', (question) => void question.accept());
     await button(page, 'Cancel').click();
 
     await save('/db/login', 'bad');

@@ -127,6 +127,10 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     const { page } = opened;
     await page.evaluate("location.hash = '#keys=/web/a'");
     await button(page, 'Delete…').click();
+    await page.getByText('The key will be deleted').waitFor();
+    await button(page, 'Delete the key').click();
+    await button(page, 'Delete the key anyway').waitFor();
+    // A second click in the same place checks again.
     await button(page, 'Delete the key').click();
     await button(page, 'Delete the key anyway').waitFor();
     expect(await page.locator('.preview pre.output').textContent()).toMatch(/upstream.*web.*no server/);
@@ -235,7 +239,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     await shownValue(page, 'line').waitFor();
   });
 
-  test('asks before a link, a reload or Escape discards typed text', async () => {
+  test('asks before a link, a reload, a button or Escape discards typed text', async () => {
     for (const key of ['/ask/one', '/ask/two']) await set(key, 'old');
     await using opened = await open();
     const { page } = opened;
@@ -243,6 +247,8 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     const follow = () => page.getByRole('link', { name: 'two' }).click();
     await answer(page, 'dismiss', follow);
     await answer(page, 'dismiss', () => page.evaluate('setTimeout(() => location.reload())'));
+    for (const name of hasUsers ? ['Cancel', 'Sign out'] : ['Cancel'])
+      await answer(page, 'dismiss', () => button(page, name).click());
     expect([await valueField(page).inputValue(), page.url()]).toEqual([
       'typed',
       `${daemon.url}/ui#keys=/ask/one`,
@@ -301,6 +307,8 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     const conflict = page.getByRole('alert').filter({ hasText: '/txn/shared is now theirs' });
     await conflict.waitFor();
     await button(page, 'Add to transaction').click();
+    for (const name of hasUsers ? ['Discard', 'Sign out'] : ['Discard'])
+      await answer(page, 'dismiss', () => button(page, name).click());
     await button(page, 'New key').click();
     await page.getByLabel('Key', { exact: true }).fill('/txn/tpyo');
     await valueField(page).fill('wrong');
@@ -313,13 +321,14 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     await valueField(page).fill('right');
     await button(page, 'Add to transaction').click();
     await set('/txn/shared', 'theirs again');
-    await button(page, 'Save').click();
-    await conflict.filter({ hasText: 'again' }).waitFor();
+    await button(page, 'Overwrite').click();
+    await conflict.filter({ hasText: 'theirs again' }).waitFor();
     await button(page, 'Cancel').click();
     await button(page, 'Review…').click();
     await conflict.filter({ hasText: 'again' }).waitFor();
     await expectAccessible(page, 'conflict');
-    await button(page, 'Save').click();
+    expect(await button(page, 'Save').isDisabled()).toBe(true);
+    await button(page, 'Overwrite').click();
     await page.getByRole('region', { name: 'Transaction' }).waitFor({ state: 'detached' });
     expect(await Promise.all(['/txn/shared', '/txn/tpyo', '/txn/typo'].map(get))).toEqual([
       'mine',
@@ -357,7 +366,65 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     expect(await page.getByText('Saved, but').count()).toBe(0);
   });
 
-  if (!hasUsers) return;
+  if (!hasUsers) {
+    test('asks if a button that overrides a refusal has moved under the pointer', async () => {
+      await using opened = await open();
+      const { page } = opened;
+      await edit(page, '/route/active', 'missing');
+      await button(page, 'Save').click();
+      const anyway = button(page, 'Save anyway');
+      await anyway.waitFor();
+      await page.getByLabel('Message').click();
+      const { x = 0, y = 0, width = 0, height = 0 } = (await page.getByLabel('Message').boundingBox()) ?? {};
+      const place = `left: ${x + width / 2 - 20}px; top: ${y + height / 2 - 10}px`;
+      await page.evaluate(
+        `document.querySelector('[data-overrides]').style.cssText = 'position: fixed; ${place}'`,
+      );
+      await answer(page, 'dismiss', () => page.mouse.click(x + width / 2, y + height / 2));
+      expect(await get('/route/active')).toBe('a');
+    });
+
+    test('shows a long change as a diff, and restores the value before the oldest change, also if it is no text', async () => {
+      const long = 'word '.repeat(50);
+      await set('/old/a', Buffer.from([255, 0]));
+      await set('/old/a', `${long}one`);
+      const { header } = await callGateway(daemon, 'kv/put', { key: btoa('/old/b') });
+      await callGateway(daemon, 'kv/compaction', { revision: Number(header?.revision) - 2 });
+      await set('/old/a', `${long}two`);
+      await using opened = await open();
+      const { page } = opened;
+      await page.evaluate("location.hash = '#keys=/old/a'");
+      await page.getByText('Before that, the value was \\xff\\x00').waitFor();
+      await button(page, 'Diff').first().click();
+      expect(await page.locator('.diff mark').allTextContents()).toEqual(['one', 'two']);
+      await button(page, 'Restore…').last().click();
+      await page.getByText('can only be saved as it is').waitFor();
+      await expectAccessible(page, 'restore');
+      await button(page, 'Save').click();
+      await shownValue(page, '\\xff').waitFor();
+      expect(await get('/old/a')).toBe('\xff\0');
+    });
+
+    test("follows another client's write, and doesn't save without the link of this start", async () => {
+      await set('/same/a', 'old');
+      await using opened = await open();
+      const { page } = opened;
+      await edit(page, '/same/a', 'new');
+      await page.getByRole('searchbox').fill('/same/');
+      await page.getByRole('link', { name: '/same/a old' }).waitFor();
+      await set('/same/a', 'new');
+      await page.getByRole('link', { name: '/same/a new' }).waitFor();
+      await button(page, 'Save').click();
+      await page.getByText('Nothing was written, because the same change was stored').waitFor();
+
+      await edit(page, '/same/a', 'typed');
+      await daemon.stop();
+      await daemon.restart();
+      await page.locator('.outcome').getByText('Each start prints a new one').waitFor();
+      expect(await button(page, 'Save').isDisabled()).toBe(true);
+    });
+    return;
+  }
 
   test('checks a file that the user may not see too, for Save and Undo', async () => {
     await set('/other/x', '1');
@@ -403,6 +470,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     await daemon.stop();
     await daemon.restart();
     await page.getByLabel('User').fill('root');
+    await answer(page, 'dismiss', () => page.evaluate('setTimeout(() => location.reload())'));
     await page.getByLabel('Password').fill('pass');
     await button(page, 'Sign in').click();
     expect(await valueField(page).inputValue()).toBe('typed');

@@ -32,6 +32,9 @@ export function Rollouts() {
   );
 }
 
+/** Each has its own place in every state, so that Resume doesn't replace Pause under the pointer. */
+const ACTIONS: readonly RolloutAction[] = ['pause', 'resume', 'abort'];
+
 const ACTIONS_BY_STATE: Readonly<Record<ReturnType<typeof rolloutState>, readonly RolloutAction[]>> = {
   running: ['pause', 'abort'],
   open: ['pause', 'abort'],
@@ -44,10 +47,13 @@ function RolloutStatus({ rollout }: { readonly rollout: Rollout }) {
   const state = rolloutState(record);
   const { author = '', at = 0 } = record.pause ?? {};
   const halt = haltOf(record);
-  const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(rollout, action));
+  const { isBusy, error, run } = useAction(async (action: RolloutAction) => {
+    if (action !== 'abort' || confirm(`Abort the rollout of ${name}? No further host gets the change.`))
+      await sendRolloutAction(rollout, action);
+  });
   const canWrite = session.value?.access.allows('write', encodeUtf8(ROLLOUTS_PREFIX + name)) === true;
   // Resuming after a failure spreads the change. The failure's card offers that, but only after the rollback.
-  const actions = halt?.host ? [] : ACTIONS_BY_STATE[state];
+  const actions = halt?.host ? [] : ACTIONS;
   return (
     <section class="rollout" aria-label={`Rollout of ${name}`}>
       {halt !== undefined ? (
@@ -74,7 +80,13 @@ function RolloutStatus({ rollout }: { readonly rollout: Rollout }) {
       )}
       {canWrite &&
         actions.map((action) => (
-          <button key={action} type="button" disabled={isBusy} onClick={() => run(action)}>
+          <button
+            key={action}
+            type="button"
+            data-overrides
+            disabled={isBusy || !ACTIONS_BY_STATE[state].includes(action)}
+            onClick={() => run(action)}
+          >
             {capitalize(action)}
           </button>
         ))}

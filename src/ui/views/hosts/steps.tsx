@@ -146,6 +146,7 @@ function StepButton({ label, steps, asksFirst, perform }: StepButtonProps) {
     <>
       <button
         type="button"
+        data-overrides={asksFirst ? undefined : true}
         title={displayOutput(lines.join('\n'))}
         disabled={isBusy || connection.value.state !== 'live'}
         onClick={asksFirst ? ask : start}
@@ -158,7 +159,7 @@ function StepButton({ label, steps, asksFirst, perform }: StepButtonProps) {
           <p>{displayOutput(steps[0].text)}:</p>
           <Commands lines={lines} />
           <p class="row">
-            <button type="button" class="primary" onClick={start}>
+            <button type="button" class="primary" data-overrides onClick={start}>
               {label}
             </button>
             <button type="button" onClick={close}>

@@ -1,16 +1,19 @@
+import type { Signal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.ts';
 import { decodeUtf8, encodeUtf8 } from '../../api/bytes.ts';
 import type { KeyValue } from '../../api/kv.ts';
 import { isMasked } from '../../masking.ts';
 import { diffValues } from '../../model/diff.ts';
+import { whyNotEditable } from '../../model/editable.ts';
 import { formatJson, isJsonDocument } from '../../model/json.ts';
 import { withLineEnding } from '../../model/line-endings.ts';
 import { MAX_TXN_KEYS } from '../../model/transactions.ts';
 import { addPendingEdit, type Edit, pendingEditOf, pendingEdits } from '../../pending-edits.ts';
 import { isSaving } from '../../saving.ts';
-import { TypedText, useDraft } from '../../typed-text.tsx';
+import { CancelButton, TypedText, useDraft } from '../../typed-text.tsx';
 import { Diff } from '../diff.tsx';
-import { MaskedValue } from '../masked.tsx';
+import { MaskedValue, ShortValue } from '../masked.tsx';
+import { needsDiff } from '../value-change.tsx';
 import { ConflictAlert } from './conflict.tsx';
 import { LeaseChange } from './lease-change.tsx';
 import { SaveForm } from './save.tsx';
@@ -22,8 +25,8 @@ interface KeyEditorProps {
   readonly base: KeyValue | undefined;
   /** Whether `base` has already been replaced after a conflict. */
   readonly hasConflict?: boolean | undefined;
-  /** The initial text of the editor; undefined to delete the key. */
-  readonly text: string | undefined;
+  /** The value to begin with; undefined to delete the key. One that a textarea can't hold is saved as it is. */
+  readonly initial: ByteString | undefined;
   /** The lease of the version that is being restored. Undefined keeps the key's lease. */
   readonly lease?: string | undefined;
   /** Why nothing can be saved under this name. */
@@ -41,26 +44,19 @@ interface KeyEditorProps {
  * there is a pending transaction, every edit goes into it.
  */
 export function KeyEditor(props: KeyEditorProps) {
-  const {
-    name,
-    text: initialText,
-    lease,
-    problem,
-    isInDialog = false,
-    onSaved,
-    replaces = name,
-    close,
-  } = props;
+  const { name, initial, lease, problem, isInDialog = false, onSaved, replaces = name, close } = props;
   const id = isInDialog ? 'dialog' : name;
-  const text = useDraft(`value ${id}`, initialText ?? '');
+  const whyFixed = whyNotEditable(initial ?? '');
+  const initialText = whyFixed === undefined ? (decodeUtf8(initial ?? '') ?? '') : '';
+  const text = useDraft(`value ${id}`, initialText);
   const message = useDraft(`message ${id}`, '');
   /** The edit after its last conflict. The name of a new key may have changed since. */
   const rebased = useDraft<Edit | undefined>(`conflict ${id}`, undefined);
   const { base, hasConflict } = rebased.value?.key === name ? rebased.value : props;
-  const value = initialText === undefined ? undefined : encodeUtf8(text.value);
+  const value = initial === undefined || whyFixed !== undefined ? initial : encodeUtf8(text.value);
   const edit: Edit = { key: name, value, lease, base, hasConflict };
   // An editor that starts empty reveals no stored value, so it needs no mask.
-  const isHidden = isMasked(name, initialText) && initialText !== undefined && initialText !== '';
+  const isHidden = isMasked(name, initial) && initial !== undefined && initial !== '';
   const { length: pendingCount } = pendingEdits.value;
   const isFull = pendingCount >= MAX_TXN_KEYS && pendingEditOf(replaces) === undefined;
   const validationError =
@@ -84,25 +80,26 @@ export function KeyEditor(props: KeyEditorProps) {
   );
   return (
     <>
-      {(text.value !== (initialText ?? '') || message.value !== '') && <TypedText />}
-      {isHidden && <MaskedValue name={name} value={initialText} />}
+      {(text.value !== initialText || message.value !== '') && <TypedText />}
+      {value === undefined && <p class="value">The key will be deleted.</p>}
+      {isHidden && <MaskedValue name={name} value={initial} />}
       {value !== undefined && !isHidden && (
         <>
-          <ValueField text={text} isInDialog={isInDialog} />
+          {whyFixed === undefined ? (
+            <ValueField text={text} isInDialog={isInDialog} />
+          ) : (
+            <p class="value">
+              <ShortValue name={name} value={value} /> {whyFixed}, so it can only be saved as it is.
+            </p>
+          )}
           <LeaseChange lease={lease} base={base} />
-          <JsonTools
-            text={text.value}
-            stored={base?.value}
-            replace={(formatted) => {
-              text.value = formatted;
-            }}
-          />
+          {whyFixed === undefined && <JsonTools text={text} stored={base?.value} />}
         </>
       )}
-      {/* A single-line value needs no diff of its own: the preview of the files shows the change. */}
+      {/* A short value needs no diff of its own: the preview of the files shows the change. */}
       {validationError === undefined &&
         !isMasked(name, base?.value, value) &&
-        `${base?.value}${value}`.includes('\n') && (
+        needsDiff({ key: name, value, previous: base?.value }) && (
           <Diff label="The change" lines={diffValues(base?.value, value)} />
         )}
       {validationError !== undefined || pendingCount > 0 ? (
@@ -110,9 +107,7 @@ export function KeyEditor(props: KeyEditorProps) {
           <ConflictAlert edits={[edit]} />
           <p class="row value">
             {validationError === undefined && addButton}
-            <button type="button" onClick={close}>
-              Cancel
-            </button>
+            <CancelButton close={close} />
             <small role="status">
               {validationError ?? 'It is previewed and saved with the other unsaved changes'}
             </small>
@@ -137,13 +132,13 @@ export function KeyEditor(props: KeyEditorProps) {
 }
 
 interface JsonToolsProps {
-  readonly text: string;
+  readonly text: Signal<string>;
   readonly stored: ByteString | undefined;
-  readonly replace: (text: string) => void;
 }
 
 /** The editor saves exactly what it shows, so it formats JSON only on a click. */
-function JsonTools({ text, stored = '', replace }: JsonToolsProps) {
+function JsonTools({ text: draft, stored = '' }: JsonToolsProps) {
+  const { value: text } = draft;
   if (text.length > MAX_BYTES) return null;
   if (!isJsonDocument(text))
     return isJsonDocument(decodeUtf8(stored) ?? '') ? (
@@ -153,7 +148,14 @@ function JsonTools({ text, stored = '', replace }: JsonToolsProps) {
   if (formatted === withLineEnding(text, '\n')) return null;
   return (
     <p class="value">
-      <button type="button" class="text" disabled={isSaving.value} onClick={() => replace(formatted)}>
+      <button
+        type="button"
+        class="text"
+        disabled={isSaving.value}
+        onClick={() => {
+          draft.value = formatted;
+        }}
+      >
         Format JSON
       </button>
     </p>

@@ -11,15 +11,15 @@ import { MAX_SHOWN_BYTES, whyNotEditable } from '../../model/editable.ts';
 import { hostsThatSkip } from '../../model/host.ts';
 import { formatJson } from '../../model/json.ts';
 import { formatList } from '../../model/text.ts';
-import { pendingEditOf, pendingEdits, removePendingEdit } from '../../pending-edits.ts';
+import { discardPendingEdit, pendingEditOf } from '../../pending-edits.ts';
 import { linkTo } from '../../route.ts';
-import { changes, hosts, session } from '../../state.ts';
+import { changes, hosts, saves, session } from '../../state.ts';
 import { useDraft } from '../../typed-text.tsx';
 import { loadLease } from '../../undoable.ts';
 import { ChangeTable, LoadOlderButton } from '../changes.tsx';
 import { ErrorAlert } from '../controls.tsx';
 import { useAction, useAsync } from '../hooks.ts';
-import { MaskedValue } from '../masked.tsx';
+import { MaskedValue, ShortValue } from '../masked.tsx';
 import { ReadOnlyHelp } from '../read-only.tsx';
 import { ValueChange } from '../value-change.tsx';
 import { KeyEditor } from './editor.tsx';
@@ -29,7 +29,7 @@ interface OpenEdit {
   readonly base: KeyValue | undefined;
   readonly hasConflict: boolean | undefined;
   /** Undefined to delete the key. */
-  readonly text: string | undefined;
+  readonly initial: ByteString | undefined;
   readonly lease: string | undefined;
 }
 
@@ -47,20 +47,22 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
   }, [isEditing]);
   // The key is read again after a change of any key, because the list of recent changes can miss some under heavy load.
   const newest = changes.value?.[0]?.revision;
-  const saveCount = useSignal(0);
+  const { value: saveCount } = saves;
   const { value: result, error } = useAsync(
-    () => readRange({ key: name, end: '' }),
-    [newest, saveCount.value, pendingEdits.value.length],
+    async () => ({ saveCount, ...(await readRange({ key: name, end: '' })) }),
+    [newest, saveCount],
   );
   const pair = result?.pairs[0];
-  const canWrite = result !== undefined && mayEdit(session.value?.access, name);
+  // A value that was read before the user's last save may be the one that the save has replaced.
+  const isLoaded = result?.saveCount === saveCount;
+  const canWrite = isLoaded && mayEdit(session.value?.access, name);
   const unsaved = pendingEditOf(name);
-  const startEdit = (text: string | undefined, lease?: string) => {
+  const startEdit = (initial: ByteString | undefined, lease?: string) => {
     // An edit that continues an unsaved one is based on the same version.
     openEdit.value = {
       base: unsaved === undefined ? pair : unsaved.base,
       hasConflict: unsaved?.hasConflict,
-      text,
+      initial,
       lease,
     };
   };
@@ -81,42 +83,35 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
             {...openEdit.value}
             close={() => {
               openEdit.value = undefined;
-              saveCount.value++;
             }}
           />
+        ) : !isLoaded ? (
+          error === '' && <p class="value muted">Loading …</p>
         ) : (
-          result !== undefined && (
-            <>
-              <KeyValueView
-                pair={pair}
-                startEdit={canWrite && unsaved === undefined ? startEdit : undefined}
-              />
-              {!canWrite && (
-                <details class="muted">
-                  <summary>You can't change this key here</summary>
-                  <ReadOnlyHelp />
-                </details>
-              )}
-              {canWrite && unsaved !== undefined && (
-                <p class="row">
-                  <span>
-                    <b>Unsaved:</b> <ValueChange change={{ ...unsaved, previous: unsaved.base?.value }} />
-                  </span>
-                  {unsaved.value !== undefined && (
-                    <button
-                      type="button"
-                      onClick={() => startEdit(decodeUtf8(unsaved.value ?? ''), unsaved.lease)}
-                    >
-                      Edit
-                    </button>
-                  )}
-                  <button type="button" onClick={() => removePendingEdit(name)}>
-                    Discard
+          <>
+            <KeyValueView pair={pair} startEdit={canWrite && unsaved === undefined ? startEdit : undefined} />
+            {!canWrite && (
+              <details class="muted">
+                <summary>You can't change this key here</summary>
+                <ReadOnlyHelp />
+              </details>
+            )}
+            {canWrite && unsaved !== undefined && (
+              <p class="row">
+                <span>
+                  <b>Unsaved:</b> <ValueChange change={{ ...unsaved, previous: unsaved.base?.value }} />
+                </span>
+                {unsaved.value !== undefined && (
+                  <button type="button" onClick={() => startEdit(unsaved.value, unsaved.lease)}>
+                    Edit
                   </button>
-                </p>
-              )}
-            </>
-          )
+                )}
+                <button type="button" onClick={() => discardPendingEdit(name)}>
+                  Discard
+                </button>
+              </p>
+            )}
+          </>
         )}
       </div>
       {/* An open editor would keep its text but get the newest base, and so overwrite another client's change. */}
@@ -142,10 +137,10 @@ function Skipped({ name }: { readonly name: ByteString }) {
 }
 
 /**
- * Opens the editor with a text, or with undefined to delete the key, and perhaps with a lease to restore. It is itself
+ * Opens the editor with a value, or with undefined to delete the key, and perhaps with a lease to restore. It is itself
  * undefined without write permission.
  */
-type StartEdit = ((text: string | undefined, lease?: string) => void) | undefined;
+type StartEdit = ((initial: ByteString | undefined, lease?: string) => void) | undefined;
 
 function KeyValueView({
   pair,
@@ -191,7 +186,7 @@ function KeyValueView({
       {startEdit !== undefined && (
         <p class="row">
           {problem === undefined ? (
-            <button type="button" onClick={() => startEdit(decodeUtf8(value))}>
+            <button type="button" onClick={() => startEdit(value)}>
               Edit
             </button>
           ) : (
@@ -267,19 +262,32 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
     lastPage.value = page;
     return true;
   };
+  const list = [...firstPage.changes, ...older.value];
+  const oldest = list.at(-1);
   return (
     <div>
       <h2>History</h2>
       <ChangeTable
-        list={[...firstPage.changes, ...older.value].map((change) => [change] as const)}
+        list={list.map((change) => [change] as const)}
         action={([change]) =>
           change.revision === revision ? (
             <span>current</span>
           ) : (
-            <RestoreButton change={change} startEdit={startEdit} />
+            <RestoreButton version={change} startEdit={startEdit} />
           )
         }
       />
+      {cursor === undefined && oldest?.previous !== undefined && (
+        <div class="row value">
+          <span>
+            Before that, the value was <ShortValue name={name} value={oldest.previous} />
+          </span>
+          <RestoreButton
+            version={{ key: name, value: oldest.previous, revision: oldest.revision - 1 }}
+            startEdit={startEdit}
+          />
+        </div>
+      )}
       {cursor !== undefined ? (
         <LoadOlderButton load={load} />
       ) : (
@@ -290,22 +298,17 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
 }
 
 function RestoreButton({
-  change,
+  version: { key, value, revision },
   startEdit,
 }: {
-  readonly change: HistoryChange;
+  readonly version: Pick<HistoryChange, 'key' | 'value' | 'revision'>;
   readonly startEdit: StartEdit;
 }) {
-  const { value } = change;
-  const { isBusy, error, run } = useAction(async (text: string | undefined) =>
-    startEdit?.(text, await loadLease(change)),
-  );
+  const { isBusy, error, run } = useAction(async () => startEdit?.(value, await loadLease(key, revision)));
   if (startEdit === undefined || value === undefined) return null;
-  const problem = whyNotEditable(value);
-  if (problem !== undefined) return <small>To restore it, use confetctl rollback: it {problem}</small>;
   return (
     <>
-      <button type="button" class="text" disabled={isBusy} onClick={() => run(decodeUtf8(value))}>
+      <button type="button" class="text" disabled={isBusy} onClick={() => run()}>
         Restore…
       </button>
       <ErrorAlert text={error} />

@@ -1,4 +1,5 @@
 import { useSignal } from '@preact/signals';
+import { useMemo } from 'preact/hooks';
 import { type ByteString, isInRange, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.ts';
 import { displayLine } from '../../api/bytes.ts';
 import { readRange } from '../../api/kv.ts';
@@ -93,7 +94,10 @@ interface DirectoryListingProps {
 function DirectoryListing({ directory, range, start }: DirectoryListingProps) {
   const showsNextPage = useSignal(false);
   const newest = changes.value?.find(({ key }) => key.startsWith(directory))?.revision;
-  const { value: listing, error } = useAsync(() => listDirectory(directory, range, start), [newest, start]);
+  const { value: listing, error } = useAsync(
+    () => listDirectory(directory, range, start),
+    [newest, start, saves.value],
+  );
   if (listing === undefined && error === '') return <p class="muted">Loading …</p>;
   const { entries = [], next } = listing ?? {};
   const showNextPage = () => {
@@ -186,15 +190,20 @@ function Leaf({ entry: { path, value = '' }, parent }: EntryProps) {
 const DEBOUNCE_MS = 250;
 
 function SearchResults({ text, ranges }: { readonly text: string; readonly ranges: readonly KeyRange[] }) {
+  const since = useMemo(() => changes.peek()?.[0]?.revision ?? 0, [text, saves.value]);
   const { value: result, error } = useAsync(
     (signal) => searchKeys(text, ranges, signal),
-    // A search may read all keys, so other clients' changes don't repeat it.
+    // A search may read all keys, so other clients' changes only update its results.
     [text, saves.value],
     DEBOUNCE_MS,
   );
   if (error !== '') return <p class="failed">{error}</p>;
   if (result === undefined) return <p class="muted">Searching …</p>;
-  const { entries, searched, isComplete } = result;
+  const { searched, isComplete } = result;
+  const entries = result.entries.flatMap((entry) => {
+    const change = changes.value?.find(({ key, revision }) => key === entry.path && revision > since);
+    return change === undefined ? entry : change.value === undefined ? [] : { ...entry, value: change.value };
+  });
   return (
     <>
       <p class="muted" role="status">

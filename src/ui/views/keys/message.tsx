@@ -4,7 +4,7 @@ import { type Signal, signal } from '@preact/signals';
 import { useId } from 'preact/hooks';
 import { changeMessageProblem, MESSAGE_NOT_KEPT } from '../../../lib/index.ts';
 import { capitalize } from '../../model/text.ts';
-import { isSaving } from '../../saving.ts';
+import { isSaving, type Outcome } from '../../saving.ts';
 
 export function MessageField({ message }: { readonly message: Signal<string> }) {
   const id = useId();
@@ -35,10 +35,13 @@ export function MessageField({ message }: { readonly message: Signal<string> }) 
 
 const warning = signal('');
 
-/** Tells the user if the message of a saved change wasn't stored, or if that isn't known. */
-export function reportMessage(message: string, isKept: boolean | undefined): void {
-  if (message === '' || isKept === true) warning.value = '';
-  else if (isKept === false) warning.value = `Saved, but ${MESSAGE_NOT_KEPT}.`;
+/** Tells the user if a change needed no write, if its message wasn't stored, or if that isn't known. */
+export function reportSave(message: string, outcome: Exclude<Outcome, { type: 'conflict' | 'lost' }>): void {
+  if (outcome.type === 'already stored')
+    warning.value =
+      'Nothing was written, because the same change was stored meanwhile. The history shows its author and its message.';
+  else if (message === '' || outcome.isMessageKept === true) warning.value = '';
+  else if (outcome.isMessageKept === false) warning.value = `Saved, but ${MESSAGE_NOT_KEPT}.`;
   else
     warning.value =
       "Saved, but the host hasn't confirmed the message. The history shows it if it was stored.";

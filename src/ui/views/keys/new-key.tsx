@@ -61,7 +61,7 @@ export function NewKeyDialog({ pending, close }: NewKeyDialogProps) {
         name={name}
         base={undefined}
         hasConflict={name === pending?.key && pending.hasConflict}
-        text={decodeUtf8(pending?.value ?? '')}
+        initial={pending?.value ?? ''}
         problem={findProblem()}
         isInDialog
         onSaved={() => location.assign(linkTo({ view: 'keys', key: name }).href)}

@@ -72,7 +72,13 @@ export function CheckSummary({ response }: { readonly response: Preview }) {
     return (
       <p class="alert">
         <b>Not all files could be checked on {host}.</b> Nothing was saved.
-        {hidden > 0 && ' To check a file, you need permission to read all of its keys.'}
+        {hidden > 0 && (
+          <>
+            {' '}
+            To check a file, you need permission to read all <code>keys</code> of its resource. If that names
+            none, ask for them to be added: until then, it takes permission to read every key.
+          </>
+        )}
       </p>
     );
   if (refusals.length > 0)

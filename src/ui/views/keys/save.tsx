@@ -5,16 +5,19 @@ import { changeMessageProblem } from '../../../lib/index.ts';
 import { DISCARDED_TEXT } from '../../../lib/text/index.ts';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import type { Turn } from '../../../proto/index.ts';
+import { mayEdit } from '../../api/access.ts';
 import { GRPC_CODE, RpcError } from '../../api/gateway.ts';
 import type { KeyWrite } from '../../api/kv.ts';
 import { fetchCheck, fetchPreview, refusalsOf, turnFor } from '../../api/render.ts';
 import { type Edit, rebase } from '../../pending-edits.ts';
 import { isSaving, save } from '../../saving.ts';
-import { connection, saves } from '../../state.ts';
+import { connection, saves, session } from '../../state.ts';
+import { CancelButton } from '../../typed-text.tsx';
 import { ErrorAlert } from '../controls.tsx';
 import { errorMessage, useAction, useAsync } from '../hooks.ts';
+import { ReadOnlyHelp } from '../read-only.tsx';
 import { ConflictAlert } from './conflict.tsx';
-import { MessageField, reportMessage } from './message.tsx';
+import { MessageField, reportSave } from './message.tsx';
 import { ChangePreview, CheckSummary, useImpact } from './preview.tsx';
 
 interface SaveFormProps {
@@ -43,7 +46,8 @@ const TURN_TIMEOUT_MS = 30_000;
 
 /**
  * Previews how writes would change the files, and commits them with a compare-and-swap. As with `confetctl put --check`,
- * the services' checks run first, each time. Only a second click saves what they have rejected.
+ * the services' checks run first, each time. Only another button saves what they have rejected, or
+ * overwrites another client's change.
  */
 export function SaveForm({ writes, message, label, onConflict, onSaved, close, children }: SaveFormProps) {
   // This includes each key's base, so the preview and the checks are repeated after a conflict.
@@ -86,10 +90,10 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
     });
     if (outcome?.type === 'lost')
       throw new RpcError(GRPC_CODE.unavailable, 'not saved: the request was lost, and nothing has changed');
-    if (outcome?.type === 'conflict') onConflict(rebase(writes, outcome.current));
-    if (outcome?.type !== 'saved') return;
+    if (outcome === undefined) return;
+    if (outcome.type === 'conflict') return onConflict(rebase(writes, outcome.current));
     saves.value++;
-    reportMessage(text, outcome.isMessageKept);
+    reportSave(text, outcome);
     onSaved?.();
     if (!closed.signal.aborted) close();
   };
@@ -114,7 +118,11 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
     else if (document.activeElement === outcomeArea.current)
       buttons.current?.scrollIntoView({ block: 'nearest' });
   }, [isBusy]);
+  // The right to write can end while the form is open, as when --demo is restarted.
+  const mayWrite = writes.every(({ key }) => mayEdit(session.value?.access, key));
+  const hasConflict = writes.some((edit) => edit.hasConflict);
   const isDisabled =
+    !mayWrite ||
     !preview.isCurrent ||
     isBusy ||
     connection.value.state !== 'live' ||
@@ -137,18 +145,17 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
           isBusy && isSaving.value && <p class="muted">Saving …</p>
         )}
         {!isBusy && <ErrorAlert text={error} />}
+        {!mayWrite && <ReadOnlyHelp />}
       </div>
       <p class="row" ref={buttons}>
         <button
           type="button"
           class={isRejected(check) ? undefined : 'primary'}
-          disabled={isDisabled}
-          onClick={() => run(isRejected(check) ? 'save anyway' : 'save')}
+          disabled={isDisabled || hasConflict}
+          onClick={() => run('save')}
         >
           {label}
-          {isRejected(check)
-            ? ' anyway'
-            : impact.hosts.length > 1 && ` and change ${impact.hosts.length} hosts`}
+          {impact.hosts.length > 1 && ` and change ${impact.hosts.length} hosts`}
         </button>
         {((result.value?.files.length ?? 0) > 0 || check.type === 'error') && (
           <button type="button" disabled={isDisabled} onClick={() => run('check')}>
@@ -161,9 +168,17 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
           </button>
         )}
         {!isSaving.value && children}
-        <button type="button" onClick={close}>
-          {isSaving.value ? 'Close' : 'Cancel'}
-        </button>
+        <CancelButton close={close} label={isSaving.value ? 'Close' : 'Cancel'} />
+        {hasConflict && (
+          <button type="button" data-overrides disabled={isDisabled} onClick={() => run('save')}>
+            Overwrite
+          </button>
+        )}
+        {isRejected(check) && (
+          <button type="button" data-overrides disabled={isDisabled} onClick={() => run('save anyway')}>
+            {label} anyway
+          </button>
+        )}
       </p>
       {!isRejected(check) && (
         <small>

@@ -1,9 +1,15 @@
 import { useSignal } from '@preact/signals';
 import { decodeUtf8, displayLine } from '../../api/bytes.ts';
-import { type Edit, pendingEdits, pendingMessage, removePendingEdit } from '../../pending-edits.ts';
+import {
+  discardPendingEdit,
+  type Edit,
+  pendingEdits,
+  pendingMessage,
+  removePendingEdit,
+} from '../../pending-edits.ts';
 import { isSaving } from '../../saving.ts';
 import { session } from '../../state.ts';
-import { ValueChange } from '../value-change.tsx';
+import { ValueChange, ValueDiff } from '../value-change.tsx';
 import { KeyEditor } from './editor.tsx';
 import { LeaseChange } from './lease-change.tsx';
 import { Modal } from './modal.tsx';
@@ -58,6 +64,9 @@ function Review({ close }: { readonly close: () => void }) {
             />
           ))}
         </ul>
+        {edits.map(({ key, value, base }) => (
+          <ValueDiff key={key} change={{ key, value, previous: base?.value }} />
+        ))}
         <SaveForm
           writes={edits}
           message={pendingMessage}
@@ -104,7 +113,7 @@ function ReviewedEdit({ edit, correct }: { readonly edit: Edit; readonly correct
       </span>
       <span class="row">
         {value !== undefined && action('Edit', correct)}
-        {action('Discard', () => removePendingEdit(key))}
+        {action('Discard', () => discardPendingEdit(key))}
       </span>
     </li>
   );
@@ -117,7 +126,7 @@ function Correction({ edit, close }: { readonly edit: Edit; readonly close: () =
     return <NewKeyDialog pending={edit} close={close} />;
   return (
     <Modal title={<code>{displayLine(key)}</code>} close={close}>
-      <KeyEditor name={key} text={decodeUtf8(value)} {...{ lease, base, hasConflict, close }} isInDialog />
+      <KeyEditor name={key} initial={value} {...{ lease, base, hasConflict, close }} isInDialog />
     </Modal>
   );
 }

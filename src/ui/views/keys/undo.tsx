@@ -6,12 +6,12 @@ import { formatList } from '../../model/text.ts';
 import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.ts';
 import type { Edit } from '../../pending-edits.ts';
 import { connection, session } from '../../state.ts';
-import { TypedText, useDraft } from '../../typed-text.tsx';
+import { CancelButton, TypedText, useDraft } from '../../typed-text.tsx';
 import { loadRollback, loadUndo, type Undoable } from '../../undoable.ts';
 import { useAsync } from '../hooks.ts';
 import { ShortValue } from '../masked.tsx';
 import { Time } from '../time.tsx';
-import { TemplateDiff } from '../value-change.tsx';
+import { ValueDiff } from '../value-change.tsx';
 import { LeaseChange } from './lease-change.tsx';
 import { Modal } from './modal.tsx';
 import { SaveForm } from './save.tsx';
@@ -99,9 +99,7 @@ function TargetDialog({ revision, keys }: UndoTarget) {
       {undoable === undefined && (
         <p class="row">
           {error === '' && <span class="muted">Loading …</span>}
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
+          <CancelButton close={close} />
         </p>
       )}
     </Modal>
@@ -139,9 +137,7 @@ function UndoForm({ changes, ended, kept, label, close }: UndoFormProps) {
         <p class="failed">No key can be restored.</p>
         {skipped}
         <p class="row">
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
+          <CancelButton close={close} />
         </p>
       </>
     );
@@ -175,7 +171,7 @@ function UndoForm({ changes, ended, kept, label, close }: UndoFormProps) {
         ))}
       </ul>
       {writes.value.map(({ key, value, base }) => (
-        <TemplateDiff key={key} change={{ key, value, previous: base?.value }} />
+        <ValueDiff key={key} change={{ key, value, previous: base?.value }} />
       ))}
       {skipped}
       {message.value !== '' && <TypedText />}

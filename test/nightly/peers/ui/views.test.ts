@@ -103,7 +103,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
     await using opened = await openPage(`${daemon.url}/ui${fileView('web')}`);
     await opened.page
       .locator('section:has(> h2:text-is("File on disk"))')
-      .getByText('Sign in to see it')
+      .getByText('To see it, open the link')
       .waitFor();
     expect(await opened.page.getByRole('region', { name: /^Template/ }).count()).toBe(0);
   });

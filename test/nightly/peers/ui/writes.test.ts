@@ -87,7 +87,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
     await dialog.getByRole('alert').filter({ hasText: '/web/name is now new shop' }).waitFor();
     await dialog.getByText('although it has been modified since').waitFor();
-    await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
+    await dialog.getByRole('button', { name: 'Overwrite' }).click();
     await dialog.waitFor({ state: 'detached' });
     await page.getByRole('row').filter({ hasText: 'new shop → deleted' }).waitFor();
   });
@@ -174,12 +174,16 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await rollout.getByText('Rollout paused: nginx').waitFor();
     await rollout.getByRole('button', { name: 'Resume' }).click();
     await rollout.getByText('Rolling out nginx').waitFor();
+    const asked = opened.page.waitForEvent('dialog').then((question) => question.accept());
     await rollout.getByRole('button', { name: 'Abort' }).click();
+    await asked;
     await rollout.getByText('Rollout of nginx halted', { exact: true }).click();
     await rollout.getByText('an operator has aborted it').waitFor();
     await opened.page.setViewportSize({ width: 380, height: 800 });
     expect(await opened.page.evaluate('document.documentElement.scrollWidth')).toBe(380);
-    await expect.poll(() => rollout.getByRole('button').allTextContents(), POLL_OPTIONS).toEqual(['Resume']);
+    await expect
+      .poll(() => rollout.getByRole('button', { disabled: false }).allTextContents(), POLL_OPTIONS)
+      .toEqual(['Resume']);
     expect(
       (await daemon.confetctl(...LONG_TIMEOUT_FLAGS, '--user', 'root:secret', 'rollout', 'status')).stdout,
     ).toContain('HALTED');

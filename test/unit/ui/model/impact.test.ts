@@ -27,6 +27,12 @@ test('an undo changes no file that never got the change', () => {
   });
 });
 
+test('an undo changes all files if the template was edited during the failure', () => {
+  const history = { since: 3, changes: [bad] };
+  const writes = [{ key: '/web/a', value: 'good' }];
+  expect(fileImpact(changed, views, writes, history, (name) => name === 'checked').unchanged).toEqual([]);
+});
+
 test('a file that the serving host has kept still changes on the hosts that took the later version', () => {
   const file = { dest, subtrees: ['/web'], effect: PreviewedFile_Effect.UNCHANGED };
   const changesOn = (...names: string[]) => {
