@@ -66,7 +66,7 @@ describe.skipIf(CHROMIUM === undefined)('the values of sensitive keys', () => {
     expect(await pageText(opened)).not.toContain(MARKER);
     await page.getByRole('button', { name: 'Cancel' }).click();
     await page.getByRole('button', { name: 'Show the value of /db/password' }).first().click();
-    await page.getByText(`${MARKER}-new`).waitFor();
+    await page.locator('code').getByText(`${MARKER}-new`).waitFor();
     expect(await pageText(opened)).not.toContain(`${MARKER}-token`);
     await page.getByRole('button', { name: 'Show diff' }).click();
     await page
