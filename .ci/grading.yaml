@@ -10,11 +10,12 @@ ui/views/hosts/problems.tsx: Modified
 # These keep a problem from being told twice.
 cli/confetctl/commands/status/files/other-problems.ts: SourceLost ConfigInvalid HostWarning
 cli/confetctl/commands/status/hosts/overview.ts: NoLeader StoreFull
-fleet/hosts/details.ts: HostWarning KeysSkipped SourceBehind SourceChanged # The last two show a restored store.
+fleet/hosts/entries.ts: ConfigInvalid SourceLost SourceBehind SourceChanged # The last two show a restored store.
 
 # These select the problems that concern a caller, which the table then grades.
 cli/confetctl/commands/status/hosts/member-problems.ts: NoLeader MemberDown MemberNotStarted
-cli/confetctl/commands/status/status.ts: SourceLost
+cli/confetctl/commands/status/hosts/selection.ts: SourceLost RendererDown
+fleet/hosts/details.ts: HostWarning
 server/methods/render-redaction.ts: SourceLost
 
 # These decide whether to wait longer.

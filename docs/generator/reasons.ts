@@ -53,6 +53,10 @@ const VARIANTS: readonly (readonly [string, Example])[] = [
     '`MemberDown`, `MemberNotStarted` and `BackupFailed`, with `status --local`',
     { ...usual('BackupFailed'), isLocal: true },
   ],
+  [
+    'a problem of the cluster that only other members than the asked one report',
+    { ...usual('NoLeader'), isSecondHand: true },
+  ],
   ['`Paused`, while it keeps no change from the file or hook', { ...usual('Paused'), isPauseIdle: true }],
   ['`HookGap`, if the hook is told of the gap', usual('HookGap', { isDelivered: true })],
   ['`Debouncing` of a hook', { ...usual('Debouncing'), isOfHook: true }],

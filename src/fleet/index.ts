@@ -38,14 +38,9 @@ export { FleetRequests } from './daemon/requests.ts';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.ts';
 export { FleetStore, type LocalMember } from './daemon/store.ts';
 export { allOccurrences, type Cause, groupByCause, headingOf } from './hosts/causes.ts';
-export {
-  type ChangeSummary,
-  type HostDetails,
-  type HostProblem,
-  isSkipped,
-  isUnconfirmed,
-  problemsOfDetails,
-} from './hosts/details.ts';
+export { type HostDetails, isReported } from './hosts/details.ts';
+export { type ChangeSummary, type HostProblem, isSkipped, isUnconfirmed } from './hosts/entries.ts';
+export { hidesSomething } from './hosts/hidden.ts';
 export {
   hostMatcher,
   isHostPattern,
@@ -59,8 +54,8 @@ export {
   type HostRecords,
   type JoinedHost,
   joinHosts,
-  limitOwnReport,
-  problemsOfFiles,
+  problemsOfDaemon,
+  problemsOfMembers,
 } from './hosts/join.ts';
 export { type Host, listHosts, missedSubtrees, startingHost } from './hosts/list.ts';
 export {
@@ -71,6 +66,7 @@ export {
 } from './hosts/members.ts';
 export {
   countedState,
+  daemonProblem,
   isHaltedRollout,
   isOfHost,
   isStaleList,
@@ -85,7 +81,6 @@ export {
   readFleet,
   readResources,
 } from './hosts/read.ts';
-export { buildReport } from './hosts/report.ts';
 export {
   ALL_RESOURCES,
   type DifferentTemplate,

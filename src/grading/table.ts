@@ -153,6 +153,11 @@ export const TABLE = {
   SecondCluster:         [warning,  FAILS, no,    no,     no,     no,     no,     no],
   BackupFailed:          [warning,  FAILS, no,    no,     no,     no,     no,     no],
   BackupOverdue:         [warning,  no,    no,    no,     no,     no,     no,     no],
+
+  // What a reader of the hosts' reports can't see.
+  //                      gauge     status ready  wait    change  check   drain   once    finding
+  HostsUnknown:          [warning,  FAILS, no,    no,     no,     no,     no,     no],
+  ErrorHidden:           [warning,  FAILS, no,    no,     no,     no,     no,     no],
 } satisfies Record<string, Row>;
 
 export type Code = keyof typeof TABLE;
@@ -175,6 +180,8 @@ export interface Graded {
   readonly isOfCertificate?: boolean;
   /** Of a member's problem: `status --local` asks. */
   readonly isLocal?: boolean;
+  /** Of a problem of the cluster: the member that was asked doesn't report it, only another one. */
+  readonly isSecondHand?: boolean;
   /** Of a one-shot run: a command follows it, which may start the service. */
   readonly startsCommand?: boolean;
   /** Of a one-shot run: it has written the file. */
@@ -264,6 +271,8 @@ export const EXCEPTIONS: readonly Exception[] = [
     when: (_, { isLocal }) => isLocal,
     cells: { status: no },
   },
+  // Members notice a change at different times, so the one that was asked speaks for the cluster.
+  { when: (_, { isSecondHand }) => isSecondHand, cells: { status: no } },
   // The file is what its keys say.
   { codes: ['Paused'], when: (_, { isPauseIdle }) => isPauseIdle, cells: { ready: no } },
   // A hook that is about to run makes a host no less ready than one that runs.

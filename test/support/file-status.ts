@@ -1,6 +1,6 @@
 // The status of a file as the API returns it, and as a host reports it.
 
-import type { ReportedFile } from '../../src/fleet/hosts/details.ts';
+import type { ListEntry } from '../../src/fleet/hosts/entries.ts';
 import { type DeepPartial, type Reason, Status, Status_State } from '../../src/proto/generated/render.ts';
 
 type Fields = DeepPartial<Omit<Status, 'state' | 'reason'>>;
@@ -44,11 +44,11 @@ export const START_WOULD_FAIL = {
 /** A file in a host's report, at revision 3. Its resource is named like the file. */
 export function reportedFile(
   dest: string,
-  state: ReportedFile['state'],
+  state: ListEntry['state'],
   code: string,
   message: string,
-  more: Partial<ReportedFile> = {},
-): ReportedFile {
+  more: Partial<ListEntry> = {},
+): ListEntry {
   const name = dest.slice(dest.lastIndexOf('/') + 1);
   return { dest, name, state, revision: 3, reason: { code, message }, subtrees: [''], ...more };
 }

@@ -1,8 +1,10 @@
 // The records of hosts that don't exist, as their daemons would write them.
 
 import { createHash } from 'node:crypto';
-import { type HostDetails, NO_DETAILS, type ReportedFile } from '../../src/fleet/hosts/details.ts';
+import { type HostDetails, NO_DETAILS, storedDetails } from '../../src/fleet/hosts/details.ts';
+import type { ListEntry } from '../../src/fleet/hosts/entries.ts';
 import type { Host, Presence } from '../../src/fleet/hosts/list.ts';
+import type { CommonReason } from '../../src/fleet/hosts/reason.ts';
 import type { HostResources } from '../../src/fleet/hosts/resources.ts';
 import type { HostSummary } from '../../src/fleet/hosts/summary.ts';
 import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, RESOURCES_PREFIX } from '../../src/fleet/keys.ts';
@@ -20,9 +22,24 @@ export interface FakeHost {
   readonly sensitive?: readonly string[];
   readonly revision?: number;
   /** Its files that aren't up to date. */
-  readonly problemFiles?: readonly ReportedFile[];
-  readonly details?: Partial<HostDetails>;
+  readonly problemFiles?: readonly ListEntry[];
+  readonly details?: FakeDetails;
   readonly summary?: Partial<HostSummary>;
+}
+
+/** The other entries of a host's list, by kind, and the rest of its details. */
+interface FakeDetails extends Partial<Omit<HostDetails, 'list'>> {
+  /** Of conf.d. */
+  readonly errors?: readonly string[];
+  readonly staleLists?: readonly CommonReason[];
+  readonly hooks?: readonly {
+    name: string;
+    state: NonNullable<ListEntry['hookState']>;
+    reason: CommonReason;
+  }[];
+  readonly warnings?: readonly Pick<ListEntry, 'dest' | 'reason'>[];
+  readonly skipped?: readonly string[];
+  readonly problems?: readonly ListEntry[];
 }
 
 const hashOf = (value: object): string =>
@@ -38,17 +55,37 @@ export function fakeRecords(fake: FakeHost): { host: Host; details: HostDetails;
     problemFiles = [],
   } = fake;
   const count = (state: string): number => problemFiles.filter((file) => file.state === state).length;
+  const {
+    errors = [],
+    staleLists = [],
+    hooks = [],
+    warnings = [],
+    skipped,
+    problems = [],
+    ...rest
+  } = fake.details ?? {};
+  const invalid = { code: 'ConfigInvalid', summary: 'the configuration has an error' };
+  const skips = { code: 'KeysSkipped', message: 'keys are skipped' };
+  const list: readonly ListEntry[] = [
+    ...errors.map((message) => ({ dest: '', state: 'failed', reason: { ...invalid, message } }) as const),
+    ...staleLists.map((reason) => ({ dest: '', state: 'failed', subject: reason.item, reason }) as const),
+    ...problemFiles,
+    ...hooks.map(({ name: dest, state, reason }) => ({ dest, state, reason, hookState: state })),
+    ...warnings.map((warning) => ({ ...warning, state: 'warning' }) as const),
+    ...(skipped ? [{ dest: '', state: 'warning', reason: skips, skipped } as const] : []),
+    ...problems,
+  ];
   const details: HostDetails = {
     ...NO_DETAILS,
-    files: problemFiles,
+    list,
     counts: {
       failed: count('failed'),
       blocked: count('blocked'),
       paused: count('paused'),
       pending: count('pending'),
     },
-    hookCount: fake.details?.hooks?.length ?? 0,
-    ...fake.details,
+    hookCount: hooks.length,
+    ...rest,
   };
   const resources = {
     files: files.map((dest) => ({ dest, subtrees, template: fake.templates?.[dest] })),
@@ -56,17 +93,17 @@ export function fakeRecords(fake: FakeHost): { host: Host; details: HostDetails;
     truncated: false,
     sensitive,
   };
-  const states = [...details.files, ...details.hooks].map(({ state }) => state);
+  const states = [...problemFiles, ...hooks].map(({ state }) => state);
   const summary: HostSummary = {
     state:
-      details.errors.length > 0
+      errors.length > 0
         ? 'failed'
         : (STATES.find((one) => states.some((state) => state === one)) ?? 'up_to_date'),
     revision: fake.revision ?? 1,
     files: files.length,
     hooks: details.hookCount,
     problems: Object.values(details.counts).reduce((sum, one) => sum + one),
-    warnings: details.warnings.length + details.skipped.length,
+    warnings: warnings.length + (skipped?.length ?? 0),
     version: '1.0.0',
     digest: '3f2a9c1b7d40',
     details: hashOf(details) === hashOf(NO_DETAILS) ? '' : hashOf(details),
@@ -86,7 +123,7 @@ export function fakeKeys(fake: FakeHost): ReadonlyMap<string, string | undefined
     [HOSTS_PREFIX + name, JSON.stringify(summary)],
     [
       DETAILS_PREFIX + name,
-      summary?.details ? JSON.stringify({ hash: summary.details, ...details }) : undefined,
+      summary?.details ? JSON.stringify({ hash: summary.details, ...storedDetails(details) }) : undefined,
     ],
     [RESOURCES_PREFIX + name, JSON.stringify({ hash: summary?.resources, ...resources })],
   ]);

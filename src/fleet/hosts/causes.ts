@@ -3,7 +3,7 @@
 import { groupBy, groupsOf } from '../../lib/index.ts';
 import { truncatedList, withoutVolatile } from '../../lib/text/index.ts';
 import { isForOwnHost, type Step, warningLabel } from '../../proto/index.ts';
-import type { HostProblem } from './details.ts';
+import type { HostProblem } from './entries.ts';
 import { patternFor } from './host-pattern.ts';
 import { isHaltedRollout, isStaleList, PROBLEM_STATES } from './problem.ts';
 

@@ -7,7 +7,7 @@ import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
 import type { BriefStatus } from '../../proto/index.ts';
 import { type FleetApi, isUnreachable, singleKey, toEntry, withPrefix } from '../api.ts';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.ts';
-import { isAheadOfStore } from './details.ts';
+import { isAheadOfStore } from './entries.ts';
 import { listHosts } from './list.ts';
 import type { NameClaim } from './name-claim.ts';
 

@@ -2,39 +2,41 @@
 
 import { fails } from '../../grading/index.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
-import { buildDetails, type HostDetails, problemsOfDetails } from './details.ts';
-import { isHaltedRollout, type ReportedProblem } from './problem.ts';
+import { buildDetails, type HostDetails, reportedEntries } from './details.ts';
+import type { ListEntry } from './entries.ts';
 
-const HIDDEN_ERROR = 'a file, a hook or conf.d has an error, which this user may not see';
+const HIDDEN_ERROR: ListEntry = {
+  dest: '',
+  state: 'failed',
+  reason: {
+    code: 'ErrorHidden',
+    summary: 'a hidden file, hook or setting has an error',
+    message: 'a file, a hook or conf.d has an error, which this user may not see',
+  },
+};
+
+/** Whether the daemon may have left a file, a hook or an error of conf.d out of a status. */
+export function hidesSomething(status: RenderStatusResponse): boolean {
+  const { hidden, hiddenHooks, configErrors, configErrorCount } = status;
+  return hidden + hiddenHooks > 0 || (configErrorCount > 0 && configErrors.length === 0);
+}
 
 /**
- * Replaces the texts of a host's details with those of `visible`, its status as the daemon has redacted it for a user.
+ * Replaces the list of a host's details with that of `visible`, its status as the daemon has redacted it for a user.
  * The counts stay, and one error stands for all hidden failures, so that the host doesn't seem healthier than it is.
  */
 export function withoutHidden(details: HostDetails, visible: RenderStatusResponse): HostDetails {
-  const own = buildDetails(visible);
+  const { list } = buildDetails(reportedEntries(visible));
+  // Readers compare the listed files with the report's counts, to find out whether all others are up to date.
+  const reported = new Set(details.list.map(({ name, dest }) => name !== undefined && dest));
+  const own = list.filter(({ name, dest }) => name === undefined || reported.has(dest));
   const shown = new Set([
     ...visible.resources.map(({ dest }) => dest),
     ...visible.hooks.map(({ name }) => name),
-    ...allProblems(own).map(subjectOf),
+    ...list.map(({ reason, dest }) => dest || reason.code),
   ]);
-  const hidesFailure = allProblems(details).some((one) => fails(one, 'status') && !shown.has(subjectOf(one)));
-  const { counts, hookCount, unlistedProblem } = details;
-  return {
-    ...own,
-    // Readers compare this list with the report's counts, to find out whether all other files are up to date.
-    files: own.files.filter(({ dest }) => details.files.some((file) => file.dest === dest)),
-    errors: hidesFailure ? [...own.errors, HIDDEN_ERROR] : own.errors,
-    counts,
-    hookCount,
-    ...(unlistedProblem && { unlistedProblem }),
-  };
-}
-
-function allProblems(details: HostDetails): readonly ReportedProblem[] {
-  return [...problemsOfDetails('', details), ...(details.problems ?? []).filter(isHaltedRollout)];
-}
-
-function subjectOf({ dest, reason }: ReportedProblem): string {
-  return dest || reason.code || reason.message;
+  const hidesFailure = details.list.some(
+    (one) => !one.scope && fails(one, 'status') && !shown.has(one.dest || one.reason.code),
+  );
+  return { ...details, list: hidesFailure ? [HIDDEN_ERROR, ...own] : own };
 }

@@ -2,10 +2,10 @@
 
 import type { ClusterViewResponse } from '../../proto/generated/cluster_view.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
-import { isProblem } from '../../proto/index.ts';
-import { type HostDetails, type HostProblem, problemsOfDetails } from './details.ts';
-import { withoutHidden } from './hidden.ts';
-import { daemonProblem, problemOf, type ReportedProblem } from './problem.ts';
+import type { HostDetails } from './details.ts';
+import { type HostProblem, listEntries } from './entries.ts';
+import { hidesSomething, withoutHidden } from './hidden.ts';
+import { daemonProblem, type ReportedProblem } from './problem.ts';
 import { NO_REASON } from './reason.ts';
 import { buildReport } from './report.ts';
 import type { HostWithResources } from './resources.ts';
@@ -47,74 +47,57 @@ export interface Joined {
  */
 export function joinHosts(sources: ProblemSources): Joined {
   const { areOutdated = false, status, ownName, members } = sources;
-  const hidesFiles = status !== undefined && status.hidden + status.hiddenHooks > 0;
-  const reports = hidesFiles ? limitOwnReport(sources.reports, status, ownName) : sources.reports;
-  let hosts = reports.map((records) =>
-    withProblems(areOutdated ? { ...records, details: undefined } : records),
-  );
+  let hosts = sources.reports.map((one) => withProblems(areOutdated ? { ...one, details: undefined } : one));
   const stored = hosts.find(({ host }) => host.name === ownName);
-  const isReplaced = stored?.host.presence === 'running' && !hidesFiles;
-  if (status !== undefined && (isReplaced || areOutdated || hosts.length === 0)) {
-    const listed = listedProblems(status).filter(({ scope }) => !scope || members === undefined);
-    const own = { ...withProblems(recordsOfStatus(status, stored), listed), status };
-    hosts = stored === undefined ? [own, ...hosts] : hosts.map((one) => (one === stored ? own : one));
+  const isReplaced = stored?.host.presence === 'running' || areOutdated || hosts.length === 0;
+  if (status !== undefined && (isReplaced || (stored !== undefined && hidesSomething(status)))) {
+    const own = ownHost(status, stored, areOutdated);
+    const problems = own.problems.filter(({ scope }) => !scope || members === undefined);
+    const joined = { ...own, problems };
+    hosts = stored === undefined ? [joined, ...hosts] : hosts.map((one) => (one === stored ? joined : one));
   }
-  const ofMembers = (members ?? []).flatMap(({ name, problems }) =>
-    problems.flatMap((entry) =>
-      entry.scope ? { ...daemonProblem(entry), host: name, isOnlyListed: true } : [],
-    ),
-  );
   const ofHosts = hosts.flatMap(({ host, problems }) => (host.presence === 'stopped' ? [] : problems));
-  return { hosts, problems: [...ofMembers, ...ofHosts] };
+  return { hosts, problems: [...problemsOfMembers(members ?? []), ...ofHosts] };
 }
 
-/** Removes from the report of the host `ownName` what its status hides from this user. */
-export function limitOwnReport(
-  reports: readonly HostRecords[],
+/** The entries that members have about themselves and their cluster. */
+export function problemsOfMembers(members: NonNullable<ProblemSources['members']>): readonly HostProblem[] {
+  return members.flatMap(({ name, problems }) =>
+    problems.flatMap((entry) => (entry.scope ? { ...daemonProblem(entry), host: name } : [])),
+  );
+}
+
+/** All entries of a daemon's status. Unlike its report, this leaves out none. */
+export function problemsOfDaemon(status: RenderStatusResponse, host = status.host): readonly HostProblem[] {
+  return listEntries(status).map((entry) => ({ ...entry, host }));
+}
+
+function ownHost(
   status: RenderStatusResponse,
-  ownName: string | undefined,
-): readonly HostRecords[] {
-  return reports.map((one) =>
-    one.host.name === ownName && one.details ? { ...one, details: withoutHidden(one.details, status) } : one,
-  );
-}
-
-/** The reasons and warnings of all files and hooks in a status. Unlike a report or a daemon's list, this leaves out none. */
-export function problemsOfFiles({ resources, hooks }: RenderStatusResponse): readonly ReportedProblem[] {
-  return [...resources, ...hooks.map(({ name, status }) => ({ dest: name, status }))].flatMap(
-    ({ dest, status }) => [
-      ...(status?.reason ? [problemOf(dest, status)] : []),
-      ...(status?.warnings ?? []).map((reason): ReportedProblem => ({ dest, state: 'warning', reason })),
-    ],
-  );
-}
-
-/** The entries of the list in a status. That of a file or a hook gets its path and its state. */
-function listedProblems(status: RenderStatusResponse): readonly ReportedProblem[] {
-  const ofFiles = new Map(problemsOfFiles(status).map((one) => [keyOf(one), one]));
-  return status.problems.map(daemonProblem).map((entry) => {
-    const { dest, state } = ofFiles.get(keyOf(entry)) ?? entry;
-    return { ...entry, dest, state };
+  stored: JoinedHost | undefined,
+  isOutdated: boolean,
+): JoinedHost {
+  if (stored === undefined || isOutdated || !hidesSomething(status)) {
+    const records = recordsOfStatus(status, stored);
+    return { ...records, problems: problemsOfDaemon(status, records.host.name), omitted: undefined, status };
+  }
+  const limited = withProblems({
+    ...stored,
+    details: stored.details && withoutHidden(stored.details, status),
   });
+  return status.hidden + status.hiddenHooks > 0 ? limited : { ...limited, status };
 }
 
-/** A report has only a part of its daemon's list. The details add what is no problem, such as a note. */
-function withProblems(records: HostRecords, listed = records.details?.problems ?? []): JoinedHost {
-  const host = records.host.name;
-  const described = problemsOfDetails(host, records.details);
-  const keys = new Set(described.map(keyOf));
-  const entries = new Map(listed.map((entry) => [keyOf(entry), entry]));
-  const problems = [
-    ...described.map((one) => ({ ...entries.get(keyOf(one)), ...one })),
-    ...listed.flatMap((entry) => (keys.has(keyOf(entry)) ? [] : { ...entry, host, isOnlyListed: true })),
-  ];
-  const state = records.details ? records.details.unlistedProblem : records.host.summary?.state;
-  const omitted = state && isProblem(state) ? { dest: '', state, reason: NO_REASON } : undefined;
-  return { ...records, problems, omitted };
-}
-
-function keyOf({ dest, subject, reason }: ReportedProblem): string {
-  return `${reason.code} ${subject ?? (dest || reason.item)}`;
+/** Without a list, as from a host of confetd 0.2.0, only the summary says how the host is. */
+function withProblems(records: HostRecords): JoinedHost {
+  const { host, details } = records;
+  const state = (details?.unlisted ?? host.summary)?.state;
+  const isOmitted = state === 'failed' || state === 'blocked' || state === 'paused';
+  return {
+    ...records,
+    problems: details?.list.map((entry) => ({ ...entry, host: host.name })) ?? [],
+    omitted: isOmitted ? { dest: '', state, reason: NO_REASON } : undefined,
+  };
 }
 
 /** The records that a daemon would write now. A single member has no `stored` ones. */

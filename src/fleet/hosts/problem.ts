@@ -3,9 +3,8 @@
 import * as v from 'valibot';
 import { fails, findingOf, type Graded } from '../../grading/index.ts';
 import { type Status, Status_State } from '../../proto/generated/render.ts';
-import { isHalt, type State, stateName } from '../../proto/index.ts';
+import { isHalt, stateName } from '../../proto/index.ts';
 import { abridgeReason, type CommonReason, NO_REASON, ReasonSchema } from './reason.ts';
-import { CountSchema } from './summary.ts';
 
 /** The most severe first. What has only a warning is up to date. */
 export const PROBLEM_STATES = ['failed', 'blocked', 'paused', 'warning', 'pending'] as const;
@@ -25,29 +24,20 @@ export interface ReportedProblem {
   readonly mayRead?: boolean | undefined;
 }
 
-/** Reads what {@link encodeProblem} has written. In earlier releases, a report has neither `dest` nor `state`. */
-export const ProblemSchema = v.pipe(
-  v.object({
-    dest: v.optional(v.string(), ''),
-    state: v.optional(v.picklist(PROBLEM_STATES)),
-    reason: ReasonSchema,
-    subject: v.optional(v.string()),
-    more: v.optional(CountSchema.wrapped),
-    previousFile: v.optional(v.string()),
-    mayRead: v.optional(v.boolean()),
-  }),
-  v.transform(
-    ({ dest, state, ...rest }): ReportedProblem => ({ dest, state: state ?? daemonState(rest), ...rest }),
-  ),
-);
+/** Reads what {@link encodeProblem} has written. */
+export const ProblemSchema: v.GenericSchema<unknown, ReportedProblem> = v.object({
+  dest: v.string(),
+  state: v.picklist(PROBLEM_STATES),
+  reason: ReasonSchema,
+  previousFile: v.optional(v.string()),
+  mayRead: v.optional(v.boolean()),
+});
 
-/** Abridges a problem for a report or an answer. */
+/** Abridges a problem for an answer. */
 export function encodeProblem({
   dest,
   state,
   reason,
-  subject,
-  more,
   previousFile,
   mayRead,
 }: ReportedProblem): ReportedProblem {
@@ -55,8 +45,6 @@ export function encodeProblem({
     dest,
     state,
     reason: abridgeReason(reason),
-    ...(subject !== undefined && { subject }),
-    ...(more && { more }),
     ...(previousFile && { previousFile }),
     ...(mayRead && { mayRead }),
   };
@@ -70,22 +58,9 @@ export function problemOf(
   const { reason = NO_REASON, previousFile, mayRead } = status ?? {};
   const state = stateName(status);
   const isWarning = state === 'up_to_date' || status?.state === Status_State.UNSPECIFIED;
-  return {
-    dest,
-    state: isWarning || isTolerated({ state, reason }) ? 'warning' : state,
-    reason,
-    previousFile,
-    mayRead,
-  };
-}
-
-/** Whether a hook has failed or is blocked, but is optional, so that this counts as a warning. */
-export function isTolerated(hook: {
-  readonly state: State;
-  readonly reason: CommonReason | undefined;
-}): boolean {
-  const { state, reason } = hook;
-  return (state === 'failed' || state === 'blocked') && reason?.isOptional === true;
+  // Nothing depends on an optional hook.
+  const isTolerated = (state === 'failed' || state === 'blocked') && status?.reason?.isOptional;
+  return { dest, state: isWarning || isTolerated ? 'warning' : state, reason, previousFile, mayRead };
 }
 
 /** An entry of a daemon's list that is about no file or hook, abridged. */
@@ -94,12 +69,8 @@ export function daemonProblem(
 ): ReportedProblem {
   const { subject, scope, more } = entry;
   const reason = abridgeReason(entry.reason);
-  return { dest: '', state: daemonState({ reason }), reason, subject, scope, more };
-}
-
-function daemonState({ reason }: Pick<ReportedProblem, 'reason'>): ReportedProblem['state'] {
-  if (isHalt(reason)) return 'blocked';
-  return fails({ reason }, 'status') ? 'failed' : 'warning';
+  const state = isHalt(reason) ? 'blocked' : fails({ reason }, 'status') ? 'failed' : 'warning';
+  return { dest: '', state, reason, subject, scope, ...(more && { more }) };
 }
 
 /** Whether a problem belongs to a followed prefix, which is the reason's `item`. */

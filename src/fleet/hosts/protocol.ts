@@ -2,7 +2,7 @@
 //
 // Two releases share the records during an upgrade, so records only gain fields. No field or key is removed, moved or given
 // another meaning, and no field gets a value that older readers reject. A new field is optional, and its absence means
-// "unknown". Readers ignore the fields that they don't know.
+// "unknown". Readers ignore the fields that they don't know. Only the explanations in a host's details may be replaced.
 
 import * as v from 'valibot';
 import { groupBy } from '../../lib/index.ts';

@@ -18,7 +18,7 @@ import type { ProcessLeases } from '../leases/process-leases.ts';
 import { hasLease, notPutAfter } from '../records/compares.ts';
 import { readKey } from '../records/single-key.ts';
 import { widenSubtrees } from './bounds.ts';
-import { detailsFingerprint, NO_DETAILS } from './details.ts';
+import { detailsFingerprint, NO_DETAILS, storedDetails } from './details.ts';
 import type { Host } from './list.ts';
 import type { NameClaim } from './name-claim.ts';
 import { PROTOCOL } from './protocol.ts';
@@ -78,7 +78,7 @@ export class RecordWriter {
     const operations = [put(HOSTS_PREFIX + name, encode(summary), lease)];
     for (const [kind, prefix] of SHARED_RECORDS) {
       if (summary[kind] === written?.summary[kind]) continue;
-      const value = encodeShared(summary[kind], report[kind]);
+      const value = encodeShared(kind, summary, report);
       operations.push(summary[kind] === '' ? remove(prefix + name) : put(prefix + name, value, lease));
     }
     const { former, unclaimed } = await this.#findFormerNames(
@@ -189,7 +189,7 @@ export function recordsOf(
     { key: HOSTS_PREFIX + name, value: encode(summary) },
     ...SHARED_RECORDS.map(([kind, prefix]) => ({
       key: prefix + name,
-      value: encodeShared(summary[kind], report[kind]),
+      value: encodeShared(kind, summary, report),
     })),
   ];
 }
@@ -206,8 +206,9 @@ function summaryOf(report: HostReport, source: Source): HostSummary {
   };
 }
 
-function encodeShared(hash: string, record: object): string {
-  return JSON.stringify({ hash, ...record });
+function encodeShared(kind: 'details' | 'resources', summary: HostSummary, report: HostReport): string {
+  const record = kind === 'details' ? storedDetails(report.details) : report.resources;
+  return JSON.stringify({ hash: summary[kind], ...record });
 }
 
 function put(key: string, value: string, lease: bigint): RequestOp {

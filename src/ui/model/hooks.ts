@@ -14,11 +14,13 @@ export function groupHooks(views: readonly HostView[]): readonly FleetHook[] {
   const hooks = new Map<string, Omit<FleetHook, 'states'> & { readonly hosts: Map<Badge, string[]> }>();
   for (const { host, isRunning, resources, details } of views)
     for (const { name, subtrees } of host.presence === 'stopped' ? [] : (resources?.hooks ?? [])) {
-      const isListed = details !== undefined && details.hooks.length === details.hookCount;
+      const isListed =
+        details !== undefined && details.list.filter((one) => one.hookState).length === details.hookCount;
       // The failure of an optional hook is only among the warnings of a summary.
       const isUpToDate = isListed || (host.summary?.state === 'up_to_date' && host.summary.warnings === 0);
       const state =
-        details?.hooks.find((hook) => hook.name === name)?.state ?? (isUpToDate ? 'up_to_date' : 'unknown');
+        details?.list.find((one) => one.dest === name && one.hookState)?.hookState ??
+        (isUpToDate ? 'up_to_date' : 'unknown');
       const key = JSON.stringify([name, subtrees]);
       const hook = hooks.get(key) ?? { name, subtrees, hosts: new Map<Badge, string[]>() };
       const badge = isRunning ? state : 'unknown';

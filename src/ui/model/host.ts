@@ -42,7 +42,11 @@ export function toHostView(joined: JoinedHost, { hasMajority = true, isAlone = f
   const isRunning = host.presence === 'running' && !isUnknown;
   // Unlike a report, a status has all files.
   const states = status?.resources.map(({ dest, status }) => ({ dest, state: stateName(status) }));
-  const outdated = states?.filter(({ state }) => state !== 'up_to_date') ?? details?.files ?? [];
+  const outdated =
+    states?.filter(({ state }) => state !== 'up_to_date') ??
+    joined.problems.flatMap(({ dest, name, state }) =>
+      name === undefined || state === 'warning' ? [] : { dest, state },
+    );
   const declared = resources === undefined ? NO_FILES : pathsOf(resources);
   return {
     ...joined,
@@ -137,7 +141,7 @@ export function isCritical({ reason }: ReportedProblem): boolean {
 /** The names of the running hosts on which a template or a `for_each` leaves out a key. */
 export function hostsThatSkip(views: readonly HostView[], key: string): readonly string[] {
   return views
-    .filter(({ isRunning, details }) => isRunning && isSkipped(details?.skipped ?? [], cleanKey(key)))
+    .filter(({ isRunning, problems }) => isRunning && problems.some((one) => isSkipped(one, cleanKey(key))))
     .map(({ host }) => host.name);
 }
 

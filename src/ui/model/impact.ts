@@ -29,7 +29,7 @@ export interface FileImpact {
  * the host has kept one. After a failed reload, for example, the new file may be in place.
  */
 export function keptRevision({ details }: HostView, dest: string | undefined): number | undefined {
-  const file = details?.files.find((other) => other.dest === dest);
+  const file = details?.list.find((one) => one.dest === dest && one.name !== undefined);
   if (file === undefined) return undefined;
   const { code, rolledBack } = file.reason;
   const isKept =

@@ -2,12 +2,10 @@
 
 import {
   allOccurrences,
-  buildReport,
   type Cause,
   groupByCause,
   type HostProblem,
-  isOfHost,
-  problemsOfDetails,
+  problemsOfDaemon,
 } from '../../fleet/index.ts';
 import { fails } from '../../grading/index.ts';
 import { plural } from '../../lib/text/index.ts';
@@ -27,22 +25,14 @@ export interface Findings {
 /** `all` is the joined list of problems. Only a running host, or a member, has warnings. */
 export function findingsOf(all: readonly HostProblem[], views: readonly HostView[]): Findings {
   const silent = new Set(views.flatMap(({ host, isRunning }) => (isRunning ? [] : host.name)));
-  // A daemon's list has the errors of conf.d and of the backend too, and with their steps.
-  const listing = new Set(
-    all.flatMap((one) => (isOfHost(one) && one.subject === '' && one.state === 'failed' ? one.host : [])),
-  );
-  const shown = all.filter(
-    ({ host, dest, state, reason }) =>
-      !(listing.has(host) && dest === '' && state === 'failed' && !reason.code),
-  );
-  const warnings = shown.filter(
+  const warnings = all.filter(
     (one) =>
       !isProblem(one) &&
       (one.scope || !silent.has(one.host)) &&
       (one.state === 'warning' || one.reason.steps?.length),
   );
   return {
-    problems: groupByCause(shown.filter(isProblem)).toSorted(
+    problems: groupByCause(all.filter(isProblem)).toSorted(
       (a, b) => Number(hasCritical(b)) - Number(hasCritical(a)),
     ),
     warnings: groupByCause(warnings),
@@ -66,10 +56,7 @@ export function problemOfFile(
   dest: string,
   status?: RenderStatusResponse,
 ): Cause | undefined {
-  const { details } = status
-    ? buildReport({ ...status, resources: status.resources.filter((file) => file.dest === dest) })
-    : view;
-  const all = problemsOfDetails(view.host.name, details);
+  const all = status ? problemsOfDaemon(status, view.host.name) : view.problems;
   return groupByCause(all.filter((one) => one.dest === dest && one.state !== 'warning'))[0];
 }
 

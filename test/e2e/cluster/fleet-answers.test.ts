@@ -140,7 +140,13 @@ test('a host that does not answer is explained by its last report', async () => 
   await startHosts({ a: undefined });
   const { lease = 0n } = (await client.range({ key: Buffer.from('/_confetd/alive/a') })).kvs[0] ?? {};
   const records = {
-    details: { ...NO_DETAILS, errors: ['permission denied\nfor /web'], hash: 'h' },
+    details: {
+      ...NO_DETAILS,
+      list: [
+        { dest: '', state: 'failed', reason: { code: 'SourceLost', message: 'permission denied\nfor /web' } },
+      ],
+      hash: 'h',
+    },
     hosts: { state: 'failed', revision: 1, version: '1', digest: 'd', details: 'h' },
   };
   for (const [kind, record] of Object.entries(records))

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { ReportedFile } from '../../../src/fleet/hosts/details.ts';
+import type { ListEntry } from '../../../src/fleet/hosts/entries.ts';
 import { ROLLOUTS_PREFIX } from '../../../src/fleet/index.ts';
 import { blankRecord } from '../../../src/fleet/rollout/record.ts';
 import { Daemon, scratch } from '../../support/daemon.ts';
@@ -16,7 +16,7 @@ describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', 
   });
   afterAll(() => daemon.stop());
 
-  const openWith = async (...steps: NonNullable<ReportedFile['reason']['steps']>) => {
+  const openWith = async (...steps: NonNullable<ListEntry['reason']['steps']>) => {
     const file = reportedFile('/x', 'blocked', '', '', {
       reason: { code: 'New', message: 'blocked', steps },
     });

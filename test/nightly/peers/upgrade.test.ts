@@ -1,6 +1,6 @@
 // A rolling upgrade from the previous release to this checkout, as docs/how-to/install.md describes it.
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -100,7 +100,7 @@ async function startFleet(steady: Backend) {
     }
     await summaryOf(name);
   }
-  return { balancers: [...balancers.values()], commandLine, succeed, upgrade };
+  return { balancers: [...balancers.values()], directoryOf, commandLine, succeed, upgrade };
 }
 
 type Fleet = Awaited<ReturnType<typeof startFleet>>;
@@ -140,6 +140,25 @@ async function useCommands(fleet: Fleet, confetctl: CommandLine, extra: Backend)
   await eventually(async () => expect(await ctl('status')).toContain('4 hosts: 4 up to date'));
 }
 
+/** Breaks conf.d on a host other than the one that is asked. Whichever release that runs, `status` has to fail. */
+async function reportFailure(fleet: Fleet, name: string): Promise<void> {
+  const path = join(fleet.directoryOf(name), 'conf.d', 'broken.toml');
+  const expectStatus = async (code: number, totals: string): Promise<void> => {
+    for (const confetctl of [released.confetctl, CONFETCTL])
+      await eventually(async () =>
+        expect(await run(...fleet.commandLine(confetctl, ['status']))).toMatchObject({
+          code,
+          stdout: expect.stringContaining(`4 hosts: ${totals}`),
+          stderr: '',
+        }),
+      );
+  };
+  writeFileSync(path, '[');
+  await expectStatus(1, '1 failed, 3 up to date');
+  rmSync(path);
+  await expectStatus(0, '4 up to date');
+}
+
 /** Sends requests through the balancers. The returned function ends that, and counts each balancer's results. */
 function sendRequests(balancers: readonly Balancer[]): () => Promise<Record<string, number>[]> {
   let isRunning = true;
@@ -171,6 +190,7 @@ test.skipIf(!peers('nginx'))(
     const stopRequests = sendRequests(fleet.balancers);
     const useBoth = async (): Promise<void> => {
       for (const confetctl of [released.confetctl, CONFETCTL]) await useCommands(fleet, confetctl, extra);
+      await reportFailure(fleet, 'm3');
     };
     await useBoth();
     for (const name of HOSTS) {

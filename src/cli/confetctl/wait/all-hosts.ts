@@ -158,11 +158,10 @@ function describeSilence(
       state: 'pending',
       message: `pending: has the configuration ${summary.digest}, not ${digest}; ${otherConfigurationAdvice(resources?.files ?? [], templateSet)}`,
     };
-  const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
-  const pending = [...(details?.files ?? []), ...hooks].find(
-    ({ state, reason }) => state === 'pending' && reason.isOptional !== true,
-  );
-  const reason = pending === undefined ? details?.errors[0] : `${pending.dest}: ${pending.reason.message}`;
+  const entry =
+    details?.list.find(({ state, reason }) => state === 'pending' && !reason.isOptional) ??
+    details?.list.find(({ dest, subject, state }) => !dest && subject === undefined && state === 'failed');
+  const reason = entry && [entry.dest, entry.reason.message].filter(Boolean).join(': ');
   const message =
     reason === undefined ? noAnswerText(host) : `no answer; last report: ${reason.split('\n')[0]}`;
   return { state: 'pending', message };

@@ -226,7 +226,7 @@ function FileState({ view, dest, file, details }: FileStateProps) {
     // The details may be newer than the host's report.
     const badge = status ? toState(status) : file ? stateName(file.status) : fileBadge(view, dest);
     const reason = status?.reason?.message;
-    const reported = view.details?.warnings ?? [];
+    const reported = view.problems.filter(({ state }) => state === 'warning');
     const warnings =
       status === undefined
         ? reported.flatMap((warning) => (warning.dest === dest ? [warning.reason] : []))

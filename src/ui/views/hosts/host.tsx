@@ -28,7 +28,7 @@ export function HostPage({ name }: { readonly name: string }) {
   const files = [...new Set([...badges.keys(), ...(own ?? view.files)])].filter(
     (file) => !own || !isPattern(file),
   );
-  const pending = details?.files.filter(({ state }) => state === 'pending');
+  const pending = details?.list.filter(({ state }) => state === 'pending');
   const reasons = new Map(pending?.map(({ dest, reason }) => [dest, reason.message]));
   const facts = summary && [
     `${summary.files} ${summary.files === 1 ? 'file' : 'files'}`,

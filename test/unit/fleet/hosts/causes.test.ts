@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { groupByCause, headingOf } from '../../../../src/fleet/hosts/causes.ts';
-import type { HostProblem } from '../../../../src/fleet/hosts/details.ts';
+import type { HostProblem } from '../../../../src/fleet/hosts/entries.ts';
 import { hostMatcher } from '../../../../src/fleet/hosts/host-pattern.ts';
 
 const problem = (

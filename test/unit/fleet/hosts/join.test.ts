@@ -24,7 +24,7 @@ const reports = [
 const view = { name: 'm', problems: status.problems.slice(1) };
 
 test.each([
-  ['replaces its report', {}, ['a Modified', 'a BackupFailed', 'b CheckFailed']],
+  ['replaces its report', {}, ['a BackupFailed', 'a Modified', 'b CheckFailed']],
   [
     "leaves its member's entries to the members",
     { members: [view] },
@@ -33,9 +33,9 @@ test.each([
   [
     'limits its report to what it shows, if it hides a file',
     { status: { ...status, hidden: 1 } },
-    ['a Modified', 'a BackupFailed', 'b CheckFailed'],
+    ['a BackupFailed', 'a Modified', 'b CheckFailed'],
   ],
-  ['is all that counts without a majority', { areOutdated: true }, ['a Modified', 'a BackupFailed']],
+  ['is all that counts without a majority', { areOutdated: true }, ['a BackupFailed', 'a Modified']],
 ])("the endpoint's status %s", (_name, sources, expected) => {
   const { problems } = joinHosts({ reports, status, ownName: 'a', ...sources });
   expect(problems.map(({ host, reason }) => `${host} ${reason.code}`)).toEqual(expected);

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { describeHost } from '../../../../src/fleet/daemon/host.ts';
 import { HostDetailsSchema } from '../../../../src/fleet/hosts/details.ts';
 import { listHosts, startingHost } from '../../../../src/fleet/hosts/list.ts';
-import { encodeProblem, ProblemSchema } from '../../../../src/fleet/hosts/problem.ts';
 import { describeMismatch, PROTOCOL } from '../../../../src/fleet/hosts/protocol.ts';
 import { buildReport } from '../../../../src/fleet/hosts/report.ts';
 import { HostResourcesSchema } from '../../../../src/fleet/hosts/resources.ts';
@@ -69,17 +68,3 @@ test.each([
   expect(parsed).not.toBeInstanceOf(IgnoredRecord);
   expect(parsed).toEqual(parseRecord(schema, entry('key', JSON.stringify(record), 9)));
 });
-
-test.each([
-  ['BackupFailed', 'failed'],
-  ['BackupOverdue', 'warning'],
-  ['RolloutHalted', 'blocked'],
-])(
-  "%s in the report of an earlier release has the state %s, and keeps that release's fields",
-  (code, state) => {
-    const earlier = { subject: '', reason: { code, message: 'no' }, more: 2 };
-    const parsed = parseRecord(ProblemSchema, entry('key', JSON.stringify(earlier), 9));
-    if (parsed instanceof IgnoredRecord) throw new Error(parsed.message);
-    expect(encodeProblem(parsed)).toEqual({ ...earlier, dest: '', state });
-  },
-);

@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { groupByCause } from '../../../../src/fleet/hosts/causes.ts';
-import {
-  detailsFingerprint,
-  HostDetailsSchema,
-  problemsOfDetails,
-} from '../../../../src/fleet/hosts/details.ts';
+import { detailsFingerprint, HostDetailsSchema, storedDetails } from '../../../../src/fleet/hosts/details.ts';
+import { joinHosts } from '../../../../src/fleet/hosts/join.ts';
 import { buildReport } from '../../../../src/fleet/hosts/report.ts';
 import { mayReadElsewhere, sensitiveSubtrees } from '../../../../src/fleet/hosts/resources.ts';
 import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.ts';
@@ -42,13 +39,13 @@ test('a list without a valid key fails the host, and no other warnings displace 
   const warnings = [...many(9, () => UNVERIFIED), { code: 'ListInvalid', isError: true }];
   const { summary, details } = report({ resources: [{ status: upToDate({ warnings }) }] });
   expect(summary).toMatchObject({ state: 'failed', problems: 0 });
-  expect(details.warnings[0]?.reason.code).toBe('ListInvalid');
+  expect(details.list[0]?.reason.code).toBe('ListInvalid');
 });
 
 test('no revision is reported that may be of another history', () => {
   expect(report({ sourceError: 'lost' }).summary).toMatchObject({ state: 'failed', revision: 0 });
   const status = blocked({ code: 'SourceChanged' }, { appliedRevision: 100 });
-  expect(report({ resources: [{ status }] }).details.files).toMatchObject([{ revision: 0 }]);
+  expect(report({ resources: [{ status }] }).details.list).toMatchObject([{ revision: 0 }]);
 });
 
 test("the details name only the files that aren't up to date, and the change that wasn't applied", () => {
@@ -60,7 +57,7 @@ test("the details name only the files that aren't up to date, and the change tha
       { dest: '/b', name: 'b', subtrees: ['/web'], status: failed('broken', { appliedRevision: 3 }), cause },
     ],
   });
-  expect(details.files).toEqual([
+  expect(details.list).toEqual([
     reportedFile('/b', 'failed', '', '', {
       reason: { code: 'CheckFailed', message: 'broken', isError: true },
       subtrees: ['/web'],
@@ -78,7 +75,10 @@ test('a failure and an unverified file are listed although many others are pause
       { dest: '/last', status: failed('', { warnings: [UNVERIFIED] }) },
     ],
   });
-  expect([details.files[0]?.dest, details.warnings[0]?.dest]).toEqual(['/last', '/last']);
+  expect([details.list[0]?.dest, details.list.find(({ state }) => state === 'warning')?.dest]).toEqual([
+    '/last',
+    '/last',
+  ]);
   expect([details.counts.paused, summary.problems, summary.warnings]).toEqual([100, 101, 101]);
 });
 
@@ -89,7 +89,7 @@ test.each<[string, string | undefined, DeepPartial<RenderStatusResponse>]>([
   ['21 failed files', 'failed', { resources: withStatus(21, failed()) }],
   [
     '20 failed and a pending file',
-    undefined,
+    'pending',
     { resources: [{ status: pending() }, ...withStatus(20, failed())] },
   ],
   ['10 failed and a paused hook', 'paused', { hooks: [{ status: paused() }, ...withStatus(10, failed())] }],
@@ -100,12 +100,12 @@ test.each<[string, string | undefined, DeepPartial<RenderStatusResponse>]>([
   ],
   ['6 invalid lists', 'failed', { resources: withStatus(6, upToDate({ warnings: [invalid] })) }],
   [
-    '5 invalid lists and other warnings',
+    '5 invalid lists and 5 other warnings',
     undefined,
     { resources: withStatus(5, upToDate({ warnings: [UNVERIFIED, invalid] })) },
   ],
-])('with %s, the most severe problem that the details leave out is %s', (_, state, status) => {
-  expect(report(status).details.unlistedProblem).toBe(state);
+])('with %s, the most severe entry that the details leave out is %s', (_, state, status) => {
+  expect(report(status).details.unlisted?.state).toBe(state);
 });
 
 test('the records have a limited size, and a host whose resources are truncated may read any key', () => {
@@ -117,7 +117,7 @@ test('the records have a limited size, and a host whose resources are truncated 
     configErrors: many(1_000, () => message),
   });
   expect(JSON.stringify(details).length).toBeLessThan(30_000);
-  expect(details.files[0]?.reason.message).toMatch(/^begin x+\n…\nx+ end$/);
+  expect(details.list[0]?.reason.message).toMatch(/^begin x+\n…\nx+ end$/);
   expect(JSON.stringify(resources).length).toBeLessThan(40_000);
   expect(resources.sensitive).toEqual(['']);
   const secrets = many(2_000, (index) => `/app/db/${index}`);
@@ -144,28 +144,28 @@ test.each([
 
 describe('the details of another host', () => {
   const { details } = report({ resources: [{ dest: '/a', status: failed('broken') }] });
-  const [file] = details.files;
+  const [file] = details.list;
 
   test("may have fields and reasons that this version doesn't know", () => {
-    const files = [{ ...file, reason: { code: 'Novel', message: 'new' } }];
-    expect(parse({ ...details, added: 1, files })).toMatchObject({
-      files: [{ reason: { code: 'Novel', message: 'new' } }],
+    const list = [{ ...file, reason: { code: 'Novel', message: 'new' } }];
+    expect(parse({ ...details, added: 1, list })).toMatchObject({
+      list: [{ reason: { code: 'Novel', message: 'new' } }],
     });
   });
 
   test.each([
     { counts: undefined },
-    { errors: [null] },
-    { files: [{ ...file, state: 'unknown' }] },
-    { files: [{ ...file, cause: { key: '/a' } }] },
+    { list: [null] },
+    { list: [{ ...file, state: 'unknown' }] },
+    { list: [{ ...file, cause: { key: '/a' } }] },
   ])('are ignored with %j', (fields) => {
     expect(parse({ ...details, ...fields })).toBeInstanceOf(IgnoredRecord);
   });
 
   test.each([1e20, -1, 0.5])('keep a problem whose time is %d, without that time', (at) => {
     const cause = { key: '/a', revision: 1, deleted: false, at };
-    expect(parse({ ...details, files: [{ ...file, cause }] })).toMatchObject({
-      files: [{ cause: { key: '/a', at: 0 } }],
+    expect(parse({ ...details, list: [{ ...file, cause }] })).toMatchObject({
+      list: [{ cause: { key: '/a', at: 0 } }],
     });
   });
 });
@@ -178,7 +178,7 @@ test('hosts have the same problem although nginx prints its time and process ID'
         problemFiles: [reportedFile('/a', 'failed', 'CheckFailed', message)],
       }),
   );
-  const causes = groupByCause(hosts.flatMap(({ host, details }) => problemsOfDetails(host.name, details)));
+  const causes = groupByCause(joinHosts({ reports: hosts }).problems);
   expect(causes.map(({ occurrences }) => occurrences.map(({ host }) => host))).toEqual([
     ['h0', 'h1'],
     ['h2'],
@@ -204,7 +204,7 @@ test("every key is sensitive if the resources of a host weren't read", () => {
   expect(sensitiveSubtrees([{ ...host, resources: undefined }])).toEqual(['']);
 });
 
-test('the details have only those entries of the list that nothing else describes, and that all readers may see', () => {
+test('the list has each problem once, and only what all readers may see', () => {
   const { details, summary } = report({
     resources: [{ dest: '/x', status: failed() }],
     problems: [
@@ -214,9 +214,39 @@ test('the details have only those entries of the list that nothing else describe
       { reason: { code: 'HostWarning' } },
     ],
   });
-  expect(details.problems?.map(({ reason }) => reason.code)).toEqual(['MemberDiskFull']);
-  // confetctl asks the members itself, and would otherwise print their problems twice.
-  expect([summary.warnings, problemsOfDetails('a', details).map(({ dest }) => dest)]).toEqual([0, ['/x']]);
+  expect(details.list.map(({ reason }) => reason.code)).toEqual(['MemberDiskFull', 'CheckFailed']);
+  expect(summary.warnings).toBe(0);
+});
+
+test('each error of conf.d, and that of the source, is an entry with a code and steps', () => {
+  const steps = [{ text: 'Repair it' }];
+  const { details } = report({
+    configErrors: ['a', 'b'],
+    sourceError: 'refused',
+    problems: [
+      { reason: { code: 'ConfigInvalid', message: 'a\nb', steps } },
+      { reason: { code: 'SourceLost', message: 'lost: refused', steps } },
+    ],
+  });
+  expect(details.list.map(({ reason }) => reason)).toEqual([
+    { code: 'ConfigInvalid', message: 'a', steps },
+    { code: 'ConfigInvalid', message: 'b', steps },
+    { code: 'SourceLost', message: 'lost: refused', steps },
+  ]);
+});
+
+test('the previous release finds its lists empty, and learns of a failure all the same', () => {
+  const { details } = report({ problems: [{ subject: '/web/', reason: { code: 'ListSyncGone' } }] });
+  const empty = { files: [], hooks: [], errors: [], warnings: [], skipped: [] };
+  expect(storedDetails(details)).toMatchObject({ ...empty, unlistedProblem: 'failed' });
+});
+
+test('of a host of the previous release, only the summary counts', () => {
+  const records = fakeRecords({ name: 'a', summary: { state: 'blocked' } });
+  const details = parse({ counts: {}, files: [], hooks: [], errors: ['bad'], warnings: [], skipped: [] });
+  if (details instanceof IgnoredRecord) throw new Error(details.message);
+  const { hosts } = joinHosts({ reports: [{ ...records, details }] });
+  expect(hosts).toMatchObject([{ problems: [], omitted: { state: 'blocked' } }]);
 });
 
 test("a hook's warning is reported if it is in the gauge", () => {
@@ -226,17 +256,17 @@ test("a hook's warning is reported if it is in the gauge", () => {
   });
   const { summary, details } = report({ hooks: [withGap('purge', 'warning'), withGap('batch', '')] });
   expect(summary).toMatchObject({ state: 'up_to_date', warnings: 1 });
-  expect(problemsOfDetails('a', details)).toMatchObject([{ dest: 'purge', state: 'warning' }]);
+  expect(details.list).toMatchObject([{ dest: 'purge', state: 'warning' }]);
 });
 
 test('the failure of an optional hook is a warning of its host, and displaces no other failure', () => {
   const status = { ...failed(), reason: { code: 'HookFailed', isOptional: true } };
   const optional = many(12, (index) => ({ name: `chat#${index}`, status }));
   const { summary, details } = report({ hooks: optional });
-  expect(summary).toMatchObject({ state: 'up_to_date', warnings: 10 });
-  expect(details.unlistedProblem).toBeUndefined();
-  expect(problemsOfDetails('a', details)[0]).toMatchObject({ dest: 'chat#0', state: 'warning' });
-  expect(parse(details)).toMatchObject({ hooks: details.hooks });
+  expect(summary).toMatchObject({ state: 'up_to_date', warnings: 12 });
+  expect(details.unlisted).toEqual({ count: 2, state: 'warning' });
+  expect(details.list[0]).toMatchObject({ dest: 'chat#0', state: 'warning' });
+  expect(parse(details)).toMatchObject({ list: details.list });
   const mixed = report({ hooks: [...optional, { name: 'purge#1', status: blocked() }] });
   expect(mixed).toMatchObject({ summary: { state: 'blocked' } });
 });

@@ -26,7 +26,7 @@ test.each([
   ['1 file failed on b', [host('a', ['/x']), host('b', ['/x'], [failed('/x')])]],
   ['1 file failed on c', [host('a', ['/x'], [halted('/x', 'c')]), host('c', ['/x'], [failed('/x')])]],
   ['1 hook failed on a', [host('a', ['/x'], [], { details: { hooks: [failedHook] } })]],
-  ['The configuration or the backend has an error on a', [host('a', ['/x'], [], broken)]],
+  ['The configuration has an error on a', [host('a', ['/x'], [], broken)]],
   ['1 file has a problem on a', [host('a', ['/x'], [], { details: { warnings: [invalid] } })]],
   ['The disk is full on a', [withEntry('MemberDiskFull', 'the disk is full', 'critical')]],
   [
@@ -38,7 +38,10 @@ test.each([
     '2 problems on 3 hosts',
     [host('a', ['/x'], [failed('/x')], broken), host('b', ['/x'], [], broken), host('c', ['/x'], [], broken)],
   ],
-  ['Problems on a', [host('a', ['/x'], [failed('/x')], { details: { counts, unlistedProblem: 'failed' } })]],
+  [
+    'Problems on a',
+    [host('a', ['/x'], [failed('/x')], { details: { counts, unlisted: { count: 299, state: 'failed' } } })],
+  ],
   ['Problems on b', [viewOf({ ...host('b', ['/x'], [failed('/x')]), details: undefined })]],
   [
     'The file is up to date on a, but a service is stopped or unverified',

@@ -16,7 +16,7 @@ test('a hook and an error of the configuration have different titles', () => {
   const hook = { name: 'purge#1', state: 'blocked', reason: { code: 'HookHeld', message: 'held' } } as const;
   const view = host('a', ['/x'], [], { details: { hooks: [hook], errors: ['broken'] } });
   expect(findProblems([view]).map(titleOf)).toEqual([
-    'The configuration or the backend has an error on a',
+    'The configuration has an error on a',
     'Hook purge#1 is blocked on a',
   ]);
 });

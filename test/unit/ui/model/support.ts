@@ -1,4 +1,4 @@
-import type { ReportedFile } from '../../../../src/fleet/hosts/details.ts';
+import type { ListEntry } from '../../../../src/fleet/hosts/entries.ts';
 import { type HostRecords, joinHosts, type ProblemSources } from '../../../../src/fleet/hosts/join.ts';
 import { type HostView, toHostView } from '../../../../src/ui/model/host.ts';
 import { type Findings, findingsOf } from '../../../../src/ui/model/problems.ts';
@@ -18,7 +18,7 @@ export const findingsIn = (views: readonly HostView[]): Findings =>
 export const host = (
   name: string,
   files: readonly string[],
-  problemFiles: readonly ReportedFile[] = [],
+  problemFiles: readonly ListEntry[] = [],
   overrides: Partial<FakeHost> = {},
 ) => viewOf(fakeRecords({ name, files, problemFiles, revision: 7, subtrees: [''], ...overrides }));
 

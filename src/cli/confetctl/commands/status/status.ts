@@ -1,4 +1,4 @@
-import { problemsOfFiles } from '../../../../fleet/index.ts';
+import { hidesSomething, problemsOfDaemon } from '../../../../fleet/index.ts';
 import { fails } from '../../../../grading/index.ts';
 import { flag } from '../../../../lib/flags/index.ts';
 import type { RenderStatusResponse } from '../../../../proto/generated/render.ts';
@@ -13,9 +13,9 @@ import { otherProblems } from './files/other-problems.ts';
 import { formatFields, formatTable, responseJson } from './files/status.ts';
 import { statusText } from './files/status-text.ts';
 import { driftText, hostsFields, hostsJson, hostsTable, hostsText } from './hosts/output.ts';
-import { hidesSomething, type Overview, showOverview } from './hosts/overview.ts';
+import { type Overview, showOverview } from './hosts/overview.ts';
 import { findProblems, joinParagraphs, problemsJson, problemsText, shownBy } from './hosts/problems.ts';
-import { isOnDaemon, select } from './hosts/selection.ts';
+import { isCutOff, isOnDaemon, select } from './hosts/selection.ts';
 
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 
@@ -45,8 +45,10 @@ export const status = command({
       const incomplete = new Set([...problems.unread, ...problems.truncated]);
       const judged = [
         ...clusterProblems.filter(({ state }) => state !== 'warning'),
-        // The daemon's list may leave out a file that the arguments name. Its member's entries are among the cluster's.
-        ...(own ? [...own.problems.filter(({ scope }) => !scope), ...problemsOfFiles(own)] : []),
+        // The daemon may have no report among the hosts'. Its member's entries are among the cluster's.
+        ...(daemon ? problemsOfDaemon(daemon.status) : []).filter(
+          (one) => !one.scope && selection.includes(one),
+        ),
         ...hosts
           .filter(({ host }) => host.presence === 'running')
           .flatMap(({ host, problems, omitted }) => [
@@ -110,9 +112,6 @@ function selectOwn(overview: Overview, args: readonly string[]): RenderStatusRes
     .flatMap((argument) => matchFiles(response.resources, argument));
   if (hooks.length + named.length === 0) return undefined;
   const subjects = new Set([...hooks.map(({ name }) => name), ...named.map(({ dest }) => dest)]);
-  // Without its source, no file is known to be current.
-  const problems = response.problems.filter(
-    ({ subject, reason }) => subjects.has(subject) || reason?.code === 'SourceLost',
-  );
+  const problems = response.problems.filter((one) => subjects.has(one.subject) || isCutOff(one));
   return { ...response, hooks, resources: [...new Set(named)], problems, halts: [] };
 }

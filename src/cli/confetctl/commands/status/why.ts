@@ -20,7 +20,7 @@ import {
   problemsText,
   shownBy,
 } from './hosts/problems.ts';
-import { isOnDaemon, select } from './hosts/selection.ts';
+import { isCutOff, isOnDaemon, select } from './hosts/selection.ts';
 
 const DETAILS_LIMIT = { records: 100, bytes: 2_000_000 };
 
@@ -54,8 +54,8 @@ export const why = command({
         return { output: isJson ? responseJson(status) : text, paint, isShown: shownBy(status) };
       }
       const dests = [name, ...matchFiles(status.resources, name).map(({ dest }) => dest)];
-      const isShown: IsShown = ({ host, dest, reason }) =>
-        host === status.host && (dests.includes(dest) || reason.message === status.sourceError);
+      const isShown: IsShown = (one) =>
+        one.host === status.host && (dests.includes(one.dest) || isCutOff(one));
       const output = await explain(daemon, name, { limit, reveal, isJson }, deps.clock);
       // Only the lines of the diff, which needs --reveal, begin with a sign.
       return { output, paint: reveal ? colored : undefined, isShown };

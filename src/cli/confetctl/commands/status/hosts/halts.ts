@@ -15,7 +15,7 @@ import {
  * halt, so its report can still have the halt afterwards. If the rollouts can't be read, the reports stand.
  */
 export async function endedHalts(client: Client, hosts: readonly HostRecords[]): Promise<readonly string[]> {
-  const halts = hosts.flatMap(({ details }) => details?.problems?.filter(isHaltedRollout) ?? []);
+  const halts = hosts.flatMap(({ details }) => details?.list.filter(isHaltedRollout) ?? []);
   const ended: string[] = [];
   for (const name of new Set(halts.map(({ reason }) => reason.rollout ?? ''))) {
     const read = await client.range({ key: Buffer.from(ROLLOUTS_PREFIX + name) }).catch(() => undefined);

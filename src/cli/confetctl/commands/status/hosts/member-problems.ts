@@ -86,19 +86,14 @@ export async function readOwnView(client: Client): Promise<readonly ClusterViewR
   ];
 }
 
-/**
- * Tells each problem of the members once, with its commands, the most severe first. The member that was asked speaks for the
- * cluster: what only another one says about it is a warning, because members notice a change at different times.
- */
+/** Tells each problem of the members once, with its commands, the most severe first. */
 export function memberProblems(
   problems: readonly HostProblem[],
   members: Members | undefined,
   context: Context,
 ): readonly ReportedProblem[] {
-  const groups = groupsOf(
-    problems.filter(({ scope }) => scope),
-    ({ subject, reason, scope }) =>
-      JSON.stringify([reason.code, subject, scope === 'cluster' || reason.message]),
+  const groups = groupsOf(problems, ({ subject, reason, scope }) =>
+    JSON.stringify([reason.code, subject, scope === 'cluster' || reason.message]),
   );
   const merged = groups.map((group): ReportedProblem => {
     const [first] = group;
@@ -106,8 +101,8 @@ export function memberProblems(
     const names = group.map(({ host }) => host).sort();
     const who =
       scope === 'cluster' ? '' : `${names.length === 1 ? 'member' : 'members'} ${names.join(', ')}: `;
-    const isConfirmed = scope !== 'cluster' || members === undefined || host === members.view.name;
-    const isError = isConfirmed && fails({ reason, isLocal: context.isLocal }, 'status');
+    const isSecondHand = scope === 'cluster' && members !== undefined && host !== members.view.name;
+    const isError = fails({ reason, isLocal: context.isLocal, isSecondHand }, 'status');
     const steps = [
       ...(reason.steps ?? []).map(({ text }) => ({ text })),
       ...(members ? commandsFor(first, members, context) : []),

@@ -4,13 +4,13 @@ import {
   describeTotals,
   HOST_STATES,
   type HostDetails,
+  isStaleList,
   type Variant,
   variantsOf,
 } from '../../../../../fleet/index.ts';
 import { type GoJsonObject, plural, printableLine, printableLines } from '../../../../../lib/text/index.ts';
-import { type EveryField, stateText } from '../../../../../proto/index.ts';
+import { stateText } from '../../../../../proto/index.ts';
 import { fieldLine } from '../../../../output/fields.ts';
-import { snakeCaseExcept } from '../../../../output/json-line.ts';
 import { INDENT, type Indicators, labeled, wrap } from '../../../../output/layout.ts';
 import { listTable } from '../../../../output/table.ts';
 import { goQuote } from '../../../../output/text.ts';
@@ -117,22 +117,19 @@ function describeRevision({ host: { summary } }: HostStatus): string {
 }
 
 /** What a host is working on. Its problems follow the list of hosts, where each cause is told once. */
-function detailLines({ host, state, details }: HostStatus): readonly string[] {
+function detailLines({ host, state, details, problems }: HostStatus): readonly string[] {
   if (details === undefined || state === 'stopped') return [];
-  const { files, counts, hooks, hookCount } = details;
-  const pending = files.filter((file) => file.state === 'pending');
-  const total = Object.values(counts).reduce((sum, count) => sum + count, hookCount);
-  const omitted = total - files.length - hooks.length + pending.slice(MAX_PENDING_FILES).length;
+  const pending = problems.filter((one) => one.state === 'pending');
+  const files = pending.filter(({ hookState }) => !hookState);
+  const unlisted = details.unlisted?.count ?? host.summary?.problems ?? 0;
+  const omitted = unlisted + files.slice(MAX_PENDING_FILES).length;
   return [
-    ...pending
+    ...files
       .slice(0, MAX_PENDING_FILES)
       .map(
-        ({ dest, revision, reason }) =>
-          `${dest}${revision === 0 ? '' : `, rev ${revision}`}: ${reason.message}`,
+        ({ dest, revision, reason }) => `${dest}${revision ? `, rev ${revision}` : ''}: ${reason.message}`,
       ),
-    ...hooks.flatMap(({ name, state, reason }) =>
-      state === 'pending' ? `hook ${name}: ${reason.message}` : [],
-    ),
+    ...pending.flatMap(({ dest, hookState, reason }) => (hookState ? `hook ${dest}: ${reason.message}` : [])),
     ...(omitted > 0 ? [`${omitted} more not shown: see \`confetctl status\` on ${host.name}`] : []),
   ].flatMap((text) => wrap(text, INDENT));
 }
@@ -182,27 +179,29 @@ export function hostsJson(hosts: readonly HostStatus[], store: StoreSpace): GoJs
               problem_count: summary.problems,
               warning_count: summary.warnings,
             },
-      details: details === undefined ? null : detailsJson(details),
+      details: details?.unlisted === undefined ? null : detailsJson(details),
     })),
   };
 }
 
-function detailsJson({ files, hooks, warnings, errors, staleLists, skipped }: HostDetails) {
+/** Sorts the entries of a host's list into the documented fields. */
+function detailsJson({ list }: HostDetails): GoJsonObject {
+  const entries = list.map((entry) => ({ ...entry, json: reportedReasonJson(entry.reason) }));
+  const staleLists = entries.filter(isStaleList).map(({ json }) => json);
   return {
-    files: files.map(({ reason, ...file }) => ({
-      ...snakeCaseExcept(file, 'cause', 'subtrees'),
-      reason: reportedReasonJson(reason),
-    })),
-    hooks: hooks.map(({ reason, ...hook }) => ({
-      ...snakeCaseExcept(hook),
-      reason: reportedReasonJson(reason),
-    })),
-    warnings: warnings.map(({ reason, ...warning }) => ({
-      ...snakeCaseExcept(warning),
-      reason: reportedReasonJson(reason),
-    })),
-    errors,
-    stale_lists: staleLists?.map(reportedReasonJson),
-    skipped,
-  } satisfies EveryField<HostDetails, 'staleLists' | 'counts' | 'hookCount' | 'problems' | 'unlistedProblem'>;
+    files: entries.flatMap(({ dest, name, state, revision, json }) =>
+      name === undefined ? [] : { dest, name, state, revision, reason: json },
+    ),
+    hooks: entries.flatMap(({ dest, hookState, json }) =>
+      hookState ? { name: dest, state: hookState, reason: json } : [],
+    ),
+    warnings: entries.flatMap(({ dest, state, hookState, json }) =>
+      dest && state === 'warning' && !hookState ? { dest, reason: json } : [],
+    ),
+    errors: list.flatMap(({ dest, state, subject, reason }) =>
+      !dest && state === 'failed' && subject === undefined ? reason.message : [],
+    ),
+    stale_lists: staleLists.length === 0 ? undefined : staleLists,
+    skipped: list.flatMap(({ skipped = [] }) => skipped),
+  };
 }

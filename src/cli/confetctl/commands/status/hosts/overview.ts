@@ -3,17 +3,20 @@
 import type { Client } from '../../../../../client/index.ts';
 import {
   bySeverity,
+  daemonProblem,
   type Fleet,
   fleetOfOne,
   type HostProblem,
   type HostRecords,
   type HostState,
+  hidesSomething,
   hostState,
   type IgnoredRecord,
   isHaltedRollout,
+  isReported,
   type JoinedHost,
   joinHosts,
-  limitOwnReport,
+  problemsOfMembers,
   type ReportedProblem,
   readDetails,
   readResources,
@@ -164,46 +167,38 @@ function overviewOf(
 ): Overview {
   const { error, members, ownView } = reports;
   const status = daemon?.status;
-  const isPartial = status !== undefined && hidesSomething(status);
-  const joined = joinHosts({
-    reports: isPartial ? limitOwnReport(reports.hosts, status, status.host) : reports.hosts,
-    status: isPartial ? undefined : status,
-    ownName: status?.host,
-    // The account may be allowed to use the daemon's socket, but not the store's port.
-    members: viewsOf(reports) ?? (status ? [{ name: status.host, problems: status.problems }] : []),
+  const joined = joinHosts({ reports: reports.hosts, status, ownName: status?.host });
+  // The account may be allowed to use the daemon's socket, but not the store's port.
+  const views = viewsOf(reports) ?? (status ? [{ name: status.host, problems: status.problems }] : []);
+  const ofMembers = memberProblems(problemsOfMembers(views), members, {
+    hosts: reports.hosts.map(({ host }) => host),
+    store: connection,
+    daemon: daemon?.connection,
+    isLocal: ownView !== undefined,
   });
-  const clusterProblems = [
-    ...memberProblems(joined.problems, members, {
-      hosts: reports.hosts.map(({ host }) => host),
-      store: connection,
-      daemon: daemon?.connection,
-      isLocal: ownView !== undefined,
-    }),
-  ];
-  const has = (code: string): boolean => clusterProblems.some(({ reason }) => reason.code === code);
-  const add = (code: string, message: string) =>
-    clusterProblems.push({ dest: '', state: 'failed', reason: { code, message } });
+  const has = (code: string): boolean => ofMembers.some(({ reason }) => reason.code === code);
   const effect = daemon ? ', so only this host is shown, as with --local' : '';
-  if (error !== undefined)
-    add(
-      'HostsUnknown',
-      `the hosts' reports can't be read${effect}${has('NoLeader') ? '' : `: ${messageOf(error)}`}`,
-    );
-  if (reports.space.isFull && !has('StoreFull')) add('StoreFull', STORE_FULL_TEXT);
-  // The other entries of the daemons' lists are among the cluster's, or are printed with the daemon's own status.
-  const isReported = (one: HostProblem): boolean =>
-    isHaltedRollout(one) ? !reports.endedHalts?.includes(one.reason.rollout ?? '') : !one.isOnlyListed;
+  const unreadable = `the hosts' reports can't be read${effect}${has('NoLeader') ? '' : `: ${messageOf(error)}`}`;
+  const ofReader = [
+    ...(error === undefined ? [] : [{ code: 'HostsUnknown', message: unreadable }]),
+    ...(reports.space.isFull && !has('StoreFull') ? [{ code: 'StoreFull', message: STORE_FULL_TEXT }] : []),
+  ];
+  // The members speak for themselves, in `clusterProblems`.
+  const isCurrent = (one: HostProblem): boolean =>
+    isHaltedRollout(one)
+      ? !reports.endedHalts?.includes(one.reason.rollout ?? '')
+      : !one.scope && isReported(one);
   return {
     daemon,
     hosts: joined.hosts.map((one) => ({
       ...one,
       state: hostState(one.host),
-      problems: one.problems.filter(isReported),
+      problems: one.problems.filter(isCurrent),
     })),
-    problems: joined.problems.filter(isReported),
+    problems: joined.problems.filter(isCurrent),
     isComplete: error === undefined,
-    space: { ...reports.space, isFull: has('StoreFull') },
-    clusterProblems,
+    space: { ...reports.space, isFull: reports.space.isFull || has('StoreFull') },
+    clusterProblems: [...ofMembers, ...ofReader.map((reason) => daemonProblem({ reason }))],
     connection,
   };
 }
@@ -288,13 +283,4 @@ async function readRecords(
     ignored: [...fleet.ignored, ...details.ignored],
     error: undefined,
   };
-}
-
-export function hidesSomething({
-  hidden,
-  hiddenHooks,
-  configErrors,
-  configErrorCount,
-}: RenderStatusResponse): boolean {
-  return hidden + hiddenHooks > 0 || (configErrorCount > 0 && configErrors.length === 0);
 }

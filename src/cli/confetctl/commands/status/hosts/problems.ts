@@ -9,6 +9,7 @@ import {
   groupByCause,
   type HostProblem,
   headingOf,
+  hidesSomething,
   isHaltedRollout,
   isStaleList,
 } from '../../../../../fleet/index.ts';
@@ -26,7 +27,7 @@ import {
   stepLines,
   suggest,
 } from '../../../invocation/suggestions.ts';
-import { type HostStatus, hidesSomething, type Overview } from './overview.ts';
+import type { HostStatus, Overview } from './overview.ts';
 import type { Selection } from './selection.ts';
 
 export interface Problems {

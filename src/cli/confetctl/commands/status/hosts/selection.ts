@@ -56,15 +56,13 @@ function selectOne(overview: Overview, argument: string): Selection {
     if (daemon !== undefined && hosts.length <= 1) requireFiles(daemon.status.resources, argument);
     throw failure(`${argument} is neither a host, nor a file or hook of a host: see confetctl status`);
   }
-  // A host that has lost its source reports no revision, and none of its files is known to be current. The error
-  // of the source has no code, unlike a stale list or a halt.
-  const cutOff = new Set(
-    found.flatMap(({ host }) => (host.summary?.revision || host.name === own ? [] : host.name)),
-  );
-  return {
-    hosts: found,
-    includes: (one) => isNamed(one) || (one.dest === '' && one.reason.code === '' && cutOff.has(one.host)),
-  };
+  const names = new Set([...found.map(({ host }) => host.name), isHere && own]);
+  return { hosts: found, includes: (one) => isNamed(one) || (isCutOff(one) && names.has(one.host)) };
+}
+
+/** Whether a problem says that its host doesn't follow the keys, so that none of its files is known to be current. */
+export function isCutOff({ reason }: { readonly reason?: { readonly code: string } | undefined }): boolean {
+  return reason?.code === 'SourceLost' || reason?.code === 'RendererDown';
 }
 
 /** Whether a path has the text before and after the placeholders in the `dest` of a `for_each`. */

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { ReportedProblem } from '../../../../../../../src/fleet/index.ts';
 import { blankRecord } from '../../../../../../../src/fleet/rollout/record.ts';
 import { Mutex } from '../../../../../../../src/lib/index.ts';
 import {
@@ -118,8 +117,7 @@ const numbered = (length: number, fields: (index: number) => Partial<FakeHost>):
 describe('status', () => {
   test("shows the halt in the hosts' reports once, and only while the rollout is halted", async () => {
     const reason = { code: 'RolloutHalted', message: 'by an operator', rollout: 'web', isError: true };
-    // An earlier release writes neither `dest` nor `state`.
-    const details = { problems: [{ subject: 'web', reason, more: 0 } as ReportedProblem] };
+    const details = { problems: [{ dest: '', state: 'blocked', subject: 'web', reason }] } as const;
     const { ctl, set } = await fleet(numbered(2, () => ({ details })));
     expect((await ctl('status')).exitCode).toBe(0);
     await set('/_confetd/rollouts/web', JSON.stringify({ ...blankRecord(''), phase: { state: 'aborted' } }));
@@ -433,7 +431,7 @@ describe('asked at a host', () => {
   });
 
   test("a file isn't called fine if it may be among the failures that a report leaves out", async () => {
-    const details = { unlistedProblem: 'failed' } as const;
+    const details = { unlisted: { count: 1, state: 'failed' } } as const;
     const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', problemFiles: broken('/b'), details }], own());
     expect((await ctl('status', '/a')).exitCode).toBe(1);
     expect((await ctl('why', '/a')).stdout).toContain('not all failures of m2 are reported');
