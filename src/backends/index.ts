@@ -45,6 +45,7 @@ export {
 export { flatten } from './flatten.ts';
 export { consulVariables, vaultVariables } from './hashicorp-variables.ts';
 export { replacementOf, variableOverList } from './layered/list-variables.ts';
+export { layerOf } from './layered/merge.ts';
 export { withStoreChanges } from './layered/stack.ts';
 export { LocalRevisions } from './local-revisions.ts';
 export { inByteOrder, isHiddenKey, Mirror } from './mirror.ts';

@@ -52,8 +52,8 @@ const deps: CliDeps = {
     (await import('../lib/local-socket/index.ts')).foreignPortOwner(port, process.env),
   snapshots: async () => (await import('./adapters/snapshot-files.ts')).snapshotFiles,
   readTemplates: async (confdir) => (await import('../render/confdir/index.ts')).readTemplateFiles(confdir),
-  configDigest: async (confdir, templateSet) =>
-    (await import('../render/confdir/index.ts')).requireConfigDigest(confdir, clock, templateSet),
+  configDigest: async (confdir, ...others) =>
+    (await import('../render/confdir/index.ts')).requireConfigDigest(confdir, clock, ...others),
   operatingSystem: async () => (await importLinuxOs()).linuxOs(clock),
   services: async () => (await import('./adapters/service-deps.ts')).loadServiceDeps(),
   execute,

@@ -7,6 +7,9 @@ import { type ConfigDirectory, type PathWatcher, QUIET_PERIOD_MS } from './confd
 /** Delays before a configuration that couldn't be read is loaded again. */
 const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
+/** In characters; about 500 files. The list is part of each status, and of the host's record in the store. */
+const MAX_FILES_LENGTH = 20_000;
+
 export interface ConfigReloaderDeps {
   readonly clock: Clock;
   readonly log: Log;
@@ -35,7 +38,7 @@ interface NoticedChange {
 export class ConfigReloader {
   readonly #deps: ConfigReloaderDeps;
   /** The digest of the files before they were read, and the revision of the keys after they were applied. */
-  #loaded = { digest: '', revision: 0 };
+  #loaded = { digest: '', files: '', revision: 0 };
   #confdirWatcher: PathWatcher | undefined;
   /** The change that the next load includes. */
   #noticed: NoticedChange | undefined;
@@ -52,6 +55,12 @@ export class ConfigReloader {
 
   get digest(): string {
     return this.#loaded.digest;
+  }
+
+  /** See `config_files` in render.proto. */
+  get files(): string | undefined {
+    const { files } = this.#loaded;
+    return files === '' || files.length > MAX_FILES_LENGTH ? undefined : files;
   }
 
   /** Makes the first attempt to load the configuration. Hooks without a checkpoint start at `position`. */
@@ -78,10 +87,12 @@ export class ConfigReloader {
       try {
         if (after !== undefined) await after;
         // The status must have the new digest by the time of the event that announces the configuration.
-        const digest = await this.#deps.confdir.digest();
-        this.#loaded = { ...before, digest };
+        const lines: string[] = [];
+        const digest = await this.#deps.confdir.digest((line) => lines.push(line));
+        const found = { digest, files: lines.join('\n') };
+        this.#loaded = { ...before, ...found };
         await this.#deps.load(noticed.position);
-        this.#loaded = { digest, revision: this.#deps.revision() };
+        this.#loaded = { ...found, revision: this.#deps.revision() };
         this.#failures = 0;
       } catch (error) {
         this.#loaded = before;

@@ -399,6 +399,7 @@ export class RendererSession {
     return {
       ...status,
       configDigest: this.#reloader.digest,
+      configFiles: this.#reloader.files,
       ...('resources' in status &&
         status.resources.length === 0 &&
         resourceDirectory !== undefined && { resourceDirectory }),

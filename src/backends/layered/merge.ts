@@ -87,6 +87,14 @@ export function mergeChanges(
   ];
 }
 
+/** The layer that has supplied the merged value of a key. The items of a replaced list are in no layer but the variables. */
+export function layerOf(layers: readonly LayerKeys[], key: string, value: string): LayerKeys | undefined {
+  return (
+    layers.findLast((layer) => (layer.get(key) ?? variableFor(layer, key))?.value === value) ??
+    layers.find(({ origin }) => origin === ENVIRONMENT)
+  );
+}
+
 /** Like {@link highest}, but in a replaced list, the variable's items take the place of the earlier layers. */
 function withLists(
   layers: readonly LayerKeys[],

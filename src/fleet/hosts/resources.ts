@@ -23,6 +23,8 @@ export const HostResourcesSchema = v.object({
   truncated: v.boolean(),
   /** The keys that sensitive files and hooks may read, whose values are masked; '' is every key. */
   sensitive: StringsSchema,
+  /** See `config_files` in render.proto. */
+  configFiles: v.optional(v.string()),
 });
 /** The record `resources/NAME`: what a host's conf.d declares. `subtrees` are the keys that a file or a hook may read. */
 export type HostResources = Readonly<v.InferOutput<typeof HostResourcesSchema>>;
@@ -43,7 +45,8 @@ const MAX_FILES_LENGTH = 35_000;
 const MAX_HOOKS_LENGTH = 5_000;
 const MAX_SENSITIVE_LENGTH = 5_000;
 
-export function buildResources({ declared, hooks, sensitiveSubtrees }: RenderStatusResponse): HostResources {
+export function buildResources(status: RenderStatusResponse): HostResources {
+  const { declared, hooks, sensitiveSubtrees, configFiles } = status;
   const allFiles = declared
     .map(({ forEach, ...others }) => ({ ...others, ...(forEach && { forEach }) }))
     .sort((a, b) => (a.dest < b.dest ? -1 : 1));
@@ -57,6 +60,7 @@ export function buildResources({ declared, hooks, sensitiveSubtrees }: RenderSta
     hooks: listedHooks,
     truncated: files.length + listedHooks.length < declared.length + hooks.length,
     sensitive: widenSubtrees(MAX_SENSITIVE_LENGTH, sensitiveSubtrees),
+    ...(configFiles && { configFiles }),
   };
 }
 

@@ -197,6 +197,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"hook_output","jsonName":"hookOutput","number":30,"type":"string"},
     {"name":"syntax","number":31,"type":"string"},
     {"name":"syntax_reason","jsonName":"syntaxReason","number":32,"type":"string"},
+    {"name":"edit","number":33,"type":"string","oneof":"_edit"},
     {"name":"overwrites_edit","jsonName":"overwritesEdit","number":40,"type":"bool","oneof":"_overwrites_edit"},
     {"name":"render_problem","jsonName":"renderProblem","number":41,"type":"message","typeName":"confetdpb.Reason","oneof":"_render_problem"},
   ],
@@ -215,6 +216,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"key","number":1,"type":"string"},
     {"name":"exists","number":2,"type":"bool"},
     {"name":"revision","number":3,"type":"int64"},
+    {"name":"layer","number":4,"type":"string","oneof":"_layer"},
   ],
   "confetdpb.GlobDependencies": [
     {"name":"count","number":1,"type":"int64"},
@@ -224,6 +226,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"glob","number":1,"type":"string"},
     {"name":"matches","number":2,"type":"int64"},
     {"name":"revision","number":3,"type":"int64"},
+    {"name":"layer","number":4,"type":"string","oneof":"_layer"},
   ],
   "confetdpb.DirectoryDependencies": [
     {"name":"count","number":1,"type":"int64"},
@@ -329,6 +332,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"changed_revision","jsonName":"changedRevision","number":24,"type":"int64"},
     {"name":"declared","number":25,"type":"message","typeName":"confetdpb.DeclaredResource","repeated":true},
     {"name":"config_digest","jsonName":"configDigest","number":26,"type":"string"},
+    {"name":"config_files","jsonName":"configFiles","number":28,"type":"string","oneof":"_config_files"},
     {"name":"resource_directory","jsonName":"resourceDirectory","number":90,"type":"string","oneof":"_resource_directory"},
     {"name":"serves_keys","jsonName":"servesKeys","number":27,"type":"bool"},
     {"name":"host","number":60,"type":"string"},
@@ -1194,7 +1198,7 @@ export interface PageMessages {
 
 /** The type of each of their fields in TypeScript. A list ends with `[]`, and an optional field with `?`. */
 export const PAGE_MESSAGES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  RenderStatusResponse: {"resources":"ResourceStatus[]","source":"string","sourceRevision":"number","sourceError":"string","sourceAuthError":"string","configErrors":"string[]","configErrorCount":"number","sourceState":"string","sourceSince":"number","sourceWhere":"string","sourceRevisionAt":"number","filesKnown":"boolean","histograms":"RenderHistogram[]","warnings":"string[]","note":"string?","hidden":"number","sensitiveSubtrees":"string[]","reportedAs":"string","hooks":"HookStatus[]","hiddenHooks":"number","skippedKeys":"string[]","changedRevision":"number","declared":"DeclaredResource[]","configDigest":"string","resourceDirectory":"string?","servesKeys":"boolean","host":"string","staleLists":"StaleList[]","halts":"Reason[]","problems":"Problem[]","controllable":"Controllable?"},
+  RenderStatusResponse: {"resources":"ResourceStatus[]","source":"string","sourceRevision":"number","sourceError":"string","sourceAuthError":"string","configErrors":"string[]","configErrorCount":"number","sourceState":"string","sourceSince":"number","sourceWhere":"string","sourceRevisionAt":"number","filesKnown":"boolean","histograms":"RenderHistogram[]","warnings":"string[]","note":"string?","hidden":"number","sensitiveSubtrees":"string[]","reportedAs":"string","hooks":"HookStatus[]","hiddenHooks":"number","skippedKeys":"string[]","changedRevision":"number","declared":"DeclaredResource[]","configDigest":"string","configFiles":"string?","resourceDirectory":"string?","servesKeys":"boolean","host":"string","staleLists":"StaleList[]","halts":"Reason[]","problems":"Problem[]","controllable":"Controllable?"},
   ResourceStatus: {"name":"string","src":"string","dest":"string","wantedRevision":"number","check":"CommandStatus","reload":"CommandStatus","renders":"number","swaps":"number","drifts":"number","reloads":"number","failedReloads":"number","swappedAt":"number","failures":"number","succeededAt":"number","renderMs":"number","subtrees":"string[]","service":"ServiceStatus","lines":"LineCounts","cause":"RenderCause","sensitive":"boolean","status":"Status","running":"RunningCommand","reloadDue":"boolean","certificateExpiresAt":"number?","loaded":"boolean?"},
   CommandStatus: {"at":"number","ok":"boolean","outcome":"string","durationMs":"number","command":"string","revision":"number","exit":"Exit","skipped":"boolean"},
   Exit: {"type":"Exit.Type","message":"string","code":"number","signal":"string","timeoutMs":"number","program":"string"},

@@ -500,6 +500,13 @@ export interface RenderWhyResponse {
   /** How the file is read, and why, as a clause that follows "because". Both are '' before the first render. */
   syntax: string;
   syntaxReason: string;
+  /**
+   * For a file that was edited by hand: a unified diff from what confetd would write to what is on disk. Empty if this
+   * caller may not see it, if it is sensitive and `reveal` isn't set, or if it is too large.
+   */
+  edit?:
+    | string
+    | undefined;
   /** Only for a paused file: `diff` replaces content that confetd hasn't written, or there is none because the render fails. */
   overwritesEdit?: boolean | undefined;
   renderProblem?: Reason | undefined;
@@ -568,6 +575,8 @@ export interface KeyDependency {
   exists: boolean;
   /** Of its last change; 0: it doesn't exist, or the source doesn't say. */
   revision: number;
+  /** If there are several backends: the one that has supplied the value, such as `env` or `file:/etc/defaults.yaml`. */
+  layer?: string | undefined;
 }
 
 export interface GlobDependencies {
@@ -580,6 +589,8 @@ export interface GlobDependency {
   matches: number;
   /** Of the newest key that matches. */
   revision: number;
+  /** As in KeyDependency; several are separated by ', '. */
+  layer?: string | undefined;
 }
 
 export interface DirectoryDependencies {
@@ -805,6 +816,10 @@ export interface RenderStatusResponse {
   declared: DeclaredResource[];
   /** Identifies the contents of conf.d, templates, helpers and services when they were last loaded; empty before that. */
   configDigest: string;
+  /** The files that `config_digest` covers, a line for each: a short digest, a space and its path. Absent if there are too many. */
+  configFiles?:
+    | string
+    | undefined;
   /** The full path of conf.d. Only set if there is no file to render. */
   resourceDirectory?:
     | string
@@ -3207,6 +3222,7 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     hookOutput: "",
     syntax: "",
     syntaxReason: "",
+    edit: undefined,
     overwritesEdit: undefined,
     renderProblem: undefined,
   };
@@ -3294,6 +3310,9 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     }
     if (message.syntaxReason !== "") {
       writer.uint32(258).string(message.syntaxReason);
+    }
+    if (message.edit !== undefined) {
+      writer.uint32(266).string(message.edit);
     }
     if (message.overwritesEdit !== undefined) {
       writer.uint32(320).bool(message.overwritesEdit);
@@ -3479,6 +3498,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             message.syntaxReason = reader.string();
             continue;
           }
+          case 33: {
+            if (tag !== 266) throw wrongWireType(tag);
+
+            message.edit = reader.string();
+            continue;
+          }
           case 40: {
             if (tag !== 320) throw wrongWireType(tag);
 
@@ -3553,6 +3578,7 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     message.hookOutput = object.hookOutput ?? "";
     message.syntax = object.syntax ?? "";
     message.syntaxReason = object.syntaxReason ?? "";
+    message.edit = object.edit ?? undefined;
     message.overwritesEdit = object.overwritesEdit ?? undefined;
     message.renderProblem = (object.renderProblem !== undefined && object.renderProblem !== null)
       ? Reason.fromPartial(object.renderProblem)
@@ -3714,7 +3740,7 @@ export const KeyDependencies: MessageFns<KeyDependencies> = {
 };
 
 function createBaseKeyDependency(): KeyDependency {
-  return { key: "", exists: false, revision: 0 };
+  return { key: "", exists: false, revision: 0, layer: undefined };
 }
 
 export const KeyDependency: MessageFns<KeyDependency> = {
@@ -3727,6 +3753,9 @@ export const KeyDependency: MessageFns<KeyDependency> = {
     }
     if (message.revision !== 0) {
       writer.uint32(24).int64(message.revision);
+    }
+    if (message.layer !== undefined) {
+      writer.uint32(34).string(message.layer);
     }
     return writer;
   },
@@ -3762,6 +3791,12 @@ export const KeyDependency: MessageFns<KeyDependency> = {
             message.revision = reader.int64Number();
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.layer = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3780,6 +3815,7 @@ export const KeyDependency: MessageFns<KeyDependency> = {
     message.key = object.key ?? "";
     message.exists = object.exists ?? false;
     message.revision = object.revision ?? 0;
+    message.layer = object.layer ?? undefined;
     return message;
   },
 };
@@ -3846,7 +3882,7 @@ export const GlobDependencies: MessageFns<GlobDependencies> = {
 };
 
 function createBaseGlobDependency(): GlobDependency {
-  return { glob: "", matches: 0, revision: 0 };
+  return { glob: "", matches: 0, revision: 0, layer: undefined };
 }
 
 export const GlobDependency: MessageFns<GlobDependency> = {
@@ -3859,6 +3895,9 @@ export const GlobDependency: MessageFns<GlobDependency> = {
     }
     if (message.revision !== 0) {
       writer.uint32(24).int64(message.revision);
+    }
+    if (message.layer !== undefined) {
+      writer.uint32(34).string(message.layer);
     }
     return writer;
   },
@@ -3894,6 +3933,12 @@ export const GlobDependency: MessageFns<GlobDependency> = {
             message.revision = reader.int64Number();
             continue;
           }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.layer = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3912,6 +3957,7 @@ export const GlobDependency: MessageFns<GlobDependency> = {
     message.glob = object.glob ?? "";
     message.matches = object.matches ?? 0;
     message.revision = object.revision ?? 0;
+    message.layer = object.layer ?? undefined;
     return message;
   },
 };
@@ -5105,6 +5151,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     changedRevision: 0,
     declared: [],
     configDigest: "",
+    configFiles: undefined,
     resourceDirectory: undefined,
     servesKeys: false,
     host: "",
@@ -5188,6 +5235,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.configDigest !== "") {
       writer.uint32(210).string(message.configDigest);
+    }
+    if (message.configFiles !== undefined) {
+      writer.uint32(226).string(message.configFiles);
     }
     if (message.resourceDirectory !== undefined) {
       writer.uint32(722).string(message.resourceDirectory);
@@ -5370,6 +5420,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.configDigest = reader.string();
             continue;
           }
+          case 28: {
+            if (tag !== 226) throw wrongWireType(tag);
+
+            message.configFiles = reader.string();
+            continue;
+          }
           case 90: {
             if (tag !== 722) throw wrongWireType(tag);
 
@@ -5451,6 +5507,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.changedRevision = object.changedRevision ?? 0;
     message.declared = object.declared?.map((e) => DeclaredResource.fromPartial(e)) || [];
     message.configDigest = object.configDigest ?? "";
+    message.configFiles = object.configFiles ?? undefined;
     message.resourceDirectory = object.resourceDirectory ?? undefined;
     message.servesKeys = object.servesKeys ?? false;
     message.host = object.host ?? "";

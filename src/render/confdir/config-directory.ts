@@ -13,7 +13,7 @@ export interface ConfigDirectory {
   /** The full path of conf.d, if the resources are on disk. */
   readonly resourceDirectory?: string;
   /** See {@link configDigest}. */
-  digest(): Promise<string>;
+  digest(onFile?: (line: string) => void): Promise<string>;
   watch(listeners: Omit<ConfdirWatchOptions, 'clock'>): Promise<PathWatcher>;
   /** See {@link parseSavedCopies}. */
   parseCopies(copies: readonly Pick<ConfdFile, 'name' | 'text' | 'env'>[]): readonly ConfdFile[];
@@ -28,7 +28,7 @@ export interface ConfigDirectory {
 export function configDirectory(confdir: string, options: LoadOptions, clock: Clock): ConfigDirectory {
   return {
     resourceDirectory: resolve(confdir, 'conf.d'),
-    digest: () => configDigest(confdir, clock, options.templateSet),
+    digest: (onFile) => configDigest(confdir, clock, options.templateSet, onFile),
     watch: (listeners) => watchConfdir(confdir, { clock, ...listeners }),
     parseCopies: (copies) => parseSavedCopies(copies, confdir, options),
     async read(previous, templateErrors) {

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, hash as digestOf } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConfetdError } from '../../lib/index.ts';
@@ -13,6 +13,8 @@ const PARTS: Readonly<Record<string, (path: string) => boolean>> = {
   helpers: (path) => /\.c?js$/i.test(path) && !path.includes('node_modules/'),
 };
 const DIGEST_LENGTH = 12;
+/** Only tells people which file differs. A longer digest would help to guess a password in the file. */
+const FILE_DIGEST_LENGTH = 4;
 /** Files are read synchronously, for at most this long at a time. */
 const SLICE_MS = 4;
 const MAX_FILE_BYTES = 16 << 20;
@@ -20,9 +22,14 @@ const MAX_FILE_BYTES = 16 << 20;
 /**
  * Identifies the contents of conf.d, templates, helpers and services by 12 hexadecimal digits. Hosts with the same files have the
  * same digest, whatever their paths, times and modes. Hidden files and backups don't count, and one that can't be read counts by its
- * name. Never rejects.
+ * name. `onFile` gets a line for each file, such as `3f9a conf.d/web.toml`. Never rejects.
  */
-export async function configDigest(confdir: string, clock: Clock, templateSet = ''): Promise<string> {
+export async function configDigest(
+  confdir: string,
+  clock: Clock,
+  templateSet = '',
+  onFile?: (line: string) => void,
+): Promise<string> {
   const hash = createHash('sha256').update(templateSet);
   let sliceStartMs = clock.monotonicMs();
   for (const [part, counts] of Object.entries(PARTS)) {
@@ -32,6 +39,7 @@ export async function configDigest(confdir: string, clock: Clock, templateSet = 
       const content = readCurrentBytes(join(confdir, part, path), MAX_FILE_BYTES);
       hash.update(`${part}/${path}\0${typeof content === 'string' ? '' : content.length}\0`);
       if (typeof content !== 'string') hash.update(content);
+      onFile?.(`${digestOf('sha256', content).slice(0, FILE_DIGEST_LENGTH)} ${part}/${path}`);
       if (clock.monotonicMs() - sliceStartMs < SLICE_MS) continue;
       await clock.yield();
       sliceStartMs = clock.monotonicMs();
@@ -44,17 +52,14 @@ export async function configDigest(confdir: string, clock: Clock, templateSet = 
  * Like {@link configDigest}, for a directory that a user has named.
  * @throws `usage` if it has no conf.d that can be read.
  */
-export async function requireConfigDigest(
-  confdir: string,
-  clock: Clock,
-  templateSet?: string,
-): Promise<string> {
+export async function requireConfigDigest(...args: Parameters<typeof configDigest>): Promise<string> {
+  const [confdir] = args;
   await readdir(join(confdir, 'conf.d')).catch((cause: unknown) => {
     throw new ConfetdError('usage', `expected a directory with a conf.d that can be read: ${confdir}`, {
       cause,
     });
   });
-  return await configDigest(confdir, clock, templateSet);
+  return await configDigest(...args);
 }
 
 /**

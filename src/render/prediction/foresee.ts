@@ -102,7 +102,11 @@ export function refuses(
 }
 
 /** Evaluates copies of a daemon's files. */
-export function dryRunBeside({ daemon, request, signal }: Context): DryRun {
+export function dryRunBeside({
+  daemon,
+  request,
+  signal,
+}: Pick<Context, 'daemon' | 'signal'> & { readonly request: Pick<Context['request'], 'reveal'> }): DryRun {
   const deps = { ...daemon, files: readOnly(daemon.files), log: silentLog };
   return new DryRun(daemon.mirror, deps, {
     daemon,

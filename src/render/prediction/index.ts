@@ -6,8 +6,9 @@
  * files, so it changes nothing. Templates run when the daemon's scheduler lets them, and commands run in a sandbox.
  *
  * `concerned.ts` selects the files, `predicted-file.ts` renders each, and `check-change.ts` has them checked.
- * `responses.ts` turns the result into the answers of the calls. `past.ts` shows what a stored change has done.
+ * `responses.ts` turns the result into the answers of the calls. `past.ts` shows what a stored change has done,
+ * and `edit.ts` what somebody has changed by hand.
  */
 
-export { importResponses } from './lazy.ts';
+export { importEdit, importResponses } from './lazy.ts';
 export type { Context } from './request.ts';

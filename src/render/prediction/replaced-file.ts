@@ -1,8 +1,7 @@
 // The file on disk isn't always what the present keys give: it may be edited, missing, behind its keys, or not yet managed.
 
-import { hasSameWords, type ManagedFile, scopeOf } from '../desired/index.ts';
+import { hasEdit, hasSameWords, type ManagedFile, scopeOf } from '../desired/index.ts';
 import { sha256 } from '../disk/index.ts';
-import { isEdited } from '../model/index.ts';
 import type { PreviewFile } from '../preview/index.ts';
 
 /** What a change would replace at a destination. */
@@ -43,9 +42,4 @@ function renderedDigestOf({ resource, record, history }: ManagedFile): string | 
   const isFromKeys =
     applied?.scope === scopeOf(resource) && !history.isPrivate && history.totals.succeededAt > 0;
   return isFromKeys ? applied.sha256 : undefined;
-}
-
-/** Whether somebody has changed the content since confetd wrote it. */
-function hasEdit({ record, drift, destination: { disk } }: ManagedFile): boolean {
-  return disk !== undefined && disk.sha256 !== drift.swappedSha256 && isEdited(record.value, disk);
 }

@@ -1,4 +1,4 @@
-import type { Mirror } from '../../backends/index.ts';
+import { layerOf, type Mirror, type Pair } from '../../backends/index.ts';
 import {
   RenderWhyResponse_DiffOutcome as DiffOutcome,
   type DirectoryDependencies,
@@ -10,7 +10,14 @@ import {
   type ResourceStatus,
 } from '../../proto/generated/render.ts';
 import { type Lookup, type RenderContext, serviceName } from '../../templates/index.ts';
-import { type DesiredDeps, environmentOf, type ManagedFile, MirrorView } from '../desired/index.ts';
+import {
+  type DesiredDeps,
+  type Excerpt,
+  environmentOf,
+  type ManagedFile,
+  MirrorView,
+} from '../desired/index.ts';
+import { backendOf, isLocal } from '../key-loss/index.ts';
 import { encodeReason } from './encode.ts';
 import { encodeCommand, encodeHistoryEntry } from './encode-records.ts';
 import { changeAtResume, diffOf, shownChange } from './shown-change.ts';
@@ -30,7 +37,11 @@ const IS_SET = 'set';
 export async function why(
   file: ManagedFile,
   status: ResourceStatus,
-  { limit, reveal }: { readonly limit: number; readonly reveal: boolean },
+  {
+    limit,
+    reveal,
+    edit,
+  }: { readonly limit: number; readonly reveal: boolean; readonly edit: Excerpt | undefined },
   keys: Mirror,
   { clock, env, files }: Pick<DesiredDeps, 'clock' | 'env' | 'files'>,
 ): Promise<RenderWhyResponse & { readonly diffIsForeign: boolean }> {
@@ -63,12 +74,13 @@ export async function why(
     reconciles: entries.map((entry) => encodeHistoryEntry(entry, resource.dest)),
     verify: verify && encodeCommand(verify),
     diff: excerpt === undefined ? '' : diffOf(file.dest, excerpt),
+    edit: edit && diffOf(file.dest, edit),
     diffOutcome: change?.outcome ?? DiffOutcome.UNSPECIFIED,
     diffRevision: change?.revision ?? 0,
     ...(change?.overwritesEdit && { overwritesEdit: true }),
     ...(history.pausedFailure && { renderProblem: encodeReason(history.pausedFailure, { dest: file.dest }) }),
     diffIsPrivate: history.isPrivate,
-    sensitive: status.sensitive || [excerpt, history.written?.excerpt].some((one) => one?.isSensitive),
+    sensitive: status.sensitive || [excerpt, edit, history.written?.excerpt].some((one) => one?.isSensitive),
     content: undefined,
     templates: [],
     hookOutput: '',
@@ -87,6 +99,7 @@ function withoutContent(explained: RenderWhyResponse): RenderWhyResponse {
   return {
     ...explained,
     diff: '',
+    edit: explained.edit && '',
     keys: only(keys, ({ exists }) => exists),
     globs: only(globs, ({ matches }) => matches > 0),
     directories: only(directories, ({ names }) => names > 0),
@@ -107,6 +120,16 @@ async function lookUp(
   const { prefix } = resource;
   let newest: KeyDependency | undefined;
   const keys: KeyDependencies = { count: 0, list: [] };
+  /** Only local paths are named, because the address or the command of another backend may contain a password. */
+  const layersOf = (pairs: readonly Pair[]): string | undefined => {
+    if (snapshot.layers.length === 1) return undefined;
+    const layers = new Set(
+      pairs.flatMap(({ key, value }) => layerOf(snapshot.layers, fullName(prefix, key), value) ?? []),
+    );
+    return [...layers]
+      .map((one) => (isLocal(one) ? one.origin : (backendOf(one.origin) ?? 'store')))
+      .join(', ');
+  };
   let since = 0;
   const yieldAfter = async (cost: number): Promise<void> => {
     since += cost;
@@ -128,7 +151,7 @@ async function lookUp(
     keys.count++;
     const found = { key: name, exists: pair !== undefined, revision: pair?.modRevision ?? 0 };
     newest = newer(newest, found);
-    budget.add(keys.list, name.length, () => found);
+    budget.add(keys.list, name.length, () => ({ ...found, layer: pair && layersOf([pair]) }));
   }
   for (const name of dependencies?.sources ?? [])
     for (const { key, modRevision: revision } of snapshot.templates(name))
@@ -145,6 +168,7 @@ async function lookUp(
       glob: prefix + pattern,
       matches: pairs.length,
       revision: matched?.revision ?? 0,
+      layer: layersOf(pairs),
     }));
     await yieldAfter(pairs.length + 1);
   }

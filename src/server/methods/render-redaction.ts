@@ -111,6 +111,7 @@ export class Redactor {
       ...visible,
       sourceError,
       configErrors: [],
+      configFiles: undefined,
       warnings: [],
     };
   }
@@ -166,6 +167,10 @@ export class Redactor {
     const diffOrigin = diffIsForeign ? FOREIGN : { subtrees, isPrivate: diffIsPrivate };
     return {
       ...redactDiff(this.#viewer, explanation, diffOrigin),
+      // The same callers see these lines in the diff of a check. Those of a sensitive file are already left out.
+      edit:
+        explanation.edit &&
+        (maySee({ ...this.#viewer, asksForSecrets: true }, 'text', FOREIGN) ? explanation.edit : ''),
       status: status && this.#file(status),
       caused: caused && redact(caused),
       reconciles: reconciles.map(redact),

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
@@ -96,6 +96,44 @@ describe('confetctl why', () => {
       stderr: expect.stringContaining(NO_RENDERER),
     });
     await store.stop();
+  });
+
+  test('shows the lines of an edit by hand, unless the file is sensitive, and the layer of each value', async () => {
+    const directory = scratch();
+    const dest = join(directory, 'web.conf');
+    writeFiles(directory, {
+      'keys.yaml': 'web:\n  name: shop\n  port: "80"\n  max_conns: "1"\n',
+      'templates/web.tmpl': '{{getv "/web/name"}}\n{{getv "/web/port"}}\n{{getv "/web/max_conns"}}\n',
+      'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "${dest}"\n`,
+    });
+    const keys = join(directory, 'keys.yaml');
+    const daemon = await Daemon.start({
+      cwd: directory,
+      args: [
+        '--confdir',
+        directory,
+        ...['file', 'embedded', 'env'].flatMap((name) => ['--backend', name]),
+        '--file',
+        keys,
+      ],
+      env: { WEB_MAX_CONNS: '9' },
+    });
+    await daemon.confetctl('put', '--wait', '/web/port', '81');
+    const why = async (...flags: string[]) =>
+      (await daemon.confetctl('why', '--local', dest, ...flags)).stdout;
+    const before = await why();
+    expect(before).not.toContain('by hand');
+    expect(before).toMatch(/\/web\/name .* from file:\S*keys.yaml\n/);
+    expect(before).toMatch(/\/web\/port .* from store\n/);
+    expect(before).toMatch(/\/web\/max_conns .* from env\n/);
+
+    appendFileSync(dest, 'typed at night\n');
+    expect(await why()).toMatch(/\nedit by hand .*\n 9\n\+typed at night\n$/s);
+    chmodSync(dest, 0o600);
+    expect(await why()).toMatch(/the edit by hand is shown only .* with --reveal\n$/);
+    expect(await why('-w', 'json')).not.toContain('typed at night');
+    expect(await why('--reveal')).toContain('+typed at night');
+    await daemon.stop();
   });
 
   test('works with a daemon without a member', async () => {

@@ -127,7 +127,7 @@ export interface CliDeps {
   /** The host on which `service try` looks for a service. */
   operatingSystem(): Promise<OperatingSystem>;
   /** The digest that a host reports if it has this configuration directory. Rejects if it has no conf.d. */
-  configDigest(confdir: string, templateSet?: string): Promise<string>;
+  configDigest(confdir: string, templateSet?: string, onFile?: (line: string) => void): Promise<string>;
   /** The files of CONFDIR/templates, by their paths in it. Rejects if there are none, or if one can't be read. */
   readTemplates(confdir: string): Promise<ReadonlyMap<string, Buffer>>;
   /**

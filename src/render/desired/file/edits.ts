@@ -8,6 +8,11 @@ export function isRemovedLeftover({ reason, destination: { disk } }: ManagedFile
   return isLeftover(reason) && disk?.sha256 === '';
 }
 
+/** Whether somebody has changed the content since confetd wrote it. */
+export function hasEdit({ record, drift, destination: { disk } }: ManagedFile): boolean {
+  return disk !== undefined && disk.sha256 !== drift.swappedSha256 && isEdited(record.value, disk);
+}
+
 /** Whether the file was last seen missing or with an earlier render, so that a repair destroys nobody's work. */
 export function isMissingOrReverted({ record, destination: { disk } }: ManagedFile): boolean {
   if (disk === undefined || !isEdited(record.value, disk)) return false;

@@ -130,7 +130,7 @@ export class FileHistory {
 
   /**
    * Says in a log line why the file is rendered: which keys were changed, by whom and when, such as
-   * `delete /web/a by alice through m1 at 2026-12-23T03:12:07.120Z`, or what else caused it.
+   * `delete /web/a by alice at 2026-12-23T03:12:07.120Z`, or what else caused it.
    */
   because({ cause, trigger = 'retry' }: Dirty): string {
     // A retry is about the change that failed before.

@@ -460,6 +460,18 @@ describe('in a cluster with users', () => {
     await expect(preview(open, outsider)).rejects.toThrow('not in the admin group');
   });
 
+  test("permission for a file's keys doesn't cover the lines of an edit by hand", async () => {
+    const why: typeof render.why = async (...args) => ({ ...(await render.why(...args)), edit: '+typed' });
+    const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false, texts: false };
+    const editFor = async (authorizer: ReturnType<typeof localRenderAuthorizer>, caller: Caller) =>
+      (await renderMethods({ ...render, why }, authorizer).why(request, caller)).edit;
+    const withUsers = memberRenderAuthorizer(new MemberGate(member, new NodeClock(), 1_000), member);
+    const asAccount = (uid: number) => ({ ...ANONYMOUS_CALLER, account: async () => uid });
+    expect(await editFor(withUsers, { ...as('web'), account: async () => 0 })).toBe('');
+    expect(await editFor(localRenderAuthorizer(false), asAccount(54_321))).toBe('');
+    expect(await editFor(localRenderAuthorizer(false), asAccount(0))).toBe('+typed');
+  });
+
   test('without users, only the token of --demo gets whole files and their templates', async () => {
     const open = new FakeMember();
     const authorizer = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);

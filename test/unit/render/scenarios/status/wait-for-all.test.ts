@@ -176,5 +176,7 @@ test.each([
     });
     expect((await waitForAll(rig, 1)).problems).toEqual(problems);
     expect(rig.out('x')).toBe(content);
+    await rig.renderer.resync();
+    expect(rig.status('x').lastError).toMatch(content ? /^$/ : /^removed by hand, and not put back/);
   },
 );

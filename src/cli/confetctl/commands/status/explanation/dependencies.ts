@@ -8,12 +8,18 @@ export function dependencyLines(response: RenderWhyResponse): string[] {
   const flags = response.sensitive ? '--limit, --reveal' : '--limit';
   const withRevision = (text: string, label: string, revision: number): string =>
     revision === 0 || !hasRevisions ? text : `${text}${label} ${revision}`;
+  const from = (layer: string | undefined): string => (layer ? `  from ${layer}` : '');
   return [
-    ...section('keys', flags, keys, ({ key, exists, revision }) =>
-      exists ? withRevision(key, '  revision', revision) : `${key}  doesn't exist`,
+    ...section('keys', flags, keys, ({ key, exists, revision, layer }) =>
+      exists ? withRevision(key, '  revision', revision) + from(layer) : `${key}  doesn't exist`,
     ),
-    ...section('key patterns', flags, globs, ({ glob, matches, revision }) =>
-      withRevision(`${glob}  ${plural(matches, 'key')}`, ', the newest of revision', revision),
+    ...section(
+      'key patterns',
+      flags,
+      globs,
+      ({ glob, matches, revision, layer }) =>
+        withRevision(`${glob}  ${plural(matches, 'key')}`, ', the newest of revision', revision) +
+        from(layer),
     ),
     ...section(
       'directories',

@@ -56,8 +56,18 @@ export function fileJson(response: RenderWhyResponse): GoJsonObject {
     ...statusJson(status?.status),
     ...(status && snakeCaseExcept(status, ...CONVERTED, ...OMITTED)),
     ...snakeCase(response, 'sensitive', 'known', 'subtrees'),
-    keys: listJson(response.keys, (item) => snakeCase(item, 'key', 'exists', 'revision')),
-    globs: listJson(response.globs, (item) => snakeCase(item, 'glob', 'matches', 'revision')),
+    keys: listJson(response.keys, ({ key, exists, revision, layer }) => ({
+      key,
+      exists,
+      revision,
+      ...(layer && { layer }),
+    })),
+    globs: listJson(response.globs, ({ glob, matches, revision, layer }) => ({
+      glob,
+      matches,
+      revision,
+      ...(layer && { layer }),
+    })),
     directories: listJson(response.directories, (item) => snakeCase(item, 'directory', 'names')),
     others: listJson(response.others, (item) => snakeCase(item, 'kind', 'name', 'state')),
     newest: newest === undefined ? null : snakeCase(newest, 'key', 'revision'),
@@ -69,6 +79,7 @@ export function fileJson(response: RenderWhyResponse): GoJsonObject {
     reload: commandJson(status?.reload),
     service: serviceJson(status?.service),
     lines: status?.lines === undefined ? null : { ...status.lines },
+    ...(response.edit && { edit: response.edit }),
     ...(response.diff === ''
       ? {}
       : {

@@ -21,11 +21,21 @@ export function fileText(response: RenderWhyResponse, nowMs: number, connection:
     overviewLines(response, nowMs, connection),
     historyLines(response, nowMs),
     dependencyLines(response),
+    editLines(response),
     diffLines(response),
   ]
     .filter((lines) => lines.length > 0)
     .map(printableLines)
     .join('\n');
+}
+
+function editLines({ edit, sensitive }: RenderWhyResponse): string[] {
+  if (edit === undefined) return [];
+  if (edit !== '')
+    return ['edit by hand (- what confetd would write, + what is on disk):', ...edit.trimEnd().split('\n')];
+  return [
+    `the edit by hand is shown only if it is text, and only to root on the file's host${sensitive ? ', with --reveal' : ''}`,
+  ];
 }
 
 function diffLines({ diff, diffOutcome, diffRevision, renderProblem }: RenderWhyResponse): string[] {

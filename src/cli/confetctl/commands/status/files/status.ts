@@ -69,6 +69,7 @@ const NOT_IN_JSON = [
   'changedRevision',
   'declared',
   'configDigest',
+  'configFiles',
   'resourceDirectory',
   'servesKeys',
   'host',
