@@ -55,7 +55,9 @@ layers:
 
   fleet/:
     - index.ts
-    - daemon/ permissions.ts
+    - daemon/
+    - private-writer.ts
+    - permissions.ts
     - hooks/ list-syncs/ registration/ rollout/ turns/
     - requests/
     - hosts/ queue/

@@ -1,5 +1,5 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
-import { assert, MAX_NAME_LENGTH, RESERVED_DIRECTORY, TEMPLATES_DIRECTORY } from '../lib/index.ts';
+import { assert, isReservedKey, MAX_NAME_LENGTH, TEMPLATES_DIRECTORY } from '../lib/index.ts';
 import { compareBytes, hasSurrogates } from '../lib/text/index.ts';
 import type { ChangeBatch, LayerKeys, Pair, Snapshot, Subtree } from './source.ts';
 import { cleanKey, inSubtrees, keyOfChange } from './subtree.ts';
@@ -402,10 +402,7 @@ const AFTER_SLASH = '0';
  */
 export function isHiddenKey(name: string): boolean {
   return (
-    name.length > MAX_NAME_LENGTH ||
-    name.startsWith(RESERVED_DIRECTORY) ||
-    name.includes('/../') ||
-    name.endsWith('/..')
+    name.length > MAX_NAME_LENGTH || isReservedKey(name) || name.includes('/../') || name.endsWith('/..')
   );
 }
 

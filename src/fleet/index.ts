@@ -100,7 +100,7 @@ export {
   type Variant,
   variantsOf,
 } from './hosts/totals.ts';
-export { ALIVE_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys } from './keys.ts';
+export { ALIVE_PREFIX, DETAILS_PREFIX, HOST_LIST_PREFIXES, HOSTS_PREFIX, hostKeys } from './keys.ts';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './leases/process-leases.ts';
 export { CLAIM_TTL_MS, PrefixClaim } from './list-syncs/claim.ts';
 export { isListSyncLease, type KeyLease, keyLease } from './list-syncs/key-lease.ts';
@@ -121,7 +121,9 @@ export {
   OBSOLETE_PREFIXES,
   registerPermissions,
 } from './permissions.ts';
+export { storeHasUsers, writingPrivateTexts } from './private-writer.ts';
 export { IgnoredRecord, parseRecord } from './records/parse.ts';
+export { isWithheld, privateKey, readingPrivateTexts, withPrivateTexts } from './records/private-texts.ts';
 export type { HealthCheck } from './registration/health.ts';
 export { probeCheckFactory } from './registration/probe-check.ts';
 export { Registration } from './registration/registration.ts';

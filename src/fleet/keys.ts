@@ -12,6 +12,8 @@ export const MEMBERS_PREFIX = `${RESERVED_DIRECTORY}members/`;
 export const STOPPED_PREFIX = `${RESERVED_DIRECTORY}stopped/`;
 /** `alive/NAME` has a lease, and exists as long as the host's confetd runs and can reach the store. */
 export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
+/** Begins the value of an `alive` key. That of confetd 0.2 has only digits, and so sorts before this. */
+export const CLAIM_ID_PREFIX = 'p';
 /** The records that `listHosts` takes. */
 export const HOST_LIST_PREFIXES = [ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX];
 /** `hooks/positions/ID` holds the revision up to which a hook with `once = "cluster"` has been run. */

@@ -5,6 +5,7 @@ import { bytesOf } from '../lib/text/index.ts';
 import { putOp, rangeOp } from '../proto/index.ts';
 import { type FleetApi, withPrefix } from './api.ts';
 import { HOST_LIST_PREFIXES, listSyncKey } from './keys.ts';
+import { privateKey } from './records/private-texts.ts';
 import { ANSWERS_PREFIX, requestPrefix, scopeOfPath, scopePrefix } from './requests/keys.ts';
 
 /** Prefixes of keys, by the access to them. */
@@ -26,7 +27,12 @@ export function deployPermissions(path: string): FleetPermissions {
   const scope = scopeOfPath(path);
   return {
     read: [RESERVED_DIRECTORY],
-    readwrite: [listSyncKey(path), scopePrefix('wait', scope), scopePrefix('drain', scope)],
+    readwrite: [
+      listSyncKey(path),
+      privateKey(listSyncKey(path)),
+      scopePrefix('wait', scope),
+      scopePrefix('drain', scope),
+    ],
   };
 }
 

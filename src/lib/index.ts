@@ -92,8 +92,11 @@ export { groupBy, groupsOf } from './group-by.ts';
 export { Histogram } from './histogram.ts';
 export { isWithin } from './is-within.ts';
 export {
+  ALL_RESERVED,
   isInRange,
+  isReservedKey,
   MAX_NAME_LENGTH,
+  PRIVATE_DIRECTORY,
   REPORTS_PERMISSION,
   RESERVED,
   RESERVED_DIRECTORY,

@@ -35,7 +35,7 @@ export {
   stepText,
 } from './next-steps.ts';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.ts';
-export type { MayRead, PredictionRequest, Refusal } from './prediction.ts';
+export type { DescribedFile, MayRead, PredictionRequest, Refusal } from './prediction.ts';
 export {
   type BriefStatus,
   countFiles,

@@ -1,6 +1,6 @@
 // What the API asks the renderer about a change before it is stored.
 
-import type { RejectedValue } from './generated/render.ts';
+import type { PreviewedFile, RejectedValue } from './generated/render.ts';
 
 export type MayRead = (files: readonly (readonly string[])[]) => Promise<readonly boolean[]>;
 
@@ -34,6 +34,12 @@ export interface PredictionRequest {
   };
   /** For the subtrees of each file, whether the caller may read all their keys. By default, it may. */
   readonly mayRead?: MayRead | undefined;
+}
+
+/** A file of a preview or a check, before it is redacted for its caller. */
+export interface DescribedFile extends PreviewedFile {
+  /** For a narrow user: why the file would fail, if confetd can say so without quoting a file or a command. */
+  readonly ownWords?: string;
 }
 
 export interface Refusal extends RejectedValue {

@@ -59,7 +59,7 @@ export type {
   RunPlace,
   StateKind,
 } from './model/index.ts';
-export { describeReason, nextSteps } from './model/index.ts';
+export { describeReason, nextSteps, REASONS } from './model/index.ts';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './once.ts';
 export type {
   RolloutMember,

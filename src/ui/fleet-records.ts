@@ -11,9 +11,11 @@ import {
   ROLLOUTS_PREFIX,
   type RolloutList,
   SharedRecords,
+  withPrivateTexts,
 } from '../fleet/index.ts';
-import { type ByteString, type KeyRange, prefixEnd } from '../lib/index.ts';
+import { type ByteString, type KeyRange, PRIVATE_DIRECTORY, prefixEnd } from '../lib/index.ts';
 import { decodeUtf8, encodeUtf8 } from './api/bytes.ts';
+import { GRPC_CODE, RpcError } from './api/gateway.ts';
 import { type KeyValue, rangeRequest, readRanges, txn } from './api/kv.ts';
 
 /** What the page knows of the keys below `/_confetd/`. */
@@ -73,13 +75,19 @@ export class FleetRecords {
     return {
       hosts: hosts.map((host) => ({ host, details: details.of(host), resources: resources.of(host) })),
       ignored: [...ignored, ...details.ignored, ...resources.ignored],
-      rollouts: listRollouts(entries),
+      rollouts: listRollouts(await withPrivateTexts(entries, readKeys)),
     };
   }
 }
 
 const readKeys: ReadKeys = async (keys) => {
-  const ranges = await readRanges(keys.map((key) => ({ key: encodeUtf8(key), end: '' })));
+  const ranges = await readRanges(keys.map((key) => ({ key: encodeUtf8(key), end: '' }))).catch(
+    (error: unknown) => {
+      const isDenied = error instanceof RpcError && error.code === GRPC_CODE.permissionDenied;
+      if (isDenied && keys[0]?.startsWith(PRIVATE_DIRECTORY)) return [];
+      throw error;
+    },
+  );
   return ranges.flatMap(({ pairs }) => pairs.map(toEntry));
 };
 

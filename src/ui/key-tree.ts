@@ -1,4 +1,4 @@
-import { ALL_KEYS, type ByteString, type KeyRange, prefixEnd, RESERVED_DIRECTORY } from '../lib/index.ts';
+import { ALL_KEYS, type ByteString, isReservedKey, type KeyRange, prefixEnd } from '../lib/index.ts';
 import { textMatcher } from './api/bytes.ts';
 import { type KeyValue, readRange, readRanges } from './api/kv.ts';
 import { isMasked } from './masking.ts';
@@ -48,10 +48,7 @@ export async function listDirectory(
           ? { path: key, isDirectory: false }
           : { path: key.slice(0, slash + 1), isDirectory: true };
       const last = entries.at(-1);
-      if (
-        entry.path === RESERVED_DIRECTORY ||
-        (last?.path === entry.path && last.isDirectory && entry.isDirectory)
-      )
+      if (isReservedKey(entry.path) || (last?.path === entry.path && last.isDirectory && entry.isDirectory))
         continue;
       entries.push(entry);
     }

@@ -3,8 +3,8 @@ import {
   backoffMs,
   byteStringToUtf8,
   ConfetdError,
+  isReservedKey,
   messageOf,
-  RESERVED_DIRECTORY,
   utf8ToByteString,
   withoutApplyMark,
   withoutReserved,
@@ -203,7 +203,7 @@ class FeedSubscription implements FeedSink {
     pending.revision = revision;
     pending.committedAtMs = committedAtMs ?? pending.committedAtMs;
     for (const { type, kv } of events) {
-      if (kv.key === '' || kv.key.startsWith(RESERVED_DIRECTORY)) continue;
+      if (kv.key === '' || isReservedKey(kv.key)) continue;
       if (!inKeyRanges(this.#byteSubtrees, kv.key)) continue;
       pending.changes.push(
         type === 'put'

@@ -1,5 +1,5 @@
 import type { UserCredentials } from '../../client/index.ts';
-import { ConfetdError, deferAsync, messageOf, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import { ConfetdError, deferAsync, isReservedKey, messageOf } from '../../lib/index.ts';
 import { type Log, sleep, unlessAborted, withDeadline } from '../../lib/io/index.ts';
 import { withoutUserinfo } from '../../lib/text/index.ts';
 import { HttpNodes, type HttpNodesOptions } from '../http-nodes.ts';
@@ -225,7 +225,7 @@ function hasV2(keyspaces: Keyspaces): boolean {
 }
 
 function hasKeys({ pairs }: Snapshot, subtree: Subtree): boolean {
-  return pairs.some(({ key }) => inSubtree(subtree, key) && !key.startsWith(RESERVED_DIRECTORY));
+  return pairs.some(({ key }) => inSubtree(subtree, key) && !isReservedKey(key));
 }
 
 function noV2Message(subtrees: readonly Subtree[]): string {

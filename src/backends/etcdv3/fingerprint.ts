@@ -1,4 +1,4 @@
-import { crc32c, RESERVED_DIRECTORY } from '../../lib/index.ts';
+import { crc32c, isReservedKey } from '../../lib/index.ts';
 import type { Clock } from '../../lib/io/index.ts';
 import type { Pair } from '../source.ts';
 
@@ -31,7 +31,7 @@ export function addChange(
   before: Pair | undefined,
   after: Pair | undefined,
 ): void {
-  if (key.startsWith(RESERVED_DIRECTORY)) return;
+  if (isReservedKey(key)) return;
   fingerprint.count += Number(after !== undefined) - Number(before !== undefined);
   fingerprint.digest ^= checksum(before) ^ checksum(after);
   if (modRevision <= (fingerprint.recent[RECENT_CHANGES - 1]?.modRevision ?? 0)) return;

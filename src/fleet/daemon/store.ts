@@ -6,6 +6,7 @@ import { NodeRandom } from '../../lib/node/index.ts';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.ts';
 import { clientApi, type FleetApi } from '../api.ts';
 import { currentProcess, ProcessLeases } from '../leases/process-leases.ts';
+import { storeHasUsers, writingPrivateTexts } from '../private-writer.ts';
 import type { QueueDeps } from '../queue/queue.ts';
 import { Session } from '../queue/session.ts';
 
@@ -22,6 +23,8 @@ export interface FleetDeps extends QueueDeps {
 export interface LocalMember extends FleetApi {
   /** The members of its cluster, as far as this member knows. The header has its own ID. */
   memberList(): Promise<MemberListResponse>;
+  /** Whether authentication is enabled. */
+  hasUsers(): Promise<boolean>;
   /** Calls the listener when the members may have changed. Returns a function that unsubscribes. */
   onClusterChange(listener: () => void): () => void;
 }
@@ -93,13 +96,15 @@ export class FleetStore {
   async #open(): Promise<FleetDeps | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#abort;
-    if (member !== undefined) return fleetDeps(member, clock, log);
+    const depsFor = (api: FleetApi, hasUsers: () => Promise<boolean>): FleetDeps =>
+      fleetDeps(writingPrivateTexts({ api, hasUsers, clock }, signal), clock, log);
+    if (member !== undefined) return depsFor(member, () => member.hasUsers());
     if (source.type !== 'etcdv3') return undefined;
     let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         const client = (await this.client()).withTimeout(REQUEST_TIMEOUT_MS);
-        return fleetDeps(clientApi(client), clock, log);
+        return depsFor(clientApi(client), () => storeHasUsers(client));
       } catch (error) {
         const message = messageOf(error);
         if (message !== lastMessage)

@@ -4,7 +4,7 @@ import { bytesOf } from '../../lib/text/index.ts';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
 import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
 import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.ts';
-import { ALIVE_PREFIX, hostKeys } from '../keys.ts';
+import { ALIVE_PREFIX, CLAIM_ID_PREFIX, hostKeys } from '../keys.ts';
 import { OnDemandLease } from '../leases/lease.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
 import { compareAndSwap, readKey } from '../records/single-key.ts';
@@ -54,7 +54,7 @@ export class NameClaim {
   #returnUntilMs: number | undefined;
 
   constructor(name: string, deps: NameClaimDeps) {
-    this.id = String(deps.random.uint32());
+    this.id = `${CLAIM_ID_PREFIX}${deps.random.uint32()}`;
     this.wanted = this.#name = name;
     this.#deps = deps;
     this.#lease = new OnDemandLease(TTL_MS / 1_000, deps);

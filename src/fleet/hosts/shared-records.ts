@@ -1,13 +1,12 @@
 import * as v from 'valibot';
-import type { Entry } from '../api.ts';
 import { DETAILS_PREFIX, RESOURCES_PREFIX } from '../keys.ts';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.ts';
+import { type ReadKeys, withPrivateTexts } from '../records/private-texts.ts';
 import { type HostDetails, HostDetailsSchema, NO_DETAILS } from './details.ts';
 import type { Host } from './list.ts';
 import { type HostResources, HostResourcesSchema } from './resources.ts';
 
-/** Reads at most 64 keys in one request, and returns those that exist. */
-export type ReadKeys = (keys: readonly string[]) => Promise<readonly Omit<Entry, 'createRevision'>[]>;
+export type { ReadKeys };
 
 /** No more is read once either is reached. */
 export interface ReadLimit {
@@ -90,7 +89,7 @@ export class SharedRecords<Value> {
       size = Math.min(2 * size, MAX_BATCH)
     ) {
       const hashes = new Map(missing.splice(0, size).map(([hash, key]) => [key, hash]));
-      for (const entry of await read([...hashes.keys()])) {
+      for (const entry of await withPrivateTexts(await read([...hashes.keys()]), read)) {
         const value =
           entry.lease === 0n
             ? new IgnoredRecord(entry.key, NO_LEASE_REASON)

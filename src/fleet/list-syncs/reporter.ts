@@ -5,6 +5,7 @@ import type { Entry, FleetApi } from '../api.ts';
 import { listSyncKey } from '../keys.ts';
 import { grantAnonymous, OnDemandLease } from '../leases/lease.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
+import { isWithheld } from '../records/private-texts.ts';
 import { CLAIM_TTL_MS } from './claim.ts';
 import {
   CURRENT,
@@ -28,7 +29,7 @@ interface ListSyncReporterDeps {
   readonly clock: Clock;
   /** The lease of the list sync's keys; 0 for none. */
   readonly keyLease: bigint;
-  /** Why this list sync doesn't keep the list current; undefined if it does. Other users can read the text. */
+  /** Why this list sync doesn't keep the list current; undefined if it does. */
   readonly problem: () => string | undefined;
 }
 
@@ -40,6 +41,8 @@ export class ListSyncReporter {
   readonly #currentLease: OnDemandLease;
   #wake = new AbortController();
   #wasWorking = false;
+  /** What was last written as this process's record. On a store with users, the stored one lacks the problem's text. */
+  #published = '';
   #isClosed = false;
   #done: Promise<void> | undefined;
 
@@ -104,8 +107,12 @@ export class ListSyncReporter {
 
     const lease = await renewed(this.#processLease);
     const own: ListSyncProcess = { by, problem: problem && truncated(problem, MAX_PROBLEM_LENGTH) };
-    const wanted = [{ key: directory + PROCESS + lease.toString(16), value: JSON.stringify(own), lease }];
+    const process = { key: directory + PROCESS + lease.toString(16), value: JSON.stringify(own), lease };
+    const wanted = [process];
     const stored = new Map((await readListSyncKeys(api, prefix)).map((entry) => [entry.key, entry]));
+    const previous = stored.get(process.key);
+    if (previous && isWithheld(previous.value))
+      stored.set(process.key, { ...previous, value: this.#published });
     // Only a new prefix gets time for its first list, so a list sync that keeps crashing hides nothing.
     if (problem === undefined || !stored.has(directory + FOLLOWED))
       wanted.push(
@@ -116,6 +123,7 @@ export class ListSyncReporter {
       .filter((record) => !isEquivalent(record, stored.get(record.key)))
       .map((record) => putOp({ ...record, key: bytesOf(record.key), value: bytesOf(record.value) }));
     if (success.length > 0) await api.txn({ compare: [], success, failure: [] });
+    this.#published = process.value;
   }
 }
 

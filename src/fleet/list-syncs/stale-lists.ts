@@ -3,9 +3,10 @@ import { type Clock, sleep } from '../../lib/io/index.ts';
 import { plural, printableLine, truncated } from '../../lib/text/index.ts';
 import type { Reason, StaleList } from '../../proto/generated/render.ts';
 import { encodeReason } from '../../render/index.ts';
-import { type Entry, withPrefix } from '../api.ts';
+import { type Entry, type FleetApi, withPrefix } from '../api.ts';
 import { LIST_SYNCS_PREFIX } from '../keys.ts';
 import { type FollowDeps, follow } from '../records/follow.ts';
+import { readingPrivateTexts } from '../records/private-texts.ts';
 import { type FollowedPrefix, listFollowed, STALE_AFTER_MS } from './records.ts';
 
 const MAX_LISTS = 100;
@@ -15,7 +16,7 @@ const MAX_PREFIX_LENGTH = 200;
 const AGING_MS = 30_000;
 
 interface StaleListsOptions {
-  readonly store: { open(): Promise<FollowDeps | undefined> };
+  readonly store: { open(): Promise<(FollowDeps & { readonly api: FleetApi }) | undefined> };
   readonly clock: Clock;
   /** See `NextStep.store_flags` in render.proto. */
   readonly storeFlags: readonly string[];
@@ -53,7 +54,7 @@ export class StaleLists {
           this.#closed.abort();
         },
       },
-      deps,
+      { ...deps, api: readingPrivateTexts(deps.api) },
       this.#closed.signal,
     );
   }

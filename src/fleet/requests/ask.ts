@@ -7,8 +7,9 @@ import { hostMatcher, nameMatcher } from '../hosts/host-pattern.ts';
 import { type Host, listHosts, type StartingHost, startingHost } from '../hosts/list.ts';
 import { describeMismatch } from '../hosts/protocol.ts';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, STOPPED_PREFIX } from '../keys.ts';
-import { follow } from '../records/follow.ts';
+import { type FollowDeps, follow } from '../records/follow.ts';
 import { IgnoredRecord, parseRecord } from '../records/parse.ts';
+import { readingPrivateTexts } from '../records/private-texts.ts';
 import { readKey } from '../records/single-key.ts';
 import { awaitsAllMembers, type Counting, type Uncounted, whyUncounted } from './counted.ts';
 import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, SHARED_SCOPE, scopePrefix } from './keys.ts';
@@ -222,7 +223,7 @@ class Collector<Kind extends RequestKind> {
     this.#deps = deps;
     this.#copies = {
       request: this.#follow(singleKey(request.key)),
-      answers: this.#follow(withPrefix(request.answers)),
+      answers: this.#follow(withPrefix(request.answers), readingPrivateTexts(deps.api)),
       alive: this.#follow(withPrefix(ALIVE_PREFIX)),
       summaries: this.#follow(withPrefix(HOSTS_PREFIX)),
       members: this.#follow(withPrefix(MEMBERS_PREFIX)),
@@ -259,7 +260,7 @@ class Collector<Kind extends RequestKind> {
     }
   }
 
-  #follow(range: ByteRange): Copy {
+  #follow(range: ByteRange, api: FollowDeps['api'] = this.#deps.api): Copy {
     const copy: Copy = { entries: new Map(), state: { is: 'loading' } };
     const update = (entries: ReadonlyMap<string, Entry>): void => {
       copy.entries = entries;
@@ -270,7 +271,7 @@ class Collector<Kind extends RequestKind> {
       copy.state = { is: 'interrupted', error };
       this.#changed.abort();
     };
-    void follow(range, { update, interrupted }, this.#deps, this.#done.signal);
+    void follow(range, { update, interrupted }, { ...this.#deps, api }, this.#done.signal);
     return copy;
   }
 

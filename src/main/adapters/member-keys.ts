@@ -13,6 +13,7 @@ import type { StoreEvent } from '../../store/mvcc/index.ts';
 export function memberKeys(member: MemberService): LocalMember {
   return {
     memberList: () => member.memberList(MemberListRequest.fromPartial({ linearizable: false })),
+    hasUsers: async () => (await member.users.status()).enabled,
     onClusterChange: (listener) => member.onHealthChange(listener),
     range: (request) => member.range(request, INTERNAL_PRINCIPAL),
     txn: async (request) => await member.txn(request, INTERNAL_PRINCIPAL),

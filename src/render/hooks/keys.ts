@@ -1,5 +1,5 @@
 import { cleanKey, containsSubtree, inSubtrees, textPrefix } from '../../backends/index.ts';
-import { compileGlob, RESERVED_DIRECTORY, TEMPLATES_DIRECTORY } from '../../lib/index.ts';
+import { compileGlob, isReservedKey, TEMPLATES_DIRECTORY } from '../../lib/index.ts';
 import type { Hook } from '../confdir/index.ts';
 
 export type HookKeys = Pick<Hook, 'subtrees' | 'patterns'>;
@@ -7,7 +7,7 @@ export type HookKeys = Pick<Hook, 'subtrees' | 'patterns'>;
 /** Whether a hook gets the changes of a key. No hook gets confetd's own keys, which include the positions of hooks. */
 export function isHookKey({ subtrees, patterns }: HookKeys, key: string): boolean {
   const name = cleanKey(key);
-  if (!inSubtrees(subtrees, name) || name.startsWith(RESERVED_DIRECTORY)) return false;
+  if (!inSubtrees(subtrees, name) || isReservedKey(name)) return false;
   if (name.startsWith(TEMPLATES_DIRECTORY)) return false;
   // Like any entry of `keys`, a pattern also selects everything below its matches.
   const selects = (pattern: string): boolean =>

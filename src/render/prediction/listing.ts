@@ -10,6 +10,7 @@ import {
   type RenderPreviewResponse,
   FileCheck_Result as Result,
 } from '../../proto/generated/render.ts';
+import type { DescribedFile } from '../../proto/index.ts';
 import { pathsOfReadSet, readSetOf } from '../desired/index.ts';
 import { describeReason } from '../model/index.ts';
 import { encodeReason, unifiedDiff } from '../status/index.ts';
@@ -57,7 +58,8 @@ export function describeFile(predicted: ForeseenFile, context: Context): ListedF
   const isOutdated = ofConfig?.code === 'ConfigInvalid';
   const isBroken = problems.some((problem) => problem.reason.code === 'ConfigInvalid');
   const check = request.purpose === 'check' ? checkOf(predicted, effect, isOutdated) : undefined;
-  const file: PreviewedFile = {
+  const ownWords = problems.find((problem) => problem.quotesNothing && fails(problem, 'check'))?.message;
+  const file: DescribedFile = {
     dest,
     subtrees: [...subtrees],
     keys: { read: keysRead(predicted), masked: [...after.masked] },
@@ -72,6 +74,7 @@ export function describeFile(predicted: ForeseenFile, context: Context): ListedF
     warnings: warnings ?? [],
     note: hold ? `it stays as it is for now: ${describeReason(hold, dest)}` : notes?.[0],
     check,
+    ...(request.mayRead && ownWords && { ownWords }),
   };
   return { file, findings: check?.detail === OUTDATED ? [...findings, 'unchecked'] : findings };
 }

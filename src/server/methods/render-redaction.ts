@@ -20,7 +20,7 @@ import {
   ServiceStatus_Result,
   type Status,
 } from '../../proto/generated/render.ts';
-import { isHalt } from '../../proto/index.ts';
+import { type DescribedFile, isHalt } from '../../proto/index.ts';
 import { type ContentOrigin, maySee, REPORTS, type Viewer, WHOLE_HOST } from '../authorization/visibility.ts';
 import type { Explanation, FileOrigins } from './render-control.ts';
 
@@ -338,13 +338,15 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
   const note = noteFor(viewer, PRIVATE);
   const files = preview.files
     .filter((file) => maySee(viewer, 'status', file))
-    .map((file) => {
+    .map(({ ownWords, ...file }: DescribedFile) => {
       const origin = { subtrees: file.subtrees, isPrivate: file.diffIsPrivate };
       const shown = redactDiff(viewer, file, file.diffIsForeign ? FOREIGN : origin);
       if (maySee(viewer, 'quote', origin)) return shown;
+      // The refusal of a wait has the same words.
+      const why = (maySee(viewer, 'message', origin) && ownWords) || note;
       return {
         ...shown,
-        problem: file.problem && Reason.fromPartial({ message: note }),
+        problem: file.problem && Reason.fromPartial({ message: why }),
         skipped:
           file.skipped &&
           Reason.fromPartial({
@@ -353,7 +355,7 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
           }),
         warnings: file.warnings.map(() => note),
         note: file.note && note,
-        check: file.check && { ...file.check, detail: file.check.detail && note },
+        check: file.check && { ...file.check, detail: file.check.detail && why },
       };
     });
   const showsErrors = preview.errors.length === 0 || maySee(viewer, 'quote', WHOLE_HOST);

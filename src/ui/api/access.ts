@@ -1,4 +1,4 @@
-import { ALL_KEYS, type ByteString, isInRange, type KeyRange, RESERVED } from '../../lib/index.ts';
+import { ALL_KEYS, ALL_RESERVED, type ByteString, isInRange, type KeyRange } from '../../lib/index.ts';
 
 export interface Permission extends KeyRange {
   readonly read: boolean;
@@ -40,7 +40,7 @@ export function accessFromPermissions(permissions: readonly Permission[]): Acces
   return {
     allows: (mode, key, end = '') =>
       permissions.some((permission) => permission[mode] && isInRange({ key, end }, permission)),
-    canWrite: permissions.some((permission) => permission.write && !isInRange(permission, RESERVED)),
+    canWrite: permissions.some((permission) => permission.write && !isInRange(permission, ALL_RESERVED)),
     readable: withoutOverlaps(readable.filter((range, index) => !isCovered(range, index))),
   };
 }

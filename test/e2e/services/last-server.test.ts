@@ -35,14 +35,14 @@ const SITES = {
       .concat(`frontend main\n    bind 127.0.0.1:${port}\n    default_backend {{getv "/active" "web"}}`),
 };
 
-async function startProxy(kind: ProxyKind, settings = '', sites = SITES[kind.name]) {
+async function startProxy(kind: ProxyKind, settings = '', sites = SITES[kind.name], keys = ['/']) {
   const directory = scratch();
   chmodSync(directory, 0o755);
   mkdirSync(`${directory}/run`);
   const port = await claimPort();
   const template = kind.config(`${sites(port)}\n# {{getv "/note" "none"}}`);
   const service = `service = ${kind.service(directory)}\nmin_reload_interval = "0s"\n${settings}`;
-  writeFiles(directory, resourceFiles(directory, kind.file, template, ['/'], service));
+  writeFiles(directory, resourceFiles(directory, kind.file, template, keys, service));
   const once = (env: Record<string, string>) =>
     runConfetd(['--onetime', '--backend', 'env', '--confdir', directory], { env });
   expect(await once({ WEB_A: SERVER, IDLE_A: SERVER })).toMatchObject({ code: 0 });
@@ -56,8 +56,8 @@ async function startProxy(kind: ProxyKind, settings = '', sites = SITES[kind.nam
   return { directory, once, text: () => readFileSync(`${directory}/${kind.file}`, 'utf8') };
 }
 
-async function start(kind: ProxyKind, settings = '', sites = SITES[kind.name]) {
-  const { directory, text } = await startProxy(kind, settings, sites);
+async function start(kind: ProxyKind, settings = '', sites = SITES[kind.name], keys = ['/']) {
+  const { directory, text } = await startProxy(kind, settings, sites, keys);
   const args = ['--confdir', directory, '--data-dir', `${directory}/data`];
   const daemon = await Daemon.start({ cwd: directory, args });
   onTestFinished(async () => {
@@ -78,6 +78,26 @@ describe.each([NGINX, HAPROXY])('the last server of $name', (kind) => {
     expect(await ctl('put', '--wait', '/web/b', '127.0.0.1:10')).toMatchObject({ code: 0 });
     const runs = await Promise.all(['/web/a', '/web/b'].map((key) => ctl('del', '--drain', key)));
     expect(runs.filter(({ code }) => code !== 0)).toMatchObject([{ stderr: expect.stringMatching(emptied) }]);
+  });
+
+  it('is named to a narrow user in the same words by a check and by a wait', async () => {
+    const { ctl } = await start(kind, '', SITES[kind.name], ['/web', '/idle', '/active', '/note', '/weight']);
+    for (const line of [
+      'user add root:pw',
+      'user grant-role root root',
+      ...['deploy', 'register'].flatMap((name) => [
+        `role add ${name} --${name} /web --${name} /idle --${name} /active --${name} /note --${name} /weight`,
+        `user add ${name}:pw`,
+        `user grant-role ${name} ${name}`,
+      ]),
+      'auth enable',
+    ])
+      expect(await ctl(...line.split(' ')), line).toMatchObject({ code: 0 });
+    for (const user of ['deploy', 'register'])
+      for (const flag of ['--check', '--wait']) {
+        const { stdout, stderr } = await ctl('--user', `${user}:pw`, 'del', '/web/a', flag);
+        expect(stdout + stderr, `${user} ${flag}`).toMatch(emptied);
+      }
   });
 
   it('is removed only with --check=false, and the wait then fails while it is gone', async () => {

@@ -223,7 +223,8 @@ function summaryLines(response: RenderPreviewResponse): string[] {
   const isAnyChecked = passed + failed + more - moreUnchecked > 0;
   return [
     more > 0 && `${plural(more, 'more file')} would change`,
-    hidden > 0 && `${plural(hidden, 'file')} may change whose other keys this user may not read`,
+    hidden > 0 &&
+      `${plural(hidden, 'file')} may change whose other keys this user may not read: a resource needs \`keys\` that the user may read`,
     hiddenFailures > 0 &&
       `${plural(hiddenFailures, 'file')} would fail whose other keys this user may not read`,
     isAnyChecked

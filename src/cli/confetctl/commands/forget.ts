@@ -1,10 +1,12 @@
 import type { Client } from '../../../client/index.ts';
 import {
   ALIVE_PREFIX,
+  DETAILS_PREFIX,
   forgetFollowed,
   type Host,
   hostKeys,
   isHostOf,
+  privateKey,
   readFollowed,
   removedMembers,
   withPresence,
@@ -74,6 +76,8 @@ export const forget = command({
       const success = hostKeys(name).map((key) => deleteOp({ key: utf8(key) }));
       if (!(await client.txn({ compare: left.has(name) ? [] : [hasNoLease], success })).succeeded)
         throw stillRunning(name);
+      // If this user may not delete them, the host's private texts expire with the lease of its report.
+      await client.deleteRange({ key: utf8(privateKey(DETAILS_PREFIX + name)) }).catch(() => undefined);
       await invocation.print(`${printableLine(name)} removed\n`);
       const member = memberOf(name);
       if (member !== undefined) await invocation.deps.stderr(`${stillMember(invocation, member)}\n`);

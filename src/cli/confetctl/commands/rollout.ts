@@ -1,6 +1,8 @@
 import type { Client } from '../../../client/index.ts';
 import {
   afterAction,
+  clientApi,
+  type FleetApi,
   HOSTS_PREFIX,
   haltOf,
   haltReason,
@@ -9,13 +11,14 @@ import {
   type Rollout,
   type RolloutAction,
   type RolloutList,
+  readingPrivateTexts,
   rolloutState,
   toEntry,
   withPrefix,
 } from '../../../fleet/index.ts';
 import { lacksPermission } from '../../../lib/index.ts';
 import { pauseText, printableLine, printableLines } from '../../../lib/text/index.ts';
-import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.ts';
+import { RangeRequest, type ResponseHeader } from '../../../proto/generated/etcd_rpc.ts';
 import { modifiedAt, putOp, type Step } from '../../../proto/index.ts';
 import { nextSteps } from '../../../render/index.ts';
 import { failure } from '../../exit-error.ts';
@@ -47,7 +50,7 @@ export const rolloutStatus = command({
       formatJson,
     );
     const client = await invocation.client();
-    const list = await readRollouts(client, '');
+    const list = await readRollouts(readingPrivateTexts(clientApi(client)), '');
     await warnOfIgnored(invocation, list);
     await invocation.print(
       format(await Promise.all(list.rollouts.map((one) => withFailedHost(client, one)))),
@@ -64,10 +67,12 @@ const STATES: Readonly<Record<ReturnType<typeof rolloutState>, string>> = {
 
 /** Reads the rollouts whose names begin with a text. */
 async function readRollouts(
-  client: Client,
+  store: Pick<FleetApi, 'range'>,
   name: string,
 ): Promise<RolloutList & { readonly header: ResponseHeader }> {
-  const { header, kvs } = await client.range(withPrefix(ROLLOUTS_PREFIX + name)).catch(explainDenial('read'));
+  const { header, kvs } = await store
+    .range(RangeRequest.fromPartial(withPrefix(ROLLOUTS_PREFIX + name)))
+    .catch(explainDenial('read'));
   if (header === undefined) throw failure('the server sent no header');
   return { header, ...listRollouts(kvs.map(toEntry)) };
 }

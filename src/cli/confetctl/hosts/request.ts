@@ -42,6 +42,7 @@ import { badArguments, type Invocation } from '../invocation/command.ts';
 import { storeConnection, suggest } from '../invocation/suggestions.ts';
 import { endpointHost, hostAt } from './endpoint.ts';
 import type { HostFlags } from './flags.ts';
+import { withOwnTexts } from './own-texts.ts';
 import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.ts';
 import { writableScopes } from './request-scopes.ts';
 
@@ -249,17 +250,19 @@ export async function ask<Kind extends RequestKind>(
   options: Omit<AskOptions<Kind>, keyof KnownFleet>,
 ): Promise<Replies<Kind>> {
   const { clock, random } = invocation.deps;
-  const deps = { api: clientApi(await invocation.client()), clock, random };
+  const client = await invocation.client();
+  const deps = { api: clientApi(client), clock, random };
   // A wait or a drain must go on if `web~2` becomes `web` meanwhile. A control changes hosts, so it selects no others.
   const selection = kind === 'control' ? pattern : withoutSuffixes(pattern);
   // A request that isn't withdrawn at Ctrl-C keeps the hosts busy until it expires.
   const send = (signal: AbortSignal) =>
     askHosts(kind, { ...request, hosts: selection }, { signal, asker: asker(), ...options, ...known }, deps);
-  return await invocation.deps.interruptible(send).catch((error: unknown) => {
+  const replies = await invocation.deps.interruptible(send).catch((error: unknown) => {
     throw failure(
       `${printableLine(abbreviateList(hosts)) || 'the hosts'} can't be asked: ${messageOf(error)}`,
     );
   });
+  return await withOwnTexts(client, replies);
 }
 
 /** Sends a request, and shows for which hosts it waits. */

@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/index.ts';
-import { ConfetdError, codeOf, isInRange, RESERVED, RESERVED_DIRECTORY } from '../../../lib/index.ts';
+import { ConfetdError, codeOf, isInRange, isReservedKey, RESERVED } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import { type ChangesRequest, HistoryService, type KeyChange } from '../../../proto/generated/history.ts';
 import { type EtcdReader, type SearchedChanges, searchChanges } from '../../../proto/index.ts';
@@ -21,7 +21,7 @@ export async function* readHistory(
   selects?: (change: KeyChange) => boolean,
 ): AsyncGenerator<HistoryPage, void, undefined> {
   const range = { key: request.key.toString('latin1'), end: request.rangeEnd.toString('latin1') };
-  const isFiltered = isInRange(RESERVED, range) && !`${range.key}/`.startsWith(RESERVED_DIRECTORY);
+  const isFiltered = isInRange(RESERVED, range) && !isReservedKey(`${range.key}/`);
   let count = 0;
   for (let next = request.next; ;) {
     const remaining = limit && limit - count;
@@ -33,7 +33,7 @@ export async function* readHistory(
         return searchChanges(etcdReader(client, clock), pageRequest);
       });
     const found = page.changes
-      .filter(({ key }) => !(isFiltered && key.toString('latin1').startsWith(RESERVED_DIRECTORY)))
+      .filter(({ key }) => !(isFiltered && isReservedKey(key.toString('latin1'))))
       .filter(selects ?? (() => true));
     const changes = found.slice(0, remaining || undefined);
     next = page.next;

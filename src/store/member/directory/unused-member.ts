@@ -1,4 +1,4 @@
-import { deferAsync, RESERVED, RESERVED_DIRECTORY, toByteString } from '../../../lib/index.ts';
+import { ALL_RESERVED, deferAsync, isReservedKey, toByteString } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import type { RequestOp } from '../../../proto/generated/etcd_rpc.ts';
 import { type Entry, EntryType } from '../../../proto/generated/raft.ts';
@@ -65,7 +65,7 @@ function isStateUsed(state: Backend): boolean {
   const count = (table: TableName, start = '', end?: string): number =>
     state.range(table, { start, end, limit: 2, keysOnly: true }).length;
   const hasKeys = (table: TableName): boolean =>
-    count(table, '', RESERVED.key) + count(table, RESERVED.end) > 0;
+    count(table, '', ALL_RESERVED.key) + count(table, ALL_RESERVED.end) > 0;
   return (
     count('members') > 1 ||
     (['removedMembers', 'auth', 'users', 'roles', 'directories'] as const).some(
@@ -108,5 +108,5 @@ function putsUserKey({ request }: RequestOp): boolean {
 }
 
 function isUserKey(key: Buffer): boolean {
-  return !toByteString(key).startsWith(RESERVED_DIRECTORY);
+  return !isReservedKey(toByteString(key));
 }

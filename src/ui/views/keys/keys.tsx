@@ -1,6 +1,12 @@
 import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
-import { type ByteString, isInRange, type KeyRange, RESERVED, withoutReserved } from '../../../lib/index.ts';
+import {
+  ALL_RESERVED,
+  type ByteString,
+  isInRange,
+  type KeyRange,
+  withoutReserved,
+} from '../../../lib/index.ts';
 import { displayLine } from '../../api/bytes.ts';
 import { readRange } from '../../api/kv.ts';
 import { clampToDirectory, listDirectory, searchKeys, type TreeEntry } from '../../key-tree.ts';
@@ -22,7 +28,7 @@ export function KeysPage() {
   const query = search.value.trim();
   const isCreating = useDraft('creating', false);
   const { readable = [], canWrite = false } = session.value?.access ?? {};
-  const ranges = readable.filter((range) => !isInRange(range, RESERVED));
+  const ranges = readable.filter((range) => !isInRange(range, ALL_RESERVED));
   return (
     <div class={selected === undefined ? 'keys' : 'keys has-selection'}>
       <section aria-label="All keys" id="all-keys">

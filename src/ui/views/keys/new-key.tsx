@@ -1,4 +1,4 @@
-import { isInRange, RESERVED } from '../../../lib/index.ts';
+import { ALL_RESERVED, isInRange } from '../../../lib/index.ts';
 import { mayEdit } from '../../api/access.ts';
 import { decodeUtf8, encodeUtf8 } from '../../api/bytes.ts';
 import { readRange } from '../../api/kv.ts';
@@ -35,7 +35,7 @@ export function NewKeyDialog({ pending, close }: NewKeyDialogProps) {
   );
   const findProblem = () => {
     if (name === '' || (typed.value ?? pending) === undefined) return 'Enter the name of the key';
-    if (isInRange(range, RESERVED)) return 'This directory is reserved for confetd';
+    if (isInRange(range, ALL_RESERVED)) return 'This directory is reserved for confetd';
     if (!mayEdit(access, name)) return 'You need permission to read and write this key';
     if (name !== pending?.key && pendingEditOf(name) !== undefined)
       return 'This key already has an unsaved change';

@@ -16,6 +16,7 @@ async function singleMember() {
     ...connection.api,
     memberList: async () =>
       MemberListResponse.fromPartial({ members: Array.from({ length: cluster.size }, () => ({})) }),
+    hasUsers: () => Promise.resolve(false),
     onClusterChange(listener: () => void) {
       cluster.notify = listener;
       return () => undefined;

@@ -48,7 +48,7 @@ test("readable ranges don't overlap, so that no key or change is listed twice", 
 
 test("confetd's own keys are left out of every range", () => {
   expect(withoutReserved(ALL_KEYS)).toEqual([
-    { key: '\0', end: '/_confetd/' },
+    { key: '\0', end: '/_confetd.' },
     { key: '/_confetd0', end: '\0' },
   ]);
   expect(withoutReserved({ key: '/_confetd/a', end: '/b' })).toEqual([{ key: '/_confetd0', end: '/b' }]);

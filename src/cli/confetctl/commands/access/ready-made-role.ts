@@ -4,7 +4,12 @@ import {
   OBSOLETE_PREFIXES,
   registerPermissions,
 } from '../../../../fleet/index.ts';
-import { isRemoteEtcdError, RESERVED_DIRECTORY, TEMPLATES_DIRECTORY } from '../../../../lib/index.ts';
+import {
+  isRemoteEtcdError,
+  isReservedKey,
+  RESERVED_DIRECTORY,
+  TEMPLATES_DIRECTORY,
+} from '../../../../lib/index.ts';
 import { type Permission, Permission_Type as Type } from '../../../../proto/generated/etcd_auth.ts';
 import { AuthService } from '../../../../proto/generated/etcd_rpc.ts';
 import { fieldLine } from '../../../output/fields.ts';
@@ -91,7 +96,7 @@ function writablePaths(granted: readonly Permission[]): readonly string[] {
     .filter(({ key, rangeEnd }) => rangeEnd.equals(prefixRange(key).rangeEnd))
     .map(({ key }) => key.toString())
     .filter((prefix) => !keys.some((key) => prefix === `${key}/`));
-  return [...keys, ...prefixes].filter((path) => !path.startsWith(RESERVED_DIRECTORY));
+  return [...keys, ...prefixes].filter((path) => !isReservedKey(path));
 }
 
 /** A key and those below it. A plain prefix would give the owner of `/web` the keys of `/website` too. */

@@ -1,5 +1,5 @@
 import { flag } from '../../../../lib/flags/index.ts';
-import { defer, Mutex, RESERVED_DIRECTORY, withoutReserved } from '../../../../lib/index.ts';
+import { defer, isReservedKey, Mutex, withoutReserved } from '../../../../lib/index.ts';
 import { unlessAborted } from '../../../../lib/io/index.ts';
 import { bytesOf, byteText } from '../../../../lib/text/index.ts';
 import { type Event, Event_EventType } from '../../../../proto/generated/etcd_kv.ts';
@@ -84,7 +84,7 @@ export const execWatch = command({
 /** Leaves out the reserved keys, which change with each report of each host, unless the range names their directory. */
 function partsToWatch(range: RangeSelector): readonly RangeSelector[] {
   const [key, end] = [range.key.toString('latin1'), range.rangeEnd.toString('latin1')];
-  if (`${key}/`.startsWith(RESERVED_DIRECTORY)) return [range];
+  if (isReservedKey(`${key}/`)) return [range];
   return withoutReserved({ key, end }).map(toSelector);
 }
 

@@ -1,4 +1,4 @@
-import { RESERVED_DIRECTORY } from '../../../../lib/index.ts';
+import { isReservedKey } from '../../../../lib/index.ts';
 import { plural } from '../../../../lib/text/index.ts';
 import { printKeysFile } from '../../keys/keys-file.ts';
 import { command } from '../command.ts';
@@ -22,7 +22,7 @@ export const exportKeys = command({
       const { key = '', value = '', dir, nodes = [], expiration } = next.node;
       const expires = next.isInExpiringDirectory || expiration !== undefined;
       for (const node of nodes.toReversed()) pending.push({ node, isInExpiringDirectory: expires });
-      if (dir === true || key.startsWith(RESERVED_DIRECTORY)) continue;
+      if (dir === true || isReservedKey(key)) continue;
       if (expires) expiring++;
       else keys.set(key, value);
     }

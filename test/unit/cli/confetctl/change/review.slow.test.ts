@@ -112,7 +112,7 @@ test('shows each file, the host that has checked it, and what stayed unchecked',
     not checked: it has no check
 
 3 more files would change
-1 file may change whose other keys this user may not read
+1 file may change whose other keys this user may not read: a resource needs \`keys\` that the user may read
 checked on web1: 1 passed, 2 more checked, 3 not checked; other hosts were not asked
 revision 8: 2 added, 0 changed, 0 deleted, 0 unchanged
 `,

@@ -9,7 +9,7 @@ import {
   skippedBackup,
 } from '../../../../../backends/index.ts';
 import { MAX_DOCUMENT_BYTES, TOO_LARGE } from '../../../../../lib/documents/index.ts';
-import { messageOf, RESERVED_DIRECTORY, systemCode, TEMPLATES_DIRECTORY } from '../../../../../lib/index.ts';
+import { isReservedKey, messageOf, systemCode, TEMPLATES_DIRECTORY } from '../../../../../lib/index.ts';
 import { decodeText, goQuote, printableLine } from '../../../../../lib/text/index.ts';
 import { failure } from '../../../../exit-error.ts';
 import type { CliDeps } from '../../../invocation/deps.ts';
@@ -58,7 +58,7 @@ export async function parseKeys(
   const { keys, lists, nulls, error } = await parseKeysFile(text, { ...options, strict: true, isList: true });
   if (error !== undefined) throw failure(error);
   for (const key of [...keys.keys(), ...(options.mayRemove ? lists.keys() : [])]) {
-    if (key.startsWith(RESERVED_DIRECTORY))
+    if (isReservedKey(key))
       throw failure(`${name}: the key ${goQuote(key)} is reserved for confetd: remove it`);
     if (`${cleanKey(key)}/`.startsWith(TEMPLATES_DIRECTORY))
       throw failure(

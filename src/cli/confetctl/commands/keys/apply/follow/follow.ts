@@ -8,6 +8,8 @@ import {
   ListSyncReporter,
   PrefixClaim,
   ProcessLeases,
+  storeHasUsers,
+  writingPrivateTexts,
 } from '../../../../../../fleet/index.ts';
 import { type Backoff, backoffMs } from '../../../../../../lib/index.ts';
 import { sleep, unlessAborted } from '../../../../../../lib/io/index.ts';
@@ -60,7 +62,8 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     wake();
   };
   const log = followLog(deps);
-  const api = clientApi(client);
+  const hasUsers = () => storeHasUsers(client);
+  const api = writingPrivateTexts({ api: clientApi(client), hasUsers, clock }, stop.signal);
   const lease = keyLease(api, prefix, ttl, log.warn);
   const leases = new ProcessLeases(services.process, deps.random);
   const by = `${await deps.account()}@${services.hostname}`;
