@@ -104,10 +104,11 @@ function daemonEntries(status: RenderStatusResponse): readonly ListEntry[] {
   const [invalid, lost] = ['ConfigInvalid', 'SourceLost'].map((code) =>
     listed.find(({ reason }) => reason?.code === code),
   );
+  // The reporter says in `sourceError` why the renderer doesn't answer.
+  const down = { code: 'RendererDown', summary: 'the renderer is not running', message: sourceError };
   const errors = [
     ...configErrors.map((message) => ({ ...invalid?.reason, code: 'ConfigInvalid', message })),
-    // The reporter says in `sourceError` why the renderer doesn't answer.
-    ...(sourceError === '' ? [] : [lost?.reason ?? { code: 'RendererDown', message: sourceError }]),
+    ...(sourceError === '' ? [] : [lost?.reason ?? down]),
   ];
   return [
     ...errors.map((reason): ListEntry => ({ dest: '', state: 'failed', reason: abridgeReason(reason) })),

@@ -5,7 +5,7 @@ import type { RenderStatusResponse } from '../../proto/generated/render.ts';
 import { buildDetails, type HostDetails, reportedEntries } from './details.ts';
 import type { ListEntry } from './entries.ts';
 
-const HIDDEN_ERROR: ListEntry = {
+export const HIDDEN_ERROR: ListEntry = {
   dest: '',
   state: 'failed',
   reason: {

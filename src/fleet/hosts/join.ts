@@ -4,7 +4,7 @@ import type { ClusterViewResponse } from '../../proto/generated/cluster_view.ts'
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
 import type { HostDetails } from './details.ts';
 import { type HostProblem, listEntries } from './entries.ts';
-import { hidesSomething, withoutHidden } from './hidden.ts';
+import { HIDDEN_ERROR, hidesSomething, withoutHidden } from './hidden.ts';
 import { daemonProblem, type ReportedProblem } from './problem.ts';
 import { NO_REASON } from './reason.ts';
 import { buildReport } from './report.ts';
@@ -77,15 +77,14 @@ function ownHost(
   stored: JoinedHost | undefined,
   isOutdated: boolean,
 ): JoinedHost {
-  if (stored === undefined || isOutdated || !hidesSomething(status)) {
-    const records = recordsOfStatus(status, stored);
-    return { ...records, problems: problemsOfDaemon(status, records.host.name), omitted: undefined, status };
+  if (stored !== undefined && !isOutdated && hidesSomething(status)) {
+    const details = stored.details && withoutHidden(stored.details, status);
+    const limited = withProblems({ ...stored, details });
+    if (status.hidden + status.hiddenHooks > 0) return limited;
+    if (details === undefined || details.list.includes(HIDDEN_ERROR)) return { ...limited, status };
   }
-  const limited = withProblems({
-    ...stored,
-    details: stored.details && withoutHidden(stored.details, status),
-  });
-  return status.hidden + status.hiddenHooks > 0 ? limited : { ...limited, status };
+  const records = recordsOfStatus(status, stored);
+  return { ...records, problems: problemsOfDaemon(status, records.host.name), omitted: undefined, status };
 }
 
 /** Without a list, as from a host of confetd 0.2.0, only the summary says how the host is. */

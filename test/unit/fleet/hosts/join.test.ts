@@ -64,3 +64,9 @@ test.each([
     expect(JSON.stringify([problems, hosts[0]?.details])).not.toContain('secret');
   },
 );
+
+test("a template that doesn't load hides nothing, so the endpoint's status still replaces its report", () => {
+  const broken = { ...status, configErrorCount: 1 };
+  const { problems } = joinHosts({ reports: [fakeRecords({ name: 'a' })], status: broken, ownName: 'a' });
+  expect(problems.map(({ reason }) => reason.code)).toContain('Modified');
+});

@@ -119,10 +119,11 @@ function describeRevision({ host: { summary } }: HostStatus): string {
 /** What a host is working on. Its problems follow the list of hosts, where each cause is told once. */
 function detailLines({ host, state, details, problems }: HostStatus): readonly string[] {
   if (details === undefined || state === 'stopped') return [];
+  const remedy = `not shown: see \`confetctl status\` on ${host.name}`;
+  if (details.unlisted === undefined) return wrap(`details ${remedy}`, INDENT);
   const pending = problems.filter((one) => one.state === 'pending');
   const files = pending.filter(({ hookState }) => !hookState);
-  const unlisted = details.unlisted?.count ?? host.summary?.problems ?? 0;
-  const omitted = unlisted + files.slice(MAX_PENDING_FILES).length;
+  const omitted = details.unlisted.count + files.slice(MAX_PENDING_FILES).length;
   return [
     ...files
       .slice(0, MAX_PENDING_FILES)
@@ -130,7 +131,7 @@ function detailLines({ host, state, details, problems }: HostStatus): readonly s
         ({ dest, revision, reason }) => `${dest}${revision ? `, rev ${revision}` : ''}: ${reason.message}`,
       ),
     ...pending.flatMap(({ dest, hookState, reason }) => (hookState ? `hook ${dest}: ${reason.message}` : [])),
-    ...(omitted > 0 ? [`${omitted} more not shown: see \`confetctl status\` on ${host.name}`] : []),
+    ...(omitted > 0 ? [`${omitted} more ${remedy}`] : []),
   ].flatMap((text) => wrap(text, INDENT));
 }
 

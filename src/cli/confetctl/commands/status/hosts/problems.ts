@@ -37,7 +37,7 @@ export interface Problems {
   readonly offline: readonly string[];
   /** Hosts that have a problem, but whose details weren't read. */
   readonly unread: readonly string[];
-  /** Other hosts that have failed or blocked files or hooks that their reports don't list. */
+  /** Other hosts that have failed or blocked files or hooks that their reports don't list, or whose reports have no list. */
   readonly truncated: readonly string[];
   readonly templates: readonly DifferentTemplate[];
 }
@@ -70,7 +70,9 @@ export function findProblems({ hosts, problems, daemon }: Overview, selection: S
     unread: namesOf(({ host, details }) => host.summary !== undefined && details === undefined),
     truncated: namesOf(
       ({ host, details, omitted }) =>
-        host.name !== daemon?.status.host && details !== undefined && fails(omitted ?? {}, 'status'),
+        host.name !== daemon?.status.host &&
+        details !== undefined &&
+        (!details.unlisted || fails(omitted ?? {}, 'status')),
     ),
     templates: differentTemplates(hosts).filter(({ dest, name, variants }) =>
       variants.flat().some((host) => selection.includes({ host, dest, name, state: 'warning', reason })),

@@ -126,6 +126,19 @@ describe('status', () => {
     expect(exitCode).toBe(1);
   });
 
+  test.each([
+    ['failed', 1],
+    ['paused', 0],
+  ] as const)('says where to look if a host of the previous release is %s', async (state, exitCode) => {
+    const details = { unlisted: undefined };
+    const { ctl } = await fleet([{ name: 'old', details, summary: { state } }]);
+    expect(await ctl('status')).toMatchObject({
+      exitCode,
+      stdout: expect.stringContaining('details not shown: see `confetctl status` on old'),
+    });
+    expect((await ctl('why', 'old')).stdout).toContain('run this command there');
+  });
+
   test('has totals, then problems, then the other hosts, and shows which hosts differ', async () => {
     const warnings = [{ dest: '/a', reason: { code: 'Unverified', message: 'no proof' } }] as const;
     const { ctl } = await fleet([
