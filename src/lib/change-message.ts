@@ -1,5 +1,6 @@
 // The message of a change, which a client sends with a write to say why it is made.
 
+import { attempt } from './attempt.ts';
 import { ConfetdError } from './errors.ts';
 
 /** The metadata, or HTTP header, that has the message of a write, percent-encoded. */
@@ -55,9 +56,5 @@ export function parseChangeMessage(header: string): string {
 
 /** Unencoded bytes beyond ASCII count as malformed, because Node.js has read them as Latin-1. */
 function percentDecode(text: string): string | undefined {
-  try {
-    return /^[ -~]*$/.test(text) ? decodeURIComponent(text) : undefined;
-  } catch {
-    return undefined;
-  }
+  return /^[ -~]*$/.test(text) ? attempt(() => decodeURIComponent(text)) : undefined;
 }

@@ -13,7 +13,7 @@ import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.ts';
 import { httpRouter } from './http/router.ts';
 import { signOutRoute } from './http/sign-out.ts';
 import { type PageFiles, pageRoutes } from './http/web-page.ts';
-import { DEFAULT_HTTP2_LIMITS, type Http2Limits } from './http2/limits.ts';
+import type { Http2Limits } from './http2/limits.ts';
 import { Http2Server } from './http2/server.ts';
 import type { ServeStream } from './http2/stream.ts';
 import { gatewayRoutes } from './json-gateway/routes.ts';
@@ -68,13 +68,7 @@ export class ClientApi extends Listener {
     const gate = new AdminGroupGate(options, options.member.authRules);
     const requestBudget = new RequestBudget(options.requestBudgetBytes);
     const serve = grpcServer([...served, reflection(served)], deps, counts);
-    const grpc = new Http2Server({
-      requestBudget,
-      serve: gate.grpc(serve),
-      limits: { ...DEFAULT_HTTP2_LIMITS, ...options },
-      clock,
-      log,
-    });
+    const grpc = new Http2Server({ requestBudget, serve: gate.grpc(serve), limits: options, clock, log });
     const gateway =
       options.servesJson === false ? [] : gatewayRoutes(services, context, counts, options.versions);
     const v2 = options.servesV2 === false ? [] : v2Routes(methods, clock);

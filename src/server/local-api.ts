@@ -10,7 +10,6 @@ import { RequestBudget } from './connection/request-budget.ts';
 import { markAsUnix } from './connection/unix-socket.ts';
 import { endWithError } from './grpc/response.ts';
 import { toGrpcStatus } from './grpc/status.ts';
-import { DEFAULT_HTTP2_LIMITS } from './http2/limits.ts';
 import { Http2Server } from './http2/server.ts';
 import type { Http2Stream, ServeStream } from './http2/stream.ts';
 
@@ -39,7 +38,6 @@ export class LocalApi {
     this.#logRefusal = refusalLogger(options);
     this.#http2 = new Http2Server({
       serve: (stream) => this.#serve(stream),
-      limits: DEFAULT_HTTP2_LIMITS,
       requestBudget: new RequestBudget(),
       clock,
       log,

@@ -11,7 +11,6 @@ import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.
 import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.ts';
 import { httpRouter } from './http/router.ts';
 import { noPageRoutes } from './http/web-page.ts';
-import { DEFAULT_HTTP2_LIMITS } from './http2/limits.ts';
 import { Http2Server } from './http2/server.ts';
 import type { ServeStream } from './http2/stream.ts';
 import { Listener } from './listener/listener.ts';
@@ -57,13 +56,7 @@ export class RenderApi extends Listener {
     const paths = renderPaths(render, registry, clock, hasStoreCredentials || adminGroup !== undefined);
     const routes = [...pathRoutes(paths, PATH_FORMATTERS), ...noPageRoutes(() => webPageHint(stores))];
     super({
-      grpc: new Http2Server({
-        serve,
-        limits: DEFAULT_HTTP2_LIMITS,
-        requestBudget: new RequestBudget(),
-        clock,
-        log,
-      }),
+      grpc: new Http2Server({ serve, requestBudget: new RequestBudget(), clock, log }),
       http: enforceBrowserPolicy(
         gate.http(httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log })),
         browsers,

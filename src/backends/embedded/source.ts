@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../lib/index.ts';
+import { ConfetdError, deferAsync } from '../../lib/index.ts';
 import { unlessAborted } from '../../lib/io/index.ts';
 import type {
   History,
@@ -56,13 +56,10 @@ export class EmbeddedSource implements Source {
       const listener = { snapshot: resolve, changes: () => {}, disconnected, connected: () => {} };
       subscription = this.#subscribe(subtrees, listener, revision, (message) => reject(failure(message)));
     });
-    try {
-      const snapshot = await unlessAborted(loaded, signal);
-      if (snapshot === undefined) throw failure(reason);
-      return snapshot;
-    } finally {
-      await subscription?.close();
-    }
+    await using _ = deferAsync(async () => await subscription?.close());
+    const snapshot = await unlessAborted(loaded, signal);
+    if (snapshot === undefined) throw failure(reason);
+    return snapshot;
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {

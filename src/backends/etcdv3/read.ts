@@ -5,6 +5,7 @@ import {
   mapConcurrently,
   predecessorKey,
   storeOrigin,
+  undefinedFor,
 } from '../../lib/index.ts';
 import type { Clock } from '../../lib/io/index.ts';
 import type { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
@@ -67,13 +68,8 @@ export async function readAtPosition(
   { origin, revision }: SourcePosition,
   signal: AbortSignal,
 ): Promise<ClusterSnapshot | undefined> {
-  try {
-    const loaded = await readAt(deps, subtrees, revision, signal);
-    return loaded.snapshot.origin === origin ? loaded : undefined;
-  } catch (error) {
-    if (codeOf(error) === 'out_of_range') return undefined;
-    throw error;
-  }
+  const loaded = await readAt(deps, subtrees, revision, signal).catch(undefinedFor('out_of_range'));
+  return loaded?.snapshot.origin === origin ? loaded : undefined;
 }
 
 /** Reads subtrees at a position, or at the newest revision if the cluster's history doesn't contain it. */
@@ -99,17 +95,13 @@ async function continuesFrom(
   { origin, revision }: SourcePosition,
   signal: AbortSignal,
 ): Promise<boolean> {
-  try {
-    const key = Buffer.from(predecessorKey(origin));
-    const [kv] = (await client.range({ key }, { signal, requireLeader: true })).kvs;
-    if (kv === undefined) return false;
-    // A copy of the key, as by `etcdctl make-mirror`, has a revision that doesn't follow its value.
-    const last = kv.modRevision - 1;
-    return Buffer.from(kv.value).toString() === String(last) && revision <= last;
-  } catch (error) {
-    if (codeOf(error) === 'permission_denied') return false;
-    throw error;
-  }
+  const key = Buffer.from(predecessorKey(origin));
+  const request = client.range({ key }, { signal, requireLeader: true });
+  const kv = (await request.catch(undefinedFor('permission_denied')))?.kvs[0];
+  if (kv === undefined) return false;
+  // A copy of the key, as by `etcdctl make-mirror`, has a revision that doesn't follow its value.
+  const last = kv.modRevision - 1;
+  return Buffer.from(kv.value).toString() === String(last) && revision <= last;
 }
 
 /**

@@ -28,19 +28,18 @@ export type WatchPaths = (
   listener: { readonly onChange: () => void },
 ) => Promise<{ close(): Promise<void> }>;
 
+/** What a snapshot says about the files. */
+type Facts = Pick<Snapshot, 'isIntact' | 'hasBlankFile' | 'emptyDirectories' | 'ignored'>;
+
 interface FileSubscriber {
   readonly subtrees: readonly Subtree[];
   readonly listener: SourceListener;
-  /** Whether it has received its snapshot. */
-  started: boolean;
   /** Whether the current outage has been reported to it. */
   disconnected: boolean;
-  /** As in its last snapshot. */
-  isIntact?: boolean;
-  hasBlankFile?: boolean;
-  ignored?: string | undefined;
+  /** As in its last snapshot; undefined until the first. */
+  facts?: Facts;
   /** As at the last read. */
-  emptyDirectories?: readonly string[];
+  emptyDirectories?: Facts['emptyDirectories'];
 }
 
 /**
@@ -68,10 +67,7 @@ export class FileSource implements Source {
   #documents: ReadonlySet<string> = new Set();
   /** The most files that haven't been blank at the same time. */
   #maxDocuments = 0;
-  #isIntact = false;
-  #hasBlankFile = false;
-  #emptyDirectories: readonly string[] = [];
-  #ignored: string | undefined;
+  #facts: Facts = {};
   #closed = false;
 
   /**
@@ -102,7 +98,7 @@ export class FileSource implements Source {
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
-    const subscriber: FileSubscriber = { subtrees, listener, started: false, disconnected: false };
+    const subscriber: FileSubscriber = { subtrees, listener, disconnected: false };
     this.#subscribers.add(subscriber);
     this.#watcher ??= this.#startWatching();
     void this.#watcher.then(() => this.#refresh());
@@ -127,13 +123,7 @@ export class FileSource implements Source {
   }
 
   #snapshot(subtrees: readonly Subtree[]): Snapshot {
-    return {
-      ...this.#revisions.snapshot(subtrees),
-      isIntact: this.#isIntact,
-      hasBlankFile: this.#hasBlankFile,
-      emptyDirectories: this.#emptyDirectories,
-      ignored: this.#ignored,
-    };
+    return { ...this.#revisions.snapshot(subtrees), ...this.#facts };
   }
 
   async #startWatching(): Promise<{ close(): Promise<void> }> {
@@ -168,15 +158,13 @@ export class FileSource implements Source {
       for (const subscriber of this.#subscribers) reportOutage(subscriber, result.error);
       return result.error;
     }
-    const { keys, converted, documents, hasBlankFile } = result;
+    const { keys, converted, documents, hasBlankFile, emptyDirectories, ignored } = result;
     const changes = this.#revisions.update(keys, converted);
     const isFileLost = [...this.#documents].some((file) => !documents.has(file));
     this.#documents = documents;
     this.#maxDocuments = Math.max(this.#maxDocuments, documents.size);
-    this.#hasBlankFile = hasBlankFile;
-    this.#emptyDirectories = result.emptyDirectories;
-    this.#ignored = result.ignored;
-    this.#isIntact = documents.size > 0 && !hasBlankFile && documents.size === this.#maxDocuments;
+    const isIntact = documents.size > 0 && !hasBlankFile && documents.size === this.#maxDocuments;
+    this.#facts = { isIntact, hasBlankFile, emptyDirectories, ignored };
     for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);
     return undefined;
   }
@@ -185,22 +173,20 @@ export class FileSource implements Source {
    * `isFileLost` means that a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose.
    */
   #notify(subscriber: FileSubscriber, changes: readonly KeyUpdate[], isFileLost: boolean): void {
-    const { subtrees, listener, started, disconnected } = subscriber;
-    if (disconnected || !started) listener.connected(this.#paths.join(', '));
+    const { subtrees, listener, facts: last, disconnected } = subscriber;
+    const { isIntact, hasBlankFile, emptyDirectories, ignored } = this.#facts;
+    if (disconnected || last === undefined) listener.connected(this.#paths.join(', '));
     subscriber.disconnected = false;
-    subscriber.started = true;
     const relevant = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
     const mayHaveLost = (disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete');
     // A repair may change no key, and still release what was blocked.
     const isRepaired =
-      (this.#isIntact && !subscriber.isIntact) ||
-      (subscriber.hasBlankFile && !this.#hasBlankFile) ||
-      (changes.length === 0 && !isDeepStrictEqual(subscriber.emptyDirectories, this.#emptyDirectories));
-    subscriber.emptyDirectories = this.#emptyDirectories;
-    if (!started || mayHaveLost || isRepaired || subscriber.ignored !== this.#ignored) {
-      subscriber.ignored = this.#ignored;
-      subscriber.hasBlankFile = this.#hasBlankFile;
-      subscriber.isIntact = this.#isIntact;
+      (isIntact && !last?.isIntact) ||
+      (last?.hasBlankFile && !hasBlankFile) ||
+      (changes.length === 0 && !isDeepStrictEqual(subscriber.emptyDirectories, emptyDirectories));
+    subscriber.emptyDirectories = emptyDirectories;
+    if (last === undefined || mayHaveLost || isRepaired || last.ignored !== ignored) {
+      subscriber.facts = this.#facts;
       listener.snapshot(this.#snapshot(subtrees));
       return;
     }

@@ -1,5 +1,6 @@
 // Finds the passwords in the values of flags and variables.
 
+import { attempt } from '../attempt.ts';
 import type { Credential } from '../credentials/protection.ts';
 
 /** Returns the secret parts of a value. If there are none, the value is no credential. */
@@ -14,11 +15,8 @@ export const passwordOfLogin: FindSecrets = (value) => wholeValue(/:(.*)/s.exec(
 /** For addresses such as `redis://NAME:PASSWORD@HOST`, with or without a scheme. Returns each password also decoded. */
 export const passwordsOfUrls: FindSecrets = (value) =>
   [...value.matchAll(/:([^\s/,]+?)@[^\s/@,]*(?=[\s/,]|$)/g)].flatMap(([, password = '']) => {
-    try {
-      return [password, decodeURIComponent(password)];
-    } catch {
-      return [password];
-    }
+    const decoded = attempt(() => decodeURIComponent(password));
+    return decoded === undefined ? [password] : [password, decoded];
   });
 
 /** Returns a credential for each of the `variables` that holds a secret. `finders` has an entry for each flag that can. */

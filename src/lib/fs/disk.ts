@@ -4,6 +4,7 @@ import { constants as system } from 'node:os';
 import { dirname } from 'node:path';
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../assert.ts';
+import { attempt } from '../attempt.ts';
 import { systemCode, systemError } from '../errors.ts';
 import type { Disk, DiskFile, OpenMode } from '../io/disk.ts';
 import { libc } from '../linux/libc.ts';
@@ -171,10 +172,6 @@ async function openDirect(path: string): Promise<FileHandle | undefined> {
 /** Page-aligned memory: WebAssembly's always is, a Buffer may not be. */
 function alignedBuffer(): Buffer | undefined {
   const pages = READ_BYTES / WASM_PAGE_BYTES;
-  try {
-    return Buffer.from(new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer);
-  } catch {
-    // This reserves gigabytes of address space, which a limit (ulimit -v) may prevent.
-    return undefined;
-  }
+  // This reserves gigabytes of address space, which a limit (ulimit -v) may prevent.
+  return attempt(() => Buffer.from(new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer));
 }

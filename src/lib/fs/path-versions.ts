@@ -1,4 +1,5 @@
 import { type Stats, statSync } from 'node:fs';
+import { attempt } from '../attempt.ts';
 import type { Clock } from '../io/clock.ts';
 import { stat } from './fs-promises.ts';
 import { isOnRemoteMount } from './mounts/isolate.ts';
@@ -72,11 +73,7 @@ export class PathVersions {
  */
 function statOf(path: string): Stats | undefined | Promise<Stats | undefined> {
   if (isOnRemoteMount(path)) return stat(path).catch(() => undefined);
-  try {
-    return statSync(path, { throwIfNoEntry: false });
-  } catch {
-    return undefined;
-  }
+  return attempt(() => statSync(path, { throwIfNoEntry: false }));
 }
 
 function isSame(one: Version | undefined, other: Version | undefined): boolean {

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { attempt } from '../attempt.ts';
 import { parseMountInfo } from './mounts/mountinfo.ts';
 
 /** The file system at `/`. It outlasts a reboot and the restart of a container, but each new container has another. */
@@ -18,10 +19,6 @@ export function rootFileSystem(): RootFileSystem {
 
 /** A snapshot of btrfs has the inode and the times of its origin, so only its path tells it apart. */
 function mountedDirectory(): string {
-  try {
-    const mounts = parseMountInfo(readFileSync('/proc/self/mountinfo', 'utf8'));
-    return mounts.findLast(({ point }) => point === '/')?.root ?? '/';
-  } catch {
-    return '/';
-  }
+  const mounts = parseMountInfo(attempt(() => readFileSync('/proc/self/mountinfo', 'utf8')) ?? '');
+  return mounts.findLast(({ point }) => point === '/')?.root ?? '/';
 }

@@ -1,5 +1,6 @@
 import { type FSWatcher, lstatSync, watch } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../attempt.ts';
 import type { Clock, Timer } from '../io/clock.ts';
 
 /** After this many events of other entries, the directory isn't watched for a moment. */
@@ -57,10 +58,6 @@ export function watchEntry(
 
 /** Includes the time of the last change, because an entry that is recreated may get the same inode. */
 function versionOf(path: string): string {
-  try {
-    const { dev, ino, ctimeMs } = lstatSync(path);
-    return `${dev}:${ino}:${ctimeMs}`;
-  } catch {
-    return 'missing';
-  }
+  const stats = attempt(() => lstatSync(path));
+  return stats === undefined ? 'missing' : `${stats.dev}:${stats.ino}:${stats.ctimeMs}`;
 }

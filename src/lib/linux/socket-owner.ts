@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { attempt } from '../attempt.ts';
 import { systemCode } from '../errors.ts';
 import { isAddressOfThisHost } from '../own-address.ts';
 import { checked, libc, sockaddrIn, sockaddrIn6, ucred } from './libc.ts';
@@ -174,11 +175,7 @@ function isOwnAddress(to: Endpoint, device: number): boolean {
 }
 
 function mapsAllAccounts(): boolean {
-  try {
-    return /^\s*0\s+0\s+4294967295\s*$/.test(readFileSync('/proc/self/uid_map', 'utf8'));
-  } catch {
-    return false;
-  }
+  return /^\s*0\s+0\s+4294967295\s*$/.test(attempt(() => readFileSync('/proc/self/uid_map', 'utf8')) ?? '');
 }
 
 function familyOf({ address }: Endpoint): number {

@@ -1,5 +1,7 @@
 /** When a file with several certificates is valid: the chain of a server or a client, or a bundle of CAs to trust. */
+
 import { X509Certificate } from 'node:crypto';
+import { attempt } from '../attempt.ts';
 import type { Clock } from '../io/clock.ts';
 
 const PEM_BLOCK = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]*-----END \1-----/g;
@@ -21,11 +23,8 @@ export async function readCertificates(content: Buffer, clock: Clock): Promise<C
   const certificates: X509Certificate[] = [];
   for (const [block] of content.toString('latin1').matchAll(PEM_BLOCK)) {
     if (certificates.length > 0) await clock.yield();
-    try {
-      certificates.push(new X509Certificate(block));
-    } catch {
-      // No connection can depend on this certificate.
-    }
+    // No connection can depend on a certificate that is malformed.
+    attempt(() => certificates.push(new X509Certificate(block)));
   }
   const [first = new X509Certificate(content), ...others] = certificates;
   return [first, ...others];

@@ -1,4 +1,5 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { attempt } from '../attempt.ts';
 import { ConfetdError } from '../errors.ts';
 
 /** The contents of a PEM file. `name`, such as `--cert-file /etc/a.crt`, begins the messages about it. */
@@ -46,9 +47,5 @@ function keyIn({ name, pem }: PemFile): KeyObject {
 
 /** The names in subjectAltName. Node.js throws if they are malformed. */
 export function alternativeNames(certificate: X509Certificate): string | undefined {
-  try {
-    return certificate.subjectAltName;
-  } catch {
-    return undefined;
-  }
+  return attempt(() => certificate.subjectAltName);
 }

@@ -1,4 +1,5 @@
 import { userInfo } from 'node:os';
+import { attempt } from '../attempt.ts';
 import { uninheritedNames, withoutCredentials } from '../credentials/protection.ts';
 import { givenEnvironment } from '../masked-variables.ts';
 
@@ -24,7 +25,8 @@ export function searchPath(inherited: string | undefined): string {
 export function inheritedEnvironment(): Readonly<NodeJS.ProcessEnv> {
   const env = withoutCredentials(givenEnvironment());
   if (env.HOME) return env;
-  home ??= lookUpHome();
+  // A container may run with a user ID that has no account.
+  home ??= attempt(() => userInfo().homedir) ?? '/';
   return { ...env, HOME: home };
 }
 
@@ -36,15 +38,6 @@ export function uninheritedVariables(): Readonly<Record<string, string>> {
 
 /** Cached, because the lookup blocks the thread, and may ask a name service. */
 let home: string | undefined;
-
-function lookUpHome(): string {
-  try {
-    return userInfo().homedir;
-  } catch {
-    // A container may run with a user ID that has no account.
-    return '/';
-  }
-}
 
 /** The {@link inheritedEnvironment} with `added`, and with the {@link searchPath}. */
 export function commandEnvironment(added: Readonly<NodeJS.ProcessEnv> = {}): NodeJS.ProcessEnv {

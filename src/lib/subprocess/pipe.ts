@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { attempt } from '../attempt.ts';
 import { defer } from '../defer.ts';
 import { errnoName, libc } from '../linux/libc.ts';
 import { searchPath } from './environment.ts';
@@ -31,11 +32,8 @@ type Owner = { readonly uid: number; readonly gid: number };
 
 /** Lets a command of another account open a pipe by name. Needs root. */
 function changeOwner(end: number, { uid, gid }: Owner): void {
-  try {
-    fchownSync(end, uid, gid);
-  } catch {
-    // Without CAP_CHOWN, the command can still use the descriptors that it inherits.
-  }
+  // Without CAP_CHOWN, the command can still use the descriptors that it inherits.
+  attempt(() => fchownSync(end, uid, gid));
 }
 
 /** The pipe that is a command's standard input. */

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { attempt } from '../attempt.ts';
 import type { ProcessSet } from './process-group.ts';
 
 /**
@@ -17,14 +18,14 @@ export function processTree(root: number, hasExited: () => boolean): ProcessSet 
   };
   return {
     signal(signal) {
-      for (const pid of running()) orElse(() => process.kill(pid, signal), false);
+      for (const pid of running()) attempt(() => process.kill(pid, signal));
     },
     isRunning: async () => running().length > 0,
   };
 }
 
 function childrenOf(pid: number): readonly number[] {
-  return orElse(() => readdirSync(`/proc/${pid}/task`), [])
+  return (attempt(() => readdirSync(`/proc/${pid}/task`)) ?? [])
     .flatMap((thread) => read(`/proc/${pid}/task/${thread}/children`).match(/\d+/g) ?? [])
     .map(Number);
 }
@@ -33,15 +34,7 @@ function isRunning(pid: number): boolean {
   return /^State:\s*[^\sZX]/m.test(read(`/proc/${pid}/status`));
 }
 
-function read(path: string): string {
-  return orElse(() => readFileSync(path, 'latin1'), '');
-}
-
 /** Any process may exit at any time. */
-function orElse<T>(action: () => T, fallback: T): T {
-  try {
-    return action();
-  } catch {
-    return fallback;
-  }
+function read(path: string): string {
+  return attempt(() => readFileSync(path, 'latin1')) ?? '';
 }

@@ -1,6 +1,6 @@
 import type { SourcePosition } from '../../backends/index.ts';
 import type { Client } from '../../client/index.ts';
-import { codeOf, storeOrigin } from '../../lib/index.ts';
+import { storeOrigin, undefinedFor } from '../../lib/index.ts';
 import { type Clock, withTimeout } from '../../lib/io/index.ts';
 import type { Member } from '../../store/index.ts';
 
@@ -24,11 +24,7 @@ export function clusterPosition(client: Promise<Client>, clock: Clock): Promise<
 
 /** A revision of an external cluster that includes every acknowledged write, whichever keys the client may read. */
 export async function newestClusterRevision(client: Client): Promise<number> {
-  try {
-    return await client.newestRevision();
-  } catch (error) {
-    if (codeOf(error) !== 'permission_denied') throw error;
-    // A member catches up with its leader before it denies a read, which it doesn't do for an empty transaction.
-    return (await client.txn({})).header?.revision ?? 0;
-  }
+  const revision = await client.newestRevision().catch(undefinedFor('permission_denied'));
+  // A member catches up with its leader before it denies a read, which it doesn't do for an empty transaction.
+  return revision ?? (await client.txn({})).header?.revision ?? 0;
 }

@@ -1,7 +1,7 @@
 // Converts the TLS flags to the certificates of listeners and of outgoing connections.
 
 import { nodeTlsOptions, openTls } from '../../backends/index.ts';
-import { type DaemonFlags, requiresPeerCertificate, tlsProtocol } from '../../config/index.ts';
+import { type DaemonFlags, tlsProtocol } from '../../config/index.ts';
 import { parseUnixUrl, withoutBrackets } from '../../lib/index.ts';
 import type { DailyCheckDeps } from '../../lib/net/index.ts';
 import {
@@ -26,30 +26,33 @@ export async function loadClientTls(
   deps: DailyCheckDeps,
 ): Promise<RenewableTls | undefined> {
   if (!listensWithTls(flags)) return undefined;
-  const trustedCaFile = flags['trusted-ca-file'];
-  const keyPair =
-    flags['cert-file'] === ''
-      ? await selfSignedCertificate(
-          'client',
-          directory,
-          clientHosts(flags),
-          flags['self-signed-cert-validity'],
-          deps.clock,
-        )
-      : { certFile: flags['cert-file'], keyFile: flags['key-file'] };
+  const selfSigned = flags['cert-file'] === '' ? { directory, hosts: clientHosts(flags) } : undefined;
+  return await loadListenerTls('client', flags, selfSigned, deps);
+}
+
+/** Loads the files that the flags of one kind of port name. `selfSigned` replaces the certificate and its key. */
+async function loadListenerTls(
+  kind: 'client' | 'peer',
+  flags: DaemonFlags,
+  selfSigned: { readonly directory: string; readonly hosts: readonly string[] } | undefined,
+  deps: DailyCheckDeps,
+): Promise<RenewableTls | undefined> {
+  const prefix = kind === 'peer' ? 'peer-' : '';
+  const years = flags['self-signed-cert-validity'];
+  const keyPair = selfSigned
+    ? await selfSignedCertificate(kind, selfSigned.directory, selfSigned.hosts, years, deps.clock)
+    : { certFile: flags[`${prefix}cert-file`], keyFile: flags[`${prefix}key-file`] };
+  const trustedCaFile = flags[`${prefix}trusted-ca-file`];
   const files = {
     ...keyPair,
     trustedCaFile,
     // As in etcd, a CA for clients means that they need a certificate.
-    clientCertAuth: flags['client-cert-auth'] || trustedCaFile !== '',
-    crlFile: flags['client-crl-file'],
-    allowed: {
-      commonNames: flags['client-cert-allowed-cn'],
-      hosts: flags['client-cert-allowed-hostname'],
-    },
+    clientCertAuth: flags[`${prefix}client-cert-auth`] || trustedCaFile !== '',
+    crlFile: flags[`${kind}-crl-file`],
+    allowed: { commonNames: flags[`${kind}-cert-allowed-cn`], hosts: flags[`${kind}-cert-allowed-hostname`] },
     protocol: tlsProtocol(flags),
   };
-  return await renewableTls(files, '', deps);
+  return await renewableTls(files, prefix, deps);
 }
 
 /** The names that clients may use for this daemon. */
@@ -108,40 +111,23 @@ export async function loadPeerTls(
   directory: string,
   deps: DailyCheckDeps,
 ): Promise<PeerTlsProviders | undefined> {
-  const selfSigned = flags['peer-auto-tls'] && flags['peer-cert-file'] === '';
-  const keyPair = selfSigned
-    ? await selfSignedCertificate(
-        'peer',
-        directory,
-        peerHosts(flags),
-        flags['self-signed-cert-validity'],
-        deps.clock,
-      )
-    : { certFile: flags['peer-cert-file'], keyFile: flags['peer-key-file'] };
-  const protocol = tlsProtocol(flags);
-  const files = {
-    ...keyPair,
-    trustedCaFile: flags['peer-trusted-ca-file'],
-    clientCertAuth: requiresPeerCertificate(flags),
-    crlFile: flags['peer-crl-file'],
-    allowed: { commonNames: flags['peer-cert-allowed-cn'], hosts: flags['peer-cert-allowed-hostname'] },
-    protocol,
-  };
-  const listening = await renewableTls(files, 'peer-', deps);
+  const isSelfSigned = flags['peer-auto-tls'] && flags['peer-cert-file'] === '';
+  const selfSigned = isSelfSigned ? { directory, hosts: peerHosts(flags) } : undefined;
+  const listening = await loadListenerTls('peer', flags, selfSigned, deps);
   if (listening === undefined) return undefined;
   const peerClientCertificate = await loadPeerClientCertificate(flags, deps);
   return {
     listening,
     connecting: async () => {
       const tls = await listening();
-      const { cert, key, ca } = tls;
+      const { cert, key, ca, protocol } = tls;
       return {
         cert,
         key,
         ...(await peerClientCertificate?.()),
         ...(ca === undefined ? {} : { ca }),
         // A self-signed certificate can't be verified.
-        rejectUnauthorized: !selfSigned,
+        rejectUnauthorized: !isSelfSigned,
         ...protocol,
         checkServerIdentity: (host, certificate) => checkPeerIdentity(host, certificate, tls),
       };

@@ -1,6 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import { ConfetdError, loadPackage } from '../../lib/index.ts';
-import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../lib/text/index.ts';
+import {
+  invalidUtf8Position,
+  locateJsonSyntaxError,
+  parseJson,
+  type TextPosition,
+} from '../../lib/text/index.ts';
 import { type OutputFormat, parseToml, type Resource } from '../confdir/index.ts';
 import type { Sensitivity } from './sensitive/sensitivity.ts';
 
@@ -33,14 +38,7 @@ function notUtf8(content: Buffer): SyntaxProblem {
 }
 
 const PARSERS: Readonly<Record<OutputFormat, (text: string) => Promise<SyntaxProblem | undefined>>> = {
-  json: async (text) => {
-    try {
-      JSON.parse(text);
-      return undefined;
-    } catch {
-      return locateJsonSyntaxError(text);
-    }
-  },
+  json: async (text) => (parseJson(text) === undefined ? locateJsonSyntaxError(text) : undefined),
   yaml: async (text) => {
     const { parseAllDocuments } = loadPackage('yaml');
     const documents = parseAllDocuments(text, { logLevel: 'silent' });

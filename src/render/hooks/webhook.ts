@@ -160,16 +160,14 @@ export class WebhookClient {
    * restart, but revisions may recur.
    */
   #idOf(subject: object, origin: string | undefined, revision: number, parts: readonly string[]): string {
-    const known = this.#ids.get(subject);
-    if (known !== undefined) return known;
-    const { clock, installationId = '' } = this.#deps;
-    const place =
-      origin !== undefined && revision > 0
-        ? [origin + installationId, revision]
-        : [clock.wallMs(), this.#sequence++];
-    const id = hash('sha256', JSON.stringify([place, parts])).slice(0, 32);
-    this.#ids.set(subject, id);
-    return id;
+    return this.#ids.getOrInsertComputed(subject, () => {
+      const { clock, installationId = '' } = this.#deps;
+      const place =
+        origin !== undefined && revision > 0
+          ? [origin + installationId, revision]
+          : [clock.wallMs(), this.#sequence++];
+      return hash('sha256', JSON.stringify([place, parts])).slice(0, 32);
+    });
   }
 }
 

@@ -102,11 +102,7 @@ export class CallCounts {
 
   /** Returns the counts of a method, and exports its series from now on. */
   of(method: CountedMethod): MethodCounts {
-    const existing = this.#methods.get(method.path);
-    if (existing !== undefined) return existing;
-    const counts = new MethodCounts(method, this.#clock);
-    this.#methods.set(method.path, counts);
-    return counts;
+    return this.#methods.getOrInsertComputed(method.path, () => new MethodCounts(method, this.#clock));
   }
 }
 

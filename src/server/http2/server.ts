@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { type ConnectionDeps, Http2Connection } from './connection.ts';
-import { MemoryBudget } from './limits.ts';
+import { DEFAULT_HTTP2_LIMITS, type Http2Limits, MemoryBudget } from './limits.ts';
 import type { Http2Stream } from './stream.ts';
 
 /** Is offered each request first, and returns whether it serves it. */
@@ -15,8 +15,9 @@ export class Http2Server {
   readonly #deps: ConnectionDeps;
   readonly #connections = new Set<Http2Connection>();
 
-  constructor(deps: Omit<ConnectionDeps, 'memory'>) {
-    this.#deps = { ...deps, memory: new MemoryBudget(deps.limits.maxBufferedBytes) };
+  constructor(deps: Omit<ConnectionDeps, 'memory' | 'limits'> & { readonly limits?: Partial<Http2Limits> }) {
+    const limits = { ...DEFAULT_HTTP2_LIMITS, ...deps.limits };
+    this.#deps = { ...deps, limits, memory: new MemoryBudget(limits.maxBufferedBytes) };
   }
 
   /** Takes over a socket from its first byte on. */

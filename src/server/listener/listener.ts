@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import http, { type IncomingMessage, type RequestListener } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -330,13 +331,9 @@ function serveWithoutUpgrade(server: http.Server, request: IncomingMessage, sock
 async function bind(server: http.Server, address: BoundAddress, suggestion: string): Promise<void> {
   const { host, port, path } = address;
   if (path !== undefined) await prepareSocketFile(path);
-  await new Promise<void>((resolve, reject) => {
-    const onError = (error: Error) => reject(listenError(error, address, suggestion));
-    server.once('error', onError);
-    server.listen(path === undefined ? { host, port } : { path }, () => {
-      server.off('error', onError);
-      resolve();
-    });
+  server.listen(path === undefined ? { host, port } : { path });
+  await once(server, 'listening').catch((error: Error) => {
+    throw listenError(error, address, suggestion);
   });
   // Accepting may fail later, for example when no file descriptors are left; the server keeps listening.
   server.on('error', () => {});

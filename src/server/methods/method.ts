@@ -172,7 +172,7 @@ export class MemberGate {
   method<Request, Response>(
     spec: UnarySpec<Request, Response> & LearnerOption<(request: Request) => boolean> & GuestOption,
   ): Method<Request, Response> {
-    const { permission, check = noCheck, learner = never, guest = '', linearizableAuth, run } = spec;
+    const { permission, check, learner, guest = '', linearizableAuth, run } = spec;
     const member = this.#member;
     const { authRules } = member;
     const runAs = (request: Request, principal: Principal, caller: Caller): Thenable<Response> => {
@@ -186,16 +186,16 @@ export class MemberGate {
         return runAs(request, this.#authorizer.unauthenticatedPrincipal(caller), caller);
       const { credentials } = caller;
       // The requests that a learner serves are those that need no quorum.
-      const isLocal = learner(request);
+      const isLocal = learner?.(request) === true;
       const principal = this.#authorizer.authorize({ credentials, permission, request, guest, isLocal });
       return principal instanceof Promise
         ? principal.then(async (identified) => await runAs(request, identified, caller))
         : run(request, principal, caller);
     };
     const invoke = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
-      if (member.isLearner && !learner(request)) throw etcdError('learnerUnsupported');
+      if (member.isLearner && !learner?.(request)) throw etcdError('learnerUnsupported');
       if (caller.requiresLeader && member.leader === 0n) throw etcdError('noLeader');
-      check(request);
+      check?.(request);
       if (linearizableAuth)
         return member.linearizable().then(async () => await authorizeAndRun(request, caller));
       return authorizeAndRun(request, caller);
@@ -307,10 +307,11 @@ function catchDenial(check: () => void): ConfetdError | undefined {
   }
 }
 
-function noCheck(): void {}
-
-function never(): boolean {
-  return false;
+/** Returns a signal that aborts when the caller disconnects. */
+export function untilDisconnect(caller: Caller): AbortSignal {
+  const gone = new AbortController();
+  caller.onDisconnect?.(() => gone.abort());
+  return gone.signal;
 }
 
 /**

@@ -6,6 +6,7 @@ import {
   MAX_NAME_LENGTH,
   REPORTS_PERMISSION,
   TEMPLATES_DIRECTORY,
+  undefinedFor,
 } from '../../lib/index.ts';
 import { accountName } from '../../lib/linux/index.ts';
 import { byteText } from '../../lib/text/index.ts';
@@ -35,7 +36,7 @@ import {
 } from '../authorization/visibility.ts';
 import { joinProblems, type OwnProblems } from '../problems/list.ts';
 import { publicProblems } from '../problems/reasons.ts';
-import type { ServiceMethods } from './method.ts';
+import { type ServiceMethods, untilDisconnect } from './method.ts';
 import type { RenderAuthorizer } from './render-authorizer.ts';
 import type { RenderControl } from './render-control.ts';
 import { Redactor, redactPreview } from './render-redaction.ts';
@@ -336,12 +337,6 @@ export function renderMethods(
   };
 }
 
-function untilDisconnect(caller: Caller): AbortSignal {
-  const gone = new AbortController();
-  caller.onDisconnect?.(() => gone.abort());
-  return gone.signal;
-}
-
 /** What all predictions have in common. */
 async function proposedChange(
   keys: readonly ProposedKey[],
@@ -402,12 +397,7 @@ function checkNames(keys: RenderPreviewRequest['keys']): void {
 async function fileSubtrees(render: RenderControl, dest: string): Promise<readonly string[]> {
   const hook = (await render.briefStatus('none')).hooks.find(({ name }) => name === dest);
   if (hook !== undefined) return hook.subtrees;
-  try {
-    return (await render.why(dest, '', 0)).subtrees;
-  } catch (error) {
-    if (codeOf(error) === 'not_found') return [];
-    throw error;
-  }
+  return (await render.why(dest, '', 0).catch(undefinedFor('not_found')))?.subtrees ?? [];
 }
 
 function checkNotNegative(fields: string, ...values: readonly number[]): void {

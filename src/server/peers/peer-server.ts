@@ -20,7 +20,6 @@ import {
 } from '../../store/transport/index.ts';
 import type { StreamCall } from '../grpc/call.ts';
 import { grpcServer } from '../grpc/server.ts';
-import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.ts';
 import { Http2Server, type InterceptStream } from '../http2/server.ts';
 import type { Http2Service } from '../listener/listener.ts';
 import {
@@ -74,7 +73,6 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
         firstRequestMs: limits.handshakeMs,
       }),
       limits: {
-        ...DEFAULT_HTTP2_LIMITS,
         maxConcurrentStreams: MAX_STREAMS,
         maxFrameBytes: FRAME_BYTES,
         streamWindow: limits.windowBytes,

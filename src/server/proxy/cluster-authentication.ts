@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { etcdMessage, messageOf } from '../../lib/index.ts';
-import type { Clock, Timer } from '../../lib/io/index.ts';
+import { type Clock, type Timer, withDeadline } from '../../lib/io/index.ts';
 import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.ts';
 import { ANONYMOUS_CALLER } from '../../store/auth/index.ts';
 import type { Authentication } from '../admin-group-gate.ts';
@@ -65,11 +65,9 @@ export class ClusterAuthentication implements Authentication {
     return this.#refreshing;
   }
 
-  async #probe(): Promise<boolean> {
-    const abort = new AbortController();
-    const timer = this.#clock.schedule(PROBE_TIMEOUT_MS, () => abort.abort());
-    const isEnabled = await probeAuthentication(this.#calls, abort.signal).catch(() => this.isEnabled);
-    timer.cancel();
-    return isEnabled;
+  #probe(): Promise<boolean> {
+    return withDeadline(this.#clock, PROBE_TIMEOUT_MS, undefined, (signal) =>
+      probeAuthentication(this.#calls, signal).catch(() => this.isEnabled),
+    );
   }
 }

@@ -2,7 +2,7 @@
 // with authentication it rejects every client whose certificate has a name.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import { ConfetdError, codeOf } from '../../lib/index.ts';
+import { ConfetdError, codeOf, undefinedFor } from '../../lib/index.ts';
 import type { Clock, Log } from '../../lib/io/index.ts';
 import { ClusterViewService } from '../../proto/generated/cluster_view.ts';
 import { ElectionService } from '../../proto/generated/etcd_election.ts';
@@ -25,7 +25,8 @@ import type { Caller } from '../../store/auth/index.ts';
 import { type GrpcService, isStreaming, type OpenStream, type UnaryHandler } from '../grpc/call.ts';
 import type { GrpcServices } from '../grpc/services/handlers.ts';
 import { toGrpcStatus } from '../grpc/status.ts';
-import type { MemberCalls } from './member-calls.ts';
+import { untilDisconnect } from '../methods/method.ts';
+import { ENCODED, type MemberCalls } from './member-calls.ts';
 import { methodEffect, READ_ONLY } from './read-only.ts';
 
 export interface GatewayDeps {
@@ -37,14 +38,6 @@ export interface GatewayDeps {
 
 /** The size of a stream's unsent responses above which no more are read from the member. */
 const MAX_UNSENT_BYTES = 64 * 1024;
-
-const unchanged = (bytes: Buffer): Buffer => bytes;
-const ENCODED = {
-  requestSerialize: unchanged,
-  requestDeserialize: unchanged,
-  responseSerialize: unchanged,
-  responseDeserialize: unchanged,
-};
 
 /** Services whose methods pass their encoded messages to a member. */
 export function forwardingServices(deps: GatewayDeps): GrpcServices {
@@ -85,7 +78,7 @@ function forwardUnary(path: string, { calls, readOnly }: GatewayDeps): UnaryHand
     if (readOnly && (typeof effect === 'string' ? effect : effect(request)) === 'write')
       throw readOnlyError();
     try {
-      return await calls.unary({ path, ...ENCODED }, request, caller, whileConnected(caller));
+      return await calls.unary({ path, ...ENCODED }, request, caller, untilDisconnect(caller));
     } catch (error) {
       // A member's own gateway has no path for a service that it lacks.
       const isRender = Object.values(RenderService).some((method) => method.path === path);
@@ -128,12 +121,10 @@ async function readChanges(
   caller: Caller,
   deps: GatewayDeps,
 ): Promise<ChangesResponse> {
-  const signal = whileConnected(caller);
-  try {
-    return await deps.calls.unary(HistoryService.changes, request, caller, signal);
-  } catch (error) {
-    if (codeOf(error) !== 'unimplemented') throw error;
-  }
+  const signal = untilDisconnect(caller);
+  const answer = deps.calls.unary(HistoryService.changes, request, caller, signal);
+  const changes = await answer.catch(undefinedFor('unimplemented'));
+  if (changes !== undefined) return changes;
   const page = await searchChanges(etcdReader(caller, signal, deps), request);
   return { ...page, compactRevision: page.unsearchedRevision || page.compactRevision };
 }
@@ -160,12 +151,6 @@ function etcdReader(caller: Caller, signal: AbortSignal, { calls, clock }: Gatew
       };
     },
   };
-}
-
-function whileConnected(caller: Caller): AbortSignal {
-  const abort = new AbortController();
-  caller.onDisconnect?.(() => abort.abort());
-  return abort.signal;
 }
 
 function readOnlyError(): ConfetdError {

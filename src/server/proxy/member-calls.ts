@@ -40,6 +40,15 @@ export interface MemberCall {
 export const STOPPING = 'confetd: this proxy is stopping';
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
+const unchanged = (bytes: Buffer): Buffer => bytes;
+/** Makes a method pass on its messages without decoding them. */
+export const ENCODED = {
+  requestSerialize: unchanged,
+  requestDeserialize: unchanged,
+  responseSerialize: unchanged,
+  responseDeserialize: unchanged,
+};
+
 /**
  * The gRPC calls that a proxy makes itself. Each has the token of the caller for whom it is made, and no other
  * credentials. None is sent twice.
@@ -127,7 +136,7 @@ export class MemberCalls {
     };
     let isUnavailable = false;
     const call = new OutgoingCall(
-      { path, requestSerialize: unchanged, responseDeserialize: unchanged },
+      { path, ...ENCODED },
       {
         open: (headers) => {
           const stream = connection.call({ ...headers, ...metadata });
@@ -150,10 +159,6 @@ export class MemberCalls {
     });
     return call;
   }
-}
-
-function unchanged(bytes: Buffer): Buffer {
-  return bytes;
 }
 
 function errorForCaller(failure: CallFailure, token: string, connection: MemberConnection): ConfetdError {

@@ -14,7 +14,6 @@ import { json } from '../http/response.ts';
 import { httpRouter, type Route } from '../http/router.ts';
 import { SIGN_OUT_PATH } from '../http/sign-out.ts';
 import { type PageFiles, pageRoutes } from '../http/web-page.ts';
-import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.ts';
 import { Http2Server } from '../http2/server.ts';
 import type { ServeStream } from '../http2/stream.ts';
 import { gatewayRoutes } from '../json-gateway/routes.ts';
@@ -101,13 +100,7 @@ export class ProxyApi extends Listener {
     const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, requestBudget, log });
     const localPaths = new Set(routes.map(({ path }) => path));
     super({
-      grpc: new Http2Server({
-        serve: gate.grpc(serve),
-        limits: DEFAULT_HTTP2_LIMITS,
-        requestBudget,
-        clock,
-        log,
-      }),
+      grpc: new Http2Server({ serve: gate.grpc(serve), requestBudget, clock, log }),
       http: enforceBrowserPolicy(
         gate.http((request: IncomingRequest, response: OutgoingResponse) => {
           const path = cleanPath(parseTarget(request.url ?? '')?.path ?? '/');

@@ -9,8 +9,9 @@ import {
   mapConcurrently,
   toByteString,
   USER_HEADER,
+  undefinedFor,
 } from '../../lib/index.ts';
-import type { Clock } from '../../lib/io/index.ts';
+import { type Clock, withDeadline } from '../../lib/io/index.ts';
 import type { Permission } from '../../proto/generated/etcd_auth.ts';
 import { AuthService } from '../../proto/generated/etcd_rpc.ts';
 import { ANONYMOUS, type Caller, KeyPermissions, type Principal, ROOT } from '../../store/auth/index.ts';
@@ -90,22 +91,16 @@ async function identify(caller: Caller, deps: ProxyAuthorizerDeps): Promise<Iden
   if (deps.restrictsRender && caller.restriction !== undefined)
     throw new ConfetdError('permission_denied', RESTRICTED);
   if (!hasToken && isOverLoopback(caller) && (await isRootOrOwnAccount(caller))) return 'local';
-  const abort = new AbortController();
-  const timer = deps.clock.schedule(CLUSTER_TIMEOUT_MS, () => abort.abort());
-  try {
-    if (!(await probeAuthentication(deps.calls, abort.signal))) {
+  const identity = await withDeadline(deps.clock, CLUSTER_TIMEOUT_MS, undefined, async (signal) => {
+    if (!(await probeAuthentication(deps.calls, signal))) {
       denyIfRestricted(caller);
       return { user: '', rules: unlimitedRules(false) };
     }
     if (!hasToken) throw etcdError('userEmpty');
     const user = caller.claimedUser || ROOT;
-    return { user, rules: await readRules(user, caller, abort.signal, deps) };
-  } catch (error) {
-    if (['unavailable', 'cancelled', 'deadline_exceeded'].includes(codeOf(error) ?? '')) return 'unreachable';
-    throw error;
-  } finally {
-    timer.cancel();
-  }
+    return { user, rules: await readRules(user, caller, signal, deps) };
+  }).catch(undefinedFor('unavailable', 'cancelled', 'deadline_exceeded'));
+  return identity ?? 'unreachable';
 }
 
 function unlimitedRules(isEnabled: boolean): RenderRules {

@@ -1,4 +1,5 @@
 // JSON, and its strings and lists, which YAML and TOML share.
+import { parseJson } from '../../lib/text/index.ts';
 import {
   COMMENT,
   CONTROL,
@@ -62,12 +63,7 @@ export const QUOTES_WHOLE = {
 } satisfies Partial<Place>;
 
 export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return parseJson(text) !== undefined;
 }
 
 export const json: Grammar = {

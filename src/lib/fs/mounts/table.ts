@@ -103,8 +103,7 @@ export class MountTable {
   }
 
   #cachedTarget(path: string): string | undefined {
-    if (!this.#targets.has(path)) this.#targets.set(path, linkTarget(path));
-    return this.#targets.get(path);
+    return this.#targets.getOrInsertComputed(path, linkTarget);
   }
 }
 

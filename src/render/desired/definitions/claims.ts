@@ -43,8 +43,7 @@ export class Claims {
   /** Adds a claim to the real path of a destination. Returns the destinations for which the decision may change. */
   add(resource: Resource, path: string): readonly string[] {
     const { dest, name } = resource;
-    const destination = this.#destinations.get(dest) ?? { path, claimants: new Map<string, Resource>() };
-    this.#destinations.set(dest, destination);
+    const destination = this.#destinations.getOrInsert(dest, { path, claimants: new Map() });
     destination.claimants.set(name, resource);
     return [...this.#aliases.getOrInsertComputed(destination.path, () => new Set()).add(dest)];
   }

@@ -45,8 +45,7 @@ export class SecretSearch {
   }
 
   findsAny(content: Buffer, keys: Mirror, subtrees: readonly string[]): boolean {
-    const pairs = this.#pairs.get(keys) ?? keys.withPrefix('').filter(isSecretPair);
-    this.#pairs.set(keys, pairs);
+    const pairs = this.#pairs.getOrInsertComputed(keys, () => keys.withPrefix('').filter(isSecretPair));
     this.#variables ??= Object.keys(this.#env).flatMap((key) => {
       const value = this.#env[key] ?? '';
       return isSecretPair({ key, value }) ? value : [];

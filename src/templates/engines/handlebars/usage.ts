@@ -60,9 +60,7 @@ export class Usage {
   /** Must not be called before all files are compiled. */
   has(use: Use, id: string | undefined): boolean {
     if (id === undefined) return false;
-    const uses = this.#all.get(id) ?? this.#collect(id);
-    this.#all.set(id, uses);
-    return uses.has(use);
+    return this.#all.getOrInsertComputed(id, () => this.#collect(id)).has(use);
   }
 
   #collect(outerId: string): ReadonlySet<Use> {

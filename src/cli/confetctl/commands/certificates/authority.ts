@@ -5,11 +5,11 @@ import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.ts';
 import {
   type CertificateOptions,
   createCertificate,
+  DAY_MS,
   generatePrivateKey,
   privateKeyPem,
 } from '../../../../lib/net/index.ts';
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_DAYS = 3650;
 const CERTIFICATE_DAYS = 730;
 

@@ -1,6 +1,6 @@
 import type { Client } from '../../../../client/index.ts';
 import { flag } from '../../../../lib/flags/index.ts';
-import { codeOf, messageOf } from '../../../../lib/index.ts';
+import { messageOf, undefinedFor } from '../../../../lib/index.ts';
 import { AlarmRequest_AlarmAction as AlarmAction } from '../../../../proto/generated/etcd_rpc.ts';
 import { alarmName } from '../../../../proto/index.ts';
 import { failure } from '../../../exit-error.ts';
@@ -107,9 +107,7 @@ async function checkHealth(invocation: Invocation, endpoint: string): Promise<En
  * outside of --admin-group is denied at once, but it is also denied the alarms, which any user may list.
  */
 async function findProblem(client: Client): Promise<string | undefined> {
-  await client.range({ key: Buffer.from('health') }).catch((error: unknown) => {
-    if (codeOf(error) !== 'permission_denied') throw error;
-  });
+  await client.range({ key: Buffer.from('health') }).catch(undefinedFor('permission_denied'));
   const { alarms } = await client.alarm({ action: AlarmAction.Get });
   if (alarms.length === 0) return undefined;
   return `Active Alarm(s): ${alarms.map(({ alarm }) => `${alarmName(alarm)} `).join('')}`;

@@ -81,7 +81,8 @@ export const register = command({
     const client = await invocation.client(requestTimeoutMs);
     const services = await deps.services();
     const serverProcess = await ServerProcess.start(exec, deps, services);
-    const log = new RegistrationLog(invocation, report, earlyDrainWarning(invocation, server));
+    const warnOfDrain = earlyDrainWarning(invocation, server);
+    let wasRegistered = false;
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
@@ -89,7 +90,13 @@ export const register = command({
         leases: new ProcessLeases(services.process, deps.random),
         clock: deps.clock,
         random: deps.random,
-        onChange: (state) => log.onChange(state),
+        onChange(state) {
+          wasRegistered ||= state.status === 'registered';
+          report(describeRegistration(state));
+          if (state.status === 'unreachable')
+            void findLostMajority(invocation).then((cause) => cause && report(cause));
+          void warnOfDrain();
+        },
       },
     );
 
@@ -97,7 +104,7 @@ export const register = command({
     if (earlyExit !== undefined) report(`the command has exited: ${describeChildExit(earlyExit)}`);
     const revision = await removeKey(registration, report);
     // Requests may outlast a key that the probe or the lease has removed.
-    if (earlyExit === undefined && (revision !== 0 || log.wasRegistered)) {
+    if (earlyExit === undefined && (revision !== 0 || wasRegistered)) {
       const { 'stop-delay': delayMs, 'drain-timeout': timeoutMs } = flags;
       const minMs = { drained: origins['stop-delay'] === 'default' ? 0 : delayMs, undrained: delayMs };
       const removal = { ...server, revision, timeoutMs, minMs, requestTimeoutMs };
@@ -147,28 +154,6 @@ async function removeKey(registration: Registration, report: Report): Promise<nu
   if (revision === undefined) report(describeFailedRemoval(registration.state));
   else report(revision === 0 ? 'there is no key to remove' : 'removed');
   return revision;
-}
-
-/** Reports each state of the registration, with the cause of an outage and the warning about a drain that would fail. */
-class RegistrationLog {
-  wasRegistered = false;
-  readonly #invocation: Invocation;
-  readonly #report: Report;
-  readonly #warnOfDrain: () => Promise<void>;
-
-  constructor(invocation: Invocation, report: Report, warnOfDrain: () => Promise<void>) {
-    this.#invocation = invocation;
-    this.#report = report;
-    this.#warnOfDrain = warnOfDrain;
-  }
-
-  onChange(state: Registration['state']): void {
-    this.wasRegistered ||= state.status === 'registered';
-    this.#report(describeRegistration(state));
-    if (state.status === 'unreachable')
-      void findLostMajority(this.#invocation).then((cause) => cause && this.#report(cause));
-    void this.#warnOfDrain();
-  }
 }
 
 /** The command after `--`, and the signals that ask it to stop. Without a command, only such a signal ends `register`. */

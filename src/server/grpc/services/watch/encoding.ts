@@ -75,16 +75,13 @@ export class EventCache {
     const { events } = batch;
     if (events.length > MAX_SHORT_EVENTS) return true;
     if (!withPrevious || events.length === 1) return false;
-    let isLarge = this.#hasLargePrevious.get(batch);
-    if (isLarge === undefined) {
+    return this.#hasLargePrevious.getOrInsertComputed(batch, () => {
       let bytes = 0;
-      isLarge = events.some((event) => {
+      return events.some((event) => {
         bytes += this.encode(event, true).length;
         return bytes > MAX_CACHED_BYTES;
       });
-      this.#hasLargePrevious.set(batch, isLarge);
-    }
-    return isLarge;
+    });
   }
 
   /**
