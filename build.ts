@@ -180,6 +180,9 @@ const page = await build({
   treeshake: { moduleSideEffects: false },
   output: { dir: 'dist/ui', entryFileNames: '[name].js', minify: true },
 });
+const [missing] = page.output[0].imports;
+if (missing !== undefined)
+  throw new Error(`the web page uses code that needs ${missing}, which a browser can't import`);
 const [source, target] = [inPackage('src/ui'), inPackage('dist/ui')];
 copyFileSync(join(source, 'index.html'), join(target, 'index.html'));
 // The order matters: later rules win.

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.ts';
 import {
-  Reason,
+  type Reason,
   type RenderStatusResponse,
   type Status,
   Status_State,
@@ -101,6 +101,7 @@ function asReported<Item extends { readonly status?: Status | undefined }>(item:
   const { status } = item;
   if (!status?.triesNewerChange) return item;
   const message = `is trying a newer change after ${status.reason?.code}`;
-  const reason = Reason.fromPartial({ code: 'Applying', message });
+  // Entries read only a `CommonReason`. The web page runs this too, and lacks the codecs that `fromPartial` would bundle.
+  const reason = { code: 'Applying', message } as Reason;
   return { ...item, status: { ...status, state: Status_State.PENDING, reason } };
 }
