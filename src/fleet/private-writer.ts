@@ -1,6 +1,7 @@
 // Keeps values and the output of commands out of the records that narrow roles read: see `records/private-texts.ts`.
 
 import type { Client } from '../client/index.ts';
+import { Mutex } from '../lib/index.ts';
 import { type Clock, sleep } from '../lib/io/index.ts';
 import { bytesOf, byteText, parseJson } from '../lib/text/index.ts';
 import {
@@ -16,6 +17,8 @@ import { deleteOp, modifiedAt, putOp, rangeOp } from '../proto/index.ts';
 import { REASONS } from '../render/index.ts';
 import { type Entry, type FleetApi, isUnreachable, withPrefix } from './api.ts';
 import { ALIVE_PREFIX, CLAIM_ID_PREFIX } from './keys.ts';
+import { grantAnonymous, OnDemandLease } from './leases/lease.ts';
+import type { ProcessLeases } from './leases/process-leases.ts';
 import { hasPermissions } from './permissions.ts';
 import { NOTES, privateKey } from './records/private-texts.ts';
 import { readKey } from './records/single-key.ts';
@@ -27,12 +30,15 @@ type Place = keyof typeof NOTES | 'record';
 
 /** How soon a stored record follows a change of its texts' place, as when authentication is enabled. */
 const REVIEW_MS = 15_000;
+/** How long private texts outlive their writer. */
+const LEASE_TTL_SECONDS = 3_600;
 
 type Written = Pick<Entry, 'key' | 'value' | 'lease'> & { readonly place: Place };
 
 export interface PrivateWriterDeps {
   readonly api: FleetApi;
   readonly hasUsers: () => Promise<boolean>;
+  readonly leases: ProcessLeases;
   readonly clock: Clock;
 }
 
@@ -57,11 +63,15 @@ class PrivateWriter {
   readonly #signal: AbortSignal;
   /** The whole records that this process has stored with such texts, by key. */
   readonly #written = new Map<string, Written & Pick<Entry, 'modRevision'>>();
+  /** Not the record's own lease, which only those could then use who may write the private directory. */
+  readonly #lease: OnDemandLease;
+  readonly #leaseMutex = new Mutex();
   #isReviewing = false;
 
   constructor(deps: PrivateWriterDeps, signal: AbortSignal) {
     this.#deps = deps;
     this.#signal = signal;
+    this.#lease = new OnDemandLease(LEASE_TTL_SECONDS, deps, grantAnonymous);
   }
 
   async txn(request: TxnRequest): Promise<TxnResponse> {
@@ -72,9 +82,8 @@ class PrivateWriter {
       const record = put && { key: byteText(put.key), value: byteText(put.value), lease: put.lease };
       if (record !== undefined && split(record, '').texts.length > 0) {
         const placed = { ...record, place: await this.#placeFor(record.key) };
-        // An answer is short-lived, and its revision says which process has given it.
-        if (!record.key.startsWith(FULL_ANSWERS_PREFIX)) records.push(placed);
-        success.push(...putsOf(placed));
+        records.push(placed);
+        success.push(...(await this.#putsOf(placed)));
       } else success.push(operation);
     }
     const response = await this.#deps.api.txn({ ...request, success });
@@ -91,12 +100,26 @@ class PrivateWriter {
     return (await hasPermissions(api, { read: [], readwrite: [privateKey(key)] })) ? 'private' : 'denied';
   }
 
+  async #putsOf({ place, ...record }: Written): Promise<readonly RequestOp[]> {
+    if (place === 'record') return [put(record)];
+    const { value, texts } = split(record, NOTES[place]);
+    if (place !== 'private') return [put({ ...record, value })];
+    const lease = await this.#leaseMutex.run(async () => {
+      await this.#lease.renew();
+      return await this.#lease.acquire();
+    });
+    // The record of a halt has no lease, because it outlives the host that has failed.
+    const own = { key: privateKey(record.key), value: JSON.stringify(texts), lease: record.lease && lease };
+    return [put({ ...record, value }), put(own)];
+  }
+
   async #keepReviewing(): Promise<void> {
     this.#isReviewing = true;
     while (this.#written.size > 0) {
       await sleep(this.#deps.clock, REVIEW_MS, this.#signal);
       if (this.#signal.aborted) return;
       // The owner of a record meets the same errors of the store, and reports them.
+      await this.#lease.renew().catch(() => undefined);
       for (const record of [...this.#written.values()]) await this.#review(record).catch(() => undefined);
     }
     this.#isReviewing = false;
@@ -105,7 +128,7 @@ class PrivateWriter {
   /** Stores a record again if its texts belong elsewhere now, and deletes private texts that nothing may refer to. */
   async #review(record: Written & Pick<Entry, 'modRevision'>): Promise<void> {
     const { api } = this.#deps;
-    const { key, value, lease } = record;
+    const { key } = record;
     const stored = await readKey(api, key);
     const compare = [modifiedAt(bytesOf(key), stored?.modRevision ?? 0)];
     const isOwn = stored?.modRevision === record.modRevision;
@@ -115,12 +138,9 @@ class PrivateWriter {
     if (place === record.place) return;
     if (place !== 'private' && place !== 'denied' && record.place === 'private')
       await api.txn({ compare, success: [deleteOp({ key: bytesOf(privateKey(key)) })], failure: [] });
-    if (isOwn)
-      await this.txn({
-        compare,
-        success: [putOp({ key: bytesOf(key), value: bytesOf(value), lease })],
-        failure: [],
-      });
+    // The revision of an answer says which process has given it.
+    if (isOwn && !key.startsWith(FULL_ANSWERS_PREFIX))
+      await this.txn({ compare, success: [put(record)], failure: [] });
     else if (this.#written.get(key) === record) this.#written.delete(key);
   }
 }
@@ -140,15 +160,8 @@ async function runsOlderRelease(api: FleetApi): Promise<boolean> {
   return responses.some(({ response }) => response?.$case === 'responseRange' && response.value.count > 0);
 }
 
-function putsOf({ place, ...record }: Written): readonly RequestOp[] {
-  const put = (key: string, value: string) =>
-    putOp({ key: bytesOf(key), value: bytesOf(value), lease: record.lease });
-  if (place === 'record') return [put(record.key, record.value)];
-  const { value, texts } = split(record, NOTES[place]);
-  return [
-    put(record.key, value),
-    ...(place === 'private' ? [put(privateKey(record.key), JSON.stringify(texts))] : []),
-  ];
+function put({ key, value, lease }: Pick<Entry, 'key' | 'value' | 'lease'>): RequestOp {
+  return putOp({ key: bytesOf(key), value: bytesOf(value), lease });
 }
 
 /** Takes the texts that may quote something out of a record. */

@@ -96,15 +96,13 @@ export class FleetStore {
   async #open(): Promise<FleetDeps | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#abort;
-    const depsFor = (api: FleetApi, hasUsers: () => Promise<boolean>): FleetDeps =>
-      fleetDeps(writingPrivateTexts({ api, hasUsers, clock }, signal), clock, log);
-    if (member !== undefined) return depsFor(member, () => member.hasUsers());
+    if (member !== undefined) return this.#depsFor(member, () => member.hasUsers());
     if (source.type !== 'etcdv3') return undefined;
     let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         const client = (await this.client()).withTimeout(REQUEST_TIMEOUT_MS);
-        return depsFor(clientApi(client), () => storeHasUsers(client));
+        return this.#depsFor(clientApi(client), () => storeHasUsers(client));
       } catch (error) {
         const message = messageOf(error);
         if (message !== lastMessage)
@@ -115,11 +113,13 @@ export class FleetStore {
     }
     return undefined;
   }
-}
 
-function fleetDeps(api: FleetApi, clock: Clock, log: Log): FleetDeps {
-  const random = new NodeRandom();
-  const leases = new ProcessLeases(currentProcess(), random);
-  const deps = { api, leases, clock, random, log };
-  return { ...deps, session: new Session(deps) };
+  #depsFor(store: FleetApi, hasUsers: () => Promise<boolean>): FleetDeps {
+    const { clock, log } = this.#options;
+    const random = new NodeRandom();
+    const leases = new ProcessLeases(currentProcess(), random);
+    const api = writingPrivateTexts({ api: store, hasUsers, leases, clock }, this.#abort.signal);
+    const deps = { api, leases, clock, random, log };
+    return { ...deps, session: new Session(deps) };
+  }
 }

@@ -25,6 +25,7 @@ const USERS = [
   ...['user add root:pw', 'user grant-role root root'],
   ...['role add host', 'role grant-permission host read / --prefix'],
   'role grant-permission host readwrite /_confetd/ --prefix',
+  'role grant-permission host readwrite /_confetd.private/ --prefix',
   'role add deployer --deploy /web/',
   'role add server --register /web/',
   'role add hostile --register /batch/',

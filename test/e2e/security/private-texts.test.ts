@@ -1,10 +1,17 @@
 // On a store with users, nothing that a narrow role can read quotes another team's value.
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Child } from '../../support/child.ts';
 import { confetctl } from '../../support/confetctl.ts';
-import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
+import {
+  claimPort,
+  eventually,
+  scratch,
+  spawnConfetctl,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.ts';
 import { peers } from '../../support/peers.ts';
 import { eachStore, type Store } from '../../support/stores.ts';
 import { NGINX } from '../services/proxies.ts';
@@ -86,7 +93,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())(
         ...['a', 'b'].flatMap((name) => [
           `role add host-${name}`,
           // The empty prefix is that of all keys.
-        `role grant-permission host-${name} read  --prefix`,
+          `role grant-permission host-${name} read  --prefix`,
           `role grant-permission host-${name} readwrite /_confetd/ --prefix`,
           `role grant-permission host-${name} readwrite ${PRIVATE} --prefix`,
         ]),
@@ -155,9 +162,29 @@ describe.skipIf(!peers('nginx')).each(eachStore())(
       expect(await as('deploy', 'status')).toContain('bad-own on a');
     });
 
+    test("a list sync's problem is private too", async () => {
+      const flags = [
+        '--endpoints',
+        store.endpoint,
+        '--user=deploy:pw',
+        '--prefix=/shop/list/',
+        '--interval=200ms',
+      ];
+      const listSync = spawnConfetctl(['apply', ...flags, '--', 'sh', '-c', 'exit 7']);
+      onTestFinished(async () => {
+        await listSync.end('SIGKILL');
+      });
+      await shows('root', `get --prefix ${PRIVATE}followers/`, /process-\w+ \[".*\b7\b/, REVIEW);
+      expect(await as('deploy', 'get --prefix /_confetd/followers/')).toContain('"problem":"[redacted');
+      await shows('root', 'status', /list sync \S+: [^[]*\b7\b/, { timeoutMs: 60_000 });
+    });
+
     test('a host without the permission leaves the text out, and names the permission', async () => {
       await as('root', `role revoke-permission host-b ${PRIVATE} --prefix`);
-      await as('root', `put --wait --check=false /billing/value bad4-${MARK}`);
+      // Both hosts answer, although only one of them stores private texts.
+      expect(await as('root', `put --wait --check=false /billing/value bad4-${MARK}`)).toMatch(
+        new RegExp(`bad4-${MARK} on a.*needs the permission readwrite ${PRIVATE} --prefix`),
+      );
       await shows('root', 'status', new RegExp(`needs the permission readwrite ${PRIVATE} --prefix`));
       await expectHidden();
     });

@@ -76,7 +76,7 @@ export const forget = command({
       const success = hostKeys(name).map((key) => deleteOp({ key: utf8(key) }));
       if (!(await client.txn({ compare: left.has(name) ? [] : [hasNoLease], success })).succeeded)
         throw stillRunning(name);
-      // If this user may not delete them, the host's private texts expire with the lease of its report.
+      // If this user may not delete them, the host's private texts expire with their lease.
       await client.deleteRange({ key: utf8(privateKey(DETAILS_PREFIX + name)) }).catch(() => undefined);
       await invocation.print(`${printableLine(name)} removed\n`);
       const member = memberOf(name);

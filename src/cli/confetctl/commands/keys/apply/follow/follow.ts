@@ -62,10 +62,10 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     wake();
   };
   const log = followLog(deps);
-  const hasUsers = () => storeHasUsers(client);
-  const api = writingPrivateTexts({ api: clientApi(client), hasUsers, clock }, stop.signal);
-  const lease = keyLease(api, prefix, ttl, log.warn);
   const leases = new ProcessLeases(services.process, deps.random);
+  const hasUsers = () => storeHasUsers(client);
+  const api = writingPrivateTexts({ api: clientApi(client), hasUsers, leases, clock }, stop.signal);
+  const lease = keyLease(api, prefix, ttl, log.warn);
   const by = `${await deps.account()}@${services.hostname}`;
   const claim = new PrefixClaim(api, leases, prefix, by);
   const source = new ListSource(settings.flags, { clock, run: services.run, log, onChange });
