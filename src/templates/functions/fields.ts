@@ -52,7 +52,12 @@ export class Field {
     for (const item of items()) {
       this.#context.tick();
       this.#follow(item, 0, (name, holder) => {
-        if (isList(holder) && holder.some(isMap) && /^\D/.test(name) && this.#text.includes(`.${name}`))
+        if (
+          Array.isArray(holder) &&
+          holder.some(isMap) &&
+          /^\D/.test(name) &&
+          this.#text.includes(`.${name}`)
+        )
           throw new FunctionError(
             phrase`the field "${this.#text}" leads into a list, which has no field "${name}": name an item by its position, or loop over the list`,
           );
