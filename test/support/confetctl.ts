@@ -147,11 +147,11 @@ export class RunningCommand {
       },
       readTemplates: async (confdir) =>
         (await import('../../src/render/confdir/digest.ts')).readTemplateFiles(confdir),
-      configDigest: async (confdir, templateSet) =>
+      configDigest: async (confdir, ...others) =>
         (await import('../../src/render/confdir/digest.ts')).requireConfigDigest(
           confdir,
           new NodeClock(),
-          templateSet,
+          ...others,
         ),
       operatingSystem: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),

@@ -44,7 +44,7 @@ export function isEmptyBackend({ id }: Pick<FoundWarning, 'id'>): boolean {
 }
 
 export function reasonOfWarning(
-  warning: Pick<ShownWarning, 'id' | 'text' | 'revision'> & Partial<Pick<ShownWarning, 'source'>>,
+  warning: Pick<ShownWarning, 'id' | 'text' | 'revision' | 'source'>,
   service: string,
 ): Warning {
   const { id, text: output, revision: since, source } = warning;

@@ -127,7 +127,7 @@ async function askServices(
       for (const file of causesOf(warning, changed)) {
         const text = redactorOf([file])(warning.text);
         const problem = problemFor(
-          reasonOfWarning({ id: warning.id, text, revision: 0 }, spec.name),
+          reasonOfWarning({ id: warning.id, text, revision: 0, source: 'analysis' }, spec.name),
           file.dest,
         );
         const message = file.isSensitive && !request.reveal ? UNNAMED_BACKEND : warning.text;

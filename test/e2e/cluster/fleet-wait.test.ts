@@ -167,7 +167,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     expect(await ctl('wait', '--confdir', directoryOf('a'), '--timeout', '1s')).toMatchObject({
       exitCode: 1,
       stdout: expect.stringMatching(
-        /\nb\s+pending: has the configuration \w{12}, not \w{12}; files that no\s+resource uses count too\n$/,
+        /\nb\s+pending: has the configuration \w{12}, not \w{12}:\s+templates\/web\.tmpl\s+differs\n$/,
       ),
     });
     const waited = ctl('wait', '--confdir', directoryOf('a'));

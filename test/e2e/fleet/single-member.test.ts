@@ -39,7 +39,7 @@ test('the commands of the fleet show it and wait for it, although it stores no r
       stderr: '',
     });
     const differing = await ctl(`wait --confdir ${other} --timeout 100ms -w json${hosts}`);
-    expect(differing.stdout + differing.stderr).toContain('files that no resource uses count too');
+    expect(differing.stdout + differing.stderr).toMatch(/(conf\.d|templates)\/\S+ differs/);
     expect(differing).toMatchObject({
       exitCode: 1,
       stdout: expect.stringContaining('has the configuration'),

@@ -80,7 +80,7 @@ backend {{getv "/main/other" "green"}}
     const { put } = await start({ settings: 'sensitive = true' });
     expect(await put('/live', 'green')).toMatchObject({ code: 0 });
     const { code, output } = await put('/main/other', 'red');
-    expect([code, output]).toEqual([1, expect.stringContaining('haproxy warns')]);
+    expect([code, output]).toEqual([1, expect.stringContaining('confetd warns about haproxy')]);
     expect(output).not.toContain("'green'");
   });
 });

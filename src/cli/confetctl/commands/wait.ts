@@ -59,7 +59,7 @@ export const waitForHosts = command({
     if (local) requireSingleEndpoint(invocation);
     // Refuses other formats before the wait begins.
     textOrJson(invocation.globals['write-out'], false, true);
-    const digest = confdir === '' ? undefined : await digestOf(invocation, confdir, templateSet);
+    const { digest, checkout } = confdir === '' ? {} : await readCheckout(invocation, confdir, templateSet);
     const addresses = origins.drain === 'default' ? undefined : [...parseAddressList('--drain', drain)];
     const timeoutMs = addresses && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : timeout;
     const strictness = { strict };
@@ -77,24 +77,28 @@ export const waitForHosts = command({
         return await judgeWait(
           daemon,
           report,
-          await awaitRevision(daemon, { ...target, strict, templateSet }, timeoutMs),
+          await awaitRevision(daemon, { ...target, strict, checkout }, timeoutMs),
           strictness,
         );
       const asked = store ?? (await findStore(invocation));
       const pattern = await selectHosts(daemon ?? asked, { hosts, local });
       const fleet = await prepareWaitRequest(asked, addresses ? 'drain' : 'wait', pattern, daemon);
       const request = { ...target, hosts: pattern, ...(strict && { strict }) };
-      const wait = { fleet, request, checkout: { confdir, templateSet }, timeoutMs, strictness };
+      const wait = { fleet, request, checkout, timeoutMs, strictness };
       if (addresses === undefined) await judgeWait(asked, report, await awaitHosts(asked, wait), strictness);
       else await awaitDrain(asked, report, { ...wait, request: { ...request, addresses } });
     });
   },
 });
 
-function digestOf({ deps }: Invocation, confdir: string, templateSet: string): Promise<string> {
-  return deps.configDigest(confdir, templateSet).catch((error: unknown) => {
-    throw badArguments(`--confdir: ${messageOf(error)}`);
-  });
+async function readCheckout({ deps }: Invocation, confdir: string, templateSet: string) {
+  const configFiles: string[] = [];
+  const digest = await deps
+    .configDigest(confdir, templateSet, (line) => configFiles.push(line))
+    .catch((error: unknown) => {
+      throw badArguments(`--confdir: ${messageOf(error)}`);
+    });
+  return { digest, checkout: { confdir, templateSet, configFiles } };
 }
 
 /** Waits until the store has the directory's templates. Returns a revision at which it has them. */

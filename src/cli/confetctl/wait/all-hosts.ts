@@ -19,11 +19,11 @@ import {
   whyIncomplete,
 } from '../hosts/request.ts';
 import type { Invocation } from '../invocation/command.ts';
-import { absentHostsAdvice, type RepeatedWait, waitForOthersCommand } from './again.ts';
+import { absentHostsAdvice, waitForOthersCommand } from './again.ts';
 import { keyTestOf, type RequestedChange, waitRequestOf } from './change.ts';
 import { EarlyFailures } from './early-failures.ts';
 import { hostLines } from './host-lines.ts';
-import { otherConfigurationAdvice } from './other-configuration.ts';
+import { type Checkout, describeOtherConfiguration } from './other-configuration.ts';
 import { describeAnswer, type HostResult, type WaitResult } from './report.ts';
 
 /** How much is read to explain why hosts haven't answered. */
@@ -34,7 +34,7 @@ export interface FleetWait {
   readonly request: FleetRequest<'wait'>;
   readonly change?: RequestedChange;
   /** The flags from which the request has its digest. */
-  readonly checkout?: Pick<RepeatedWait, 'confdir' | 'templateSet'>;
+  readonly checkout?: Checkout | undefined;
   readonly timeoutMs: number;
   readonly strictness: Strictness;
 }
@@ -91,7 +91,7 @@ async function describeReplies(
     ...describeAnswers(replies),
     ...silent.map((host) => ({
       name: host.name,
-      ...describeSilence(host, late?.get(host.name), request, checkout?.templateSet),
+      ...describeSilence(host, late?.get(host.name), request, checkout),
     })),
   ].sort((a, b) => compare(a.name, b.name));
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
@@ -146,7 +146,7 @@ function describeSilence(
   host: Host,
   report: LastReport | undefined,
   { digest }: FleetRequest<'wait'>,
-  templateSet: string | undefined,
+  checkout: Checkout | undefined,
 ): Omit<HostResult, 'name'> {
   const { presence } = host;
   if (presence === 'stopped')
@@ -156,7 +156,7 @@ function describeSilence(
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)
     return {
       state: 'pending',
-      message: `pending: has the configuration ${summary.digest}, not ${digest}; ${otherConfigurationAdvice(resources?.files ?? [], templateSet)}`,
+      message: `pending: has the configuration ${summary.digest}, not ${digest}: ${describeOtherConfiguration(resources, checkout)}`,
     };
   const entry =
     details?.list.find(({ state, reason }) => state === 'pending' && !reason.isOptional) ??

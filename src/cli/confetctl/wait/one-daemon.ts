@@ -27,7 +27,7 @@ import {
 import type { RepeatedWait } from './again.ts';
 import { type RequestedChange, waitRequestOf } from './change.ts';
 import { CLAUSES } from './judge.ts';
-import { otherConfigurationAdvice } from './other-configuration.ts';
+import { type Checkout, describeOtherConfiguration } from './other-configuration.ts';
 import { type Answer, describeAnswer, type WaitResult } from './report.ts';
 
 /** How often the daemon is asked whether it has the configuration of --confdir. */
@@ -56,12 +56,15 @@ export async function awaitChange(
   return { ...describe({ name, daemon }, answerOf(response, unread), late, unchanged), revision, change };
 }
 
-type Target = Pick<RepeatedWait, 'revision' | 'strict' | 'templateSet'> & { readonly digest?: string };
+type Target = Pick<RepeatedWait, 'revision' | 'strict'> & {
+  readonly digest?: string;
+  readonly checkout?: Checkout | undefined;
+};
 
 /** Waits for all files and hooks. Fails if the daemon can't confirm the newest revision, even if another one is wanted. */
 export async function awaitRevision(
   invocation: Invocation,
-  { revision: wanted, digest, strict = false, templateSet }: Target,
+  { revision: wanted, digest, strict = false, checkout }: Target,
   timeoutMs: number,
 ): Promise<WaitResult> {
   const { clock } = invocation.deps;
@@ -86,7 +89,7 @@ export async function awaitRevision(
   const late =
     response.otherDigest === undefined
       ? timeoutMessage(revision, status, timeoutMs)
-      : `the host has the configuration ${response.otherDigest}, not ${digest}`;
+      : `the host has the configuration ${response.otherDigest}, not ${digest}: ${describeOtherConfiguration({ ...status, files: status.resources }, checkout)}`;
   const unchanged =
     status.resources.length === 0 && status.hooks.length > 0
       ? `all hooks are up to date at revision ${revision}${status.hooks.some(isOptionalAndBehind) ? ', except optional ones' : ''}`
@@ -94,11 +97,7 @@ export async function awaitRevision(
   const daemon = daemonConnection(invocation, invocation.globals.endpoints.join(), status);
   const result = describe({ name: status.host, daemon }, answerOf(response), late, unchanged);
   const heading = status.host && `host ${printableLine(status.host)}\n`;
-  const whyFailed =
-    response.otherDigest === undefined
-      ? result.whyFailed
-      : () =>
-          `${late}: compare the two directories; ${otherConfigurationAdvice(status.resources, templateSet)}`;
+  const whyFailed = response.otherDigest === undefined ? result.whyFailed : () => late;
   return { ...result, whyFailed, revision, text: heading + result.text };
 }
 

@@ -10,7 +10,7 @@ import {
   type ReportedProblem,
 } from '../../../fleet/index.ts';
 import { groupsOf } from '../../../lib/index.ts';
-import { type GoJsonObject, groupEqualFiles, printableLine, truncatedList } from '../../../lib/text/index.ts';
+import { type GoJsonObject, printableLine, truncatedList } from '../../../lib/text/index.ts';
 import type { PossibleReads } from '../../../proto/generated/render.ts';
 import { mainSteps, type PreviousFile, warningLabel } from '../../../proto/index.ts';
 import { omitEmpty } from '../../output/json-line.ts';
@@ -159,7 +159,7 @@ function linesByCause(hosts: readonly HostResult[], connection: ConnectionContex
   ];
 }
 
-/** One host's problems, and then its warnings. Files with the same problem share its next steps. */
+/** One host's problems, and then its warnings. Each is printed once for all files that have it. */
 function linesByFile(
   { problems = [], warnings = [], more = 0 }: Answer,
   connection: ConnectionContext,
@@ -171,24 +171,15 @@ function linesByFile(
       ...cause.consequences.map(({ occurrences }) => messageLine(occurrences)),
       ...previousFileLines(cause),
     ]),
-    ...groupEqualFiles(groupsOf(warnings, sharedText), ([{ state, reason }]) => [
-      state,
-      reason.message,
-      reason.steps,
-    ])
-      .map(([first, ...others]) => [...first, ...others.flat()] as const)
-      .flatMap((alike) => [
-        `${warningLabel(alike[0].reason)}: ${messageLine(alike)}`,
-        // The problems of files that the change doesn't concern are only mentioned.
-        ...stepLines(alike[0].state === 'warning' ? (alike[0].reason.steps ?? []) : [], connection),
-      ]),
+    ...groupsOf(warnings, ({ state, reason }) =>
+      JSON.stringify([state, reason.message, reason.steps]),
+    ).flatMap((alike) => [
+      `${warningLabel(alike[0].reason)}: ${messageLine(alike)}`,
+      // The problems of files that the change doesn't concern are only mentioned.
+      ...stepLines(alike[0].state === 'warning' ? (alike[0].reason.steps ?? []) : [], connection),
+    ]),
     ...(more > 0 ? [`warning: and ${more} more: see ${suggest(connection, 'status')}`] : []),
   ];
-}
-
-/** A warning of several lines, such as the output of a check, is printed once for all files that have it. */
-function sharedText(warning: ReportedProblem): unknown {
-  return warning.reason.message.includes('\n') ? warning.reason.message : warning;
 }
 
 /** Names the files only if the same can't be said of all that the cause holds back. */

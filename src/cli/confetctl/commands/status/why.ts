@@ -57,8 +57,8 @@ export const why = command({
       const isShown: IsShown = (one) =>
         one.host === status.host && (dests.includes(one.dest) || isCutOff(one));
       const output = await explain(daemon, name, { limit, reveal, isJson }, deps.clock);
-      // Only the lines of the diff, which needs --reveal, begin with a sign.
-      return { output, paint: reveal ? colored : undefined, isShown };
+      // Only the lines of a diff begin with a sign.
+      return { output, paint: colored, isShown };
     };
 
     await showOverview(invocation, { local, limit: DETAILS_LIMIT }, async (overview) => {

@@ -13,6 +13,7 @@ import {
   type HookStatus,
   type LineCounts,
   type Problem,
+  type Reason,
   type RenderCause,
   type RenderStatusResponse,
   type ResourceStatus,
@@ -36,6 +37,8 @@ const MAX_NAMED_PROBLEMS = 10;
 
 /** A file or a hook in the list. */
 interface Row {
+  /** Of all files in the row. */
+  readonly names: readonly string[];
   /** The path of the file, or the name of the hook. */
   readonly dest: string;
   readonly status: Status | undefined;
@@ -72,7 +75,7 @@ export function statusText(
   const causes = groupByCause(
     rows.filter(hasProblem).map((row) => ({ ...row, ...problemOf(row.dest, row.status), host: '' })),
   );
-  const explained = new Set<string>();
+  const warningLines = warningPrinter(rows, connection);
   const isHealthyLocalStore = source === 'embedded' && (sourceState === '' || sourceState === 'connected');
   return printableLines([
     // The source (where the keys come from) is omitted if it is the member's own store, except when the member is cut
@@ -82,10 +85,10 @@ export function statusText(
     ...staleListLines(response, connection),
     ...causes
       .flatMap((cause) => [cause, ...cause.consequences])
-      .flatMap(({ occurrences, steps }) => rowLines(occurrences, steps, connection, explained)),
+      .flatMap(({ occurrences, steps }) => rowLines(occurrences, steps, connection, warningLines)),
     ...rows
       .filter((row) => !hasProblem(row))
-      .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection, explained)),
+      .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection, warningLines)),
     ...problemLines(others, connection),
     ...wrap(unlistedFilesNote(response), ''),
     ...wrap(hiddenHooksNote(response), ''),
@@ -124,29 +127,38 @@ function fileRow(files: EqualFiles, width: number, indicators: Indicators, nowMs
     ...labeled(label, describeProgress(files, nowMs)),
     ...(files.length === 1 ? [] : wrap(`${names} (--all lists each)`, INDENT)),
   ];
-  return { dest, status, heading, change };
+  return { dest, names: paths, status, heading, change };
 }
 
-/**
- * Rows that have the same reason. The first one has the explanation, so that it isn't hidden below hundreds of files.
- * `explained` collects the warnings of several lines, such as the output of a check, which are printed only once too.
- */
+/** Returns a function that gives the warnings of a row. Each is printed once, and names the other rows that have it. */
+function warningPrinter(rows: readonly Row[], connection: ConnectionContext): (row: Row) => string[] {
+  const textOf = ({ message, steps }: Reason): string => JSON.stringify([message, steps]);
+  const all = rows.flatMap((row) => (row.status?.warnings ?? []).map((warning) => ({ row, warning })));
+  const unprinted = Map.groupBy(all, ({ warning }) => textOf(warning));
+  return (row) =>
+    (row.status?.warnings ?? []).flatMap((warning) => {
+      const others = unprinted
+        .get(textOf(warning))
+        ?.flatMap((one) => (one.row.dest === row.dest ? [] : one.row.names));
+      if (others === undefined) return [];
+      unprinted.delete(textOf(warning));
+      return [
+        ...wrap(`${warningLabel(warning)}: ${warning.message}`, INDENT),
+        ...(others.length === 0
+          ? []
+          : wrap(`the same for ${truncatedList(others, MAX_NAMED_PROBLEMS)}`, INDENT)),
+        ...stepLines(warning.steps, connection),
+      ];
+    });
+}
+
+/** Rows that have the same reason. The first one has the explanation, so that it isn't hidden below hundreds of files. */
 function rowLines(
   [first, ...others]: readonly [Row, ...Row[]],
   steps: readonly Step[],
   connection: ConnectionContext,
-  explained: Set<string>,
+  warningLines: (row: Row) => string[],
 ): string[] {
-  const warningLines = ({ status }: Row): string[] =>
-    (status?.warnings ?? []).flatMap((warning) => {
-      const { message, summary } = warning;
-      if (explained.has(message)) return wrap(`${warningLabel(warning)}: ${summary}, as above`, INDENT);
-      if (message.includes('\n')) explained.add(message);
-      return [
-        ...wrap(`${warningLabel(warning)}: ${message}`, INDENT),
-        ...stepLines(warning.steps, connection),
-      ];
-    });
   return [
     ...first.heading,
     ...wrap(shortenPathsIn(first.status?.reason?.message ?? ''), INDENT),
@@ -167,7 +179,7 @@ function hookRow({ name, status, backlog }: HookStatus, indicators: Indicators, 
   ];
   const state = status?.reason === undefined ? stateName(status) : problemOf(name, status).state;
   const heading = labeled(`${indicators[state]} hook ${name}`, progress.join(''));
-  return { dest: name, status, heading, change: '' };
+  return { dest: name, names: [name], status, heading, change: '' };
 }
 
 function hiddenHooksNote({ hiddenHooks }: RenderStatusResponse): string {

@@ -193,7 +193,7 @@ test('a warning of several lines that many files share is explained once', () =>
   const status = upToDate({ appliedRevision: 4, warnings: [START_WOULD_FAIL] });
   const shown = text(['/a', '/b', '/c'].map((dest) => ({ dest, status, wantedRevision: 4 })));
   expect(shown.match(/unknown directive|Repair/g)).toEqual(['unknown directive', 'Repair']);
-  expect(shown).toContain("/c  rev 4\n    warning: its service's next start would fail, as above\n");
+  expect(shown.match(/warning|the same for.*/g)).toEqual(['warning', 'the same for /b, /c']);
 });
 
 test('equal files of a long list share a row, and a problem or a warning keeps its own', () => {
