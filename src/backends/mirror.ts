@@ -31,11 +31,7 @@ export class Mirror {
   #directories = new DirectoryCache();
   /** For the pairs that were put with the value that they already had, the revision that first stored it. */
   #valueRevisions = new WeakMap<Pair, number>();
-  #origin = '';
-  #filter: string | undefined;
   #revision = 0;
-  /** The revision of the last snapshot: which keys were deleted before isn't known. */
-  #since = 0;
   #version = 0;
   #epoch = 0;
   #layers: readonly LayerKeys[] | undefined;
@@ -52,11 +48,11 @@ export class Mirror {
 
   /** Identifies the store that the revisions belong to; empty before the first snapshot. */
   get origin(): string {
-    return this.#origin;
+    return this.#facts?.origin ?? '';
   }
 
   get filter(): string | undefined {
-    return this.#filter;
+    return this.#facts?.filter;
   }
 
   get revision(): number {
@@ -68,9 +64,9 @@ export class Mirror {
     return this.#facts?.restoredAt;
   }
 
-  /** All changes since this revision have been applied one by one. */
+  /** The revision of the last snapshot. Later changes were applied one by one; earlier deletions aren't known. */
   get since(): number {
-    return this.#since;
+    return this.#facts?.revision ?? 0;
   }
 
   /** Counts the snapshots and the batches. Unlike the revision, it grows with every layer and every store. */
@@ -117,10 +113,7 @@ export class Mirror {
     const { pairs, layers, ...facts } = snapshot;
     this.#build(pairs);
     this.#directories = new DirectoryCache();
-    this.#origin = snapshot.origin;
-    this.#filter = snapshot.filter;
     this.#revision = snapshot.revision;
-    this.#since = snapshot.revision;
     this.#layers = layers;
     this.#facts = facts;
     this.#epoch = ++this.#version;
@@ -263,10 +256,7 @@ export class Mirror {
     copy.#aliases = this.#aliases.clone();
     copy.#directories = this.#directories.clone();
     copy.#valueRevisions = this.#valueRevisions;
-    copy.#origin = this.#origin;
-    copy.#filter = this.#filter;
     copy.#revision = this.#revision;
-    copy.#since = this.#since;
     copy.#layers = this.#layers;
     copy.#facts = this.#facts;
     copy.#version = this.#version;

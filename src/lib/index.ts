@@ -23,6 +23,7 @@ export {
   withoutBrackets,
 } from './address.ts';
 export { AssertionError, assert, unreachable } from './assert.ts';
+export { attempt } from './attempt.ts';
 export { type Backoff, backoffMs } from './backoff.ts';
 export { isBackup, isBackupOfKeys, KEYS_EXTENSION, VOLUME_LINK } from './backup-files.ts';
 export {

@@ -5,7 +5,7 @@ import {
   SocketClosedUnexpectedlyError,
 } from '@redis/client';
 import type { TlsOptions } from '../../client/index.ts';
-import { messageOf, systemCode } from '../../lib/index.ts';
+import { attempt, messageOf, systemCode } from '../../lib/index.ts';
 import { unlessAborted } from '../../lib/io/index.ts';
 import { bytesOf, byteText, withoutUserinfo } from '../../lib/text/index.ts';
 import { ChangeSignal } from '../change-signal.ts';
@@ -263,9 +263,6 @@ export async function orAborted<Result>(task: Promise<Result>, signal: AbortSign
 }
 
 function destroyClient(client: RedisClient): void {
-  try {
-    client.destroy();
-  } catch {
-    // The connection was already closed.
-  }
+  // The connection may be closed already.
+  attempt(() => client.destroy());
 }

@@ -1,5 +1,5 @@
 import { type FlagSet, type GivenFlags, parseFlags, resolveSettings } from '../../lib/flags/index.ts';
-import { ETCD_V2_UNAUTHORIZED, etcdMessage, messageOf } from '../../lib/index.ts';
+import { attempt, ETCD_V2_UNAUTHORIZED, etcdMessage, messageOf } from '../../lib/index.ts';
 import { printable } from '../../lib/text/index.ts';
 import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.ts';
 import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.ts';
@@ -91,12 +91,7 @@ async function hasFlagOfApi2(argv: readonly string[]): Promise<boolean> {
 }
 
 function accepts(flags: FlagSet, argv: readonly string[]): boolean {
-  try {
-    parseFlags(flags, argv, { interspersed: true });
-    return true;
-  } catch {
-    return false;
-  }
+  return attempt(() => parseFlags(flags, argv, { interspersed: true })) !== undefined;
 }
 
 async function run(argv: readonly string[], deps: CliDeps): Promise<void> {

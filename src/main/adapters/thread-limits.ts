@@ -1,6 +1,8 @@
 // Limits on the memory and the processor time of worker threads, which protect the store in the main thread.
+
 import { getPriority, setPriority, totalmem } from 'node:os';
 import type { ResourceLimits, WorkerOptions } from 'node:worker_threads';
+import { attempt } from '../../lib/index.ts';
 
 const MIN_HEAP_MB = 512;
 /** With a limit of 2,048 or more, V8 lets a heap grow to four times what is alive, and otherwise to twice. */
@@ -37,9 +39,6 @@ export function heapLimit(): ResourceLimits {
 export function lowerPriority(niceIncrement: number): void {
   // On other systems, the nice value belongs to the whole process.
   if (process.platform !== 'linux') return;
-  try {
-    setPriority(Math.min(getPriority() + niceIncrement, MAX_NICE));
-  } catch {
-    // The thread also works at normal priority.
-  }
+  // The thread also works at normal priority.
+  attempt(() => setPriority(Math.min(getPriority() + niceIncrement, MAX_NICE)));
 }

@@ -1,7 +1,7 @@
 import { closeSync, writeFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { type Config, sourceSpec } from '../../config/index.ts';
-import { ConfetdError } from '../../lib/index.ts';
+import { attempt, ConfetdError } from '../../lib/index.ts';
 import type { RendererClient } from '../threads/renderer/client.ts';
 import { monitorClientCertificates } from './client-certificates.ts';
 import { CommandSignals } from './command-signals.ts';
@@ -34,11 +34,8 @@ export async function daemon(config: Config, onSignalsHandled: () => void): Prom
 
 /** Names the process for `ps` and `top`. `process.title` would overwrite its arguments too. */
 function nameProcess(): void {
-  try {
-    writeFileSync('/proc/self/comm', 'confetd');
-  } catch {
-    // Only Linux has this file.
-  }
+  // Only Linux has this file.
+  attempt(() => writeFileSync('/proc/self/comm', 'confetd'));
 }
 
 async function runUntilStopped(

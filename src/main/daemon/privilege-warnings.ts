@@ -4,6 +4,7 @@ import { readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type DaemonFlags, dataDirectory, namedStateDirectory } from '../../config/index.ts';
 import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/fs/index.ts';
+import { attempt } from '../../lib/index.ts';
 
 /**
  * If this daemon runs as root, returns a warning for each of its directories that another account can change. They aren't
@@ -29,17 +30,11 @@ export function untrustedDirectoryWarnings(flags: DaemonFlags): readonly string[
 
 /** Examines the directories that define commands or code, and each entry of helpers/. */
 function confdirWarnings(confdir: string): readonly string[] {
+  const helpers = join(confdir, 'helpers');
+  // From a directory that can't be listed, no helper is loaded either.
+  const names = attempt(() => readdirSync(helpers)) ?? [];
   return [
     ...['conf.d', 'services', 'helpers'].map((name) => untrustedDirectoryWarning(join(confdir, name))),
-    ...pathsIn(join(confdir, 'helpers')).map(untrustedFileWarning),
+    ...names.map((name) => untrustedFileWarning(join(helpers, name))),
   ].filter((warning) => warning !== undefined);
-}
-
-function pathsIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory).map((name) => join(directory, name));
-  } catch {
-    // Then no helper is loaded either.
-    return [];
-  }
 }

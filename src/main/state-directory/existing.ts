@@ -3,9 +3,9 @@
 import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { LAST_RUN_FILE } from '../../lib/index.ts';
+import { attempt, LAST_RUN_FILE } from '../../lib/index.ts';
 import { parseLastRun, type RunPlace, type StateReader } from '../../render/index.ts';
-import { attempt, entriesOf } from './place.ts';
+import { entriesOf } from './place.ts';
 
 /** Number of files that are read in one turn of the event loop. */
 const SLICE = 64;

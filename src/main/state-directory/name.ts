@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { homedir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
 import type { DaemonFlags } from '../../config/index.ts';
+import { attempt } from '../../lib/index.ts';
 
 export type Environment = Readonly<NodeJS.ProcessEnv>;
 
@@ -34,11 +35,7 @@ function stateHome(env: Environment, uid: number | undefined): string | undefine
   // /var/lib/confetd belongs to the package's account, from which root takes no state.
   if (uid === 0) return '/var/lib/confetd-state';
   if (isAbsolute(env.XDG_STATE_HOME ?? '')) return join(env.XDG_STATE_HOME ?? '', 'confetd');
-  try {
-    const home = env.HOME ?? homedir();
-    return isAbsolute(home) ? join(home, '.local/state/confetd') : undefined;
-  } catch {
-    // The user ID has no account, as in many containers.
-    return undefined;
-  }
+  // The user ID may have no account, as in many containers.
+  const home = env.HOME ?? attempt(homedir) ?? '';
+  return isAbsolute(home) ? join(home, '.local/state/confetd') : undefined;
 }

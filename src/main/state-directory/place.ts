@@ -3,7 +3,7 @@
 import { lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import type { DaemonFlags } from '../../config/index.ts';
-import { isWithin } from '../../lib/index.ts';
+import { attempt, isWithin } from '../../lib/index.ts';
 import type { RunPlace } from '../../render/index.ts';
 import { type Environment, sourceOf } from './name.ts';
 
@@ -52,13 +52,4 @@ export function entriesOf(directory: string) {
 
 export function realPath(path: string): string | undefined {
   return attempt(() => realpathSync.native(path));
-}
-
-/** Undefined if the operation fails, as for a path that is missing or that this account can't read. */
-export function attempt<T>(operation: () => T): T | undefined {
-  try {
-    return operation();
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../lib/index.ts';
+import { attempt, type ByteString } from '../../lib/index.ts';
 import { StoredMember } from '../../proto/generated/store.ts';
 import type { RowAccess, Store } from '../mvcc/index.ts';
 import { formatId } from './identity.ts';
@@ -102,10 +102,6 @@ export class RaftCluster {
 
   /** A name for logs. Never throws: while the member is stopping and its state can't be read, this is the ID. */
   nameOf(id: bigint): string {
-    try {
-      return memberName(this.#store.table('members'), id, this.#initial);
-    } catch {
-      return formatId(id);
-    }
+    return attempt(() => memberName(this.#store.table('members'), id, this.#initial)) ?? formatId(id);
   }
 }
