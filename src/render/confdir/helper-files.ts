@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../../lib/index.ts';
 import type { ReservedDirectory } from './ownership.ts';
 
 /** Whether an entry of CONFDIR/helpers is loaded. Editors and Kubernetes create hidden ones. */
@@ -19,11 +20,7 @@ export function reservedForHelpers(directory: string): readonly ReservedDirector
 }
 
 function linksIn(directory: string): readonly string[] {
-  try {
-    const entries = readdirSync(directory, { withFileTypes: true });
-    return entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name);
-  } catch {
-    // Then no helper is loaded either.
-    return [];
-  }
+  // From a directory that can't be listed, no helper is loaded either.
+  const entries = attempt(() => readdirSync(directory, { withFileTypes: true })) ?? [];
+  return entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name);
 }

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { realPath, realPaths } from '../../lib/fs/index.ts';
-import { ConfetdError, isWithin, messageOf } from '../../lib/index.ts';
+import { attempt, ConfetdError, isWithin, messageOf } from '../../lib/index.ts';
 import type { Syntax } from '../../lib/syntax/index.ts';
 import { listFiles } from './directory.ts';
 import { reservedForHelpers } from './helper-files.ts';
@@ -189,9 +189,5 @@ function invalid(arg: string, problem: string): ConfetdError {
 
 /** Reading or writing the file reports why it can't be reached. */
 function inspect(path: string) {
-  try {
-    return statSync(path);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => statSync(path));
 }

@@ -1,5 +1,5 @@
 import { fstatSync } from 'node:fs';
-import { messageOf, systemCode } from '../../lib/index.ts';
+import { attempt, messageOf, systemCode } from '../../lib/index.ts';
 import { ACL, attributeNames, getAttribute, setAttribute } from '../../lib/linux/index.ts';
 
 /** Attributes that aren't copied, because they describe the old content, or would give the new content privileges. */
@@ -51,11 +51,8 @@ export function copyAttributes(from: number, to: number, mode: number): readonly
 
 /** Marks an open file as rendered by confetd. */
 export function setMark(file: number): void {
-  try {
-    setAttribute(file, RENDERED_MARK, Buffer.from('1'));
-  } catch {
-    // Not every file system has extended attributes. The file then counts as somebody else's, which is the safe side.
-  }
+  // Not every file system has extended attributes. The file then counts as somebody else's, which is the safe side.
+  attempt(() => setAttribute(file, RENDERED_MARK, Buffer.from('1')));
 }
 
 export function hasMark(file: number): boolean {

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { isolate, type PathOperation } from '../../lib/fs/index.ts';
+import { attempt } from '../../lib/index.ts';
 import type { Clock, Log } from '../../lib/io/index.ts';
 import { removeTemporary } from './check-copy.ts';
 import { type Attributes, MAX_FILE_BYTES, type RenderFiles } from './files.ts';
@@ -91,10 +92,6 @@ function move<Rest extends unknown[], Result>(
 }
 
 function sizeOf(path: string): number {
-  try {
-    // Any link may be followed here: the result only decides how long the read may take.
-    return Math.min(statSync(path).size, MAX_FILE_BYTES);
-  } catch {
-    return 0;
-  }
+  // Any link may be followed here: the result only decides how long the read may take.
+  return Math.min(attempt(() => statSync(path).size) ?? 0, MAX_FILE_BYTES);
 }

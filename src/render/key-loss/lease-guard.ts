@@ -9,7 +9,7 @@ import {
   type PairLease,
   type Snapshot,
 } from '../../backends/index.ts';
-import { compileGlob, groupBy } from '../../lib/index.ts';
+import { attempt, compileGlob, groupBy } from '../../lib/index.ts';
 
 /** All leased keys of a directory have expired within one TTL. The files in `dests` still see `pairs`. */
 export interface Outage {
@@ -255,12 +255,8 @@ function lists({ prefix, dependencies }: KeyReader, directory: string): boolean 
 }
 
 function matches(level: string, name: string): boolean {
-  try {
-    return compileGlob(level).matches(name);
-  } catch {
-    // The pattern has a slash inside a character class, so this level isn't a pattern of its own.
-    return false;
-  }
+  // If the pattern has a slash inside a character class, this level isn't a pattern of its own.
+  return attempt(() => compileGlob(level))?.matches(name) ?? false;
 }
 
 /** The number of names directly in a directory that the pairs belong to. */

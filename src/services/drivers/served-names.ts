@@ -1,6 +1,6 @@
 // Compares the host names that a service serves over TLS with those of the certificates that it presents for them.
 import { X509Certificate } from 'node:crypto';
-import { SliceBudget } from '../../lib/index.ts';
+import { attempt, SliceBudget } from '../../lib/index.ts';
 import { coversHost, hostNamesOf } from '../../lib/net/index.ts';
 import type { OperatingSystem } from '../os/operating-system.ts';
 import type { FileChange, ServiceWarning } from '../types.ts';
@@ -159,11 +159,7 @@ export class ServedNames {
   /** A server presents the first certificate of a file. One that can't be parsed is left to the service. */
   async #parse(text = ''): Promise<Names> {
     await this.#step(PARSE_STEPS);
-    try {
-      return new Set(hostNamesOf(new X509Certificate(LEAF.exec(text)?.[0] ?? '')));
-    } catch {
-      return undefined;
-    }
+    return attempt(() => new Set(hostNamesOf(new X509Certificate(LEAF.exec(text)?.[0] ?? ''))));
   }
 
   #remember(certificate: string, name: string): void {

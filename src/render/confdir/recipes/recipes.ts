@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.ts';
+import { attempt, listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.ts';
 import { closestMatch } from '../../../lib/text/index.ts';
 import type { GracefulStop } from '../../../services/index.ts';
 import { findTomlFiles, readConfigFile } from '../directory.ts';
@@ -93,21 +93,13 @@ export const findVersionsOnDisk: FindVersions = (pattern) => {
   const [before = '', after = ''] = pattern.split('*');
   const [suffix = ''] = after.split('/');
   const prefix = basename(`${before}*`).slice(0, -1);
-  return namesIn(dirname(`${before}*`))
+  // The program may not be installed.
+  return (attempt(() => readdirSync(dirname(`${before}*`))) ?? [])
     .filter((name) => name.startsWith(prefix) && name.endsWith(suffix))
     .map((name) => name.slice(prefix.length, name.length - suffix.length))
     .filter((version) => VERSION.test(version) && existsSync(before + version + after))
     .sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
 };
-
-function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    // The program isn't installed.
-    return [];
-  }
-}
 
 interface CustomRecipes {
   readonly recipes: Recipes;

@@ -1,6 +1,6 @@
 /** Reads certificates, private keys and revocation lists from files in PEM format. */
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { Mutex } from '../../../lib/index.ts';
+import { attempt, Mutex } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import {
   alternativeHostsOf,
@@ -117,10 +117,6 @@ function parseDate(text: string): number {
 }
 
 function parseKey(block: string): KeyObject | undefined {
-  try {
-    // Without a passphrase, OpenSSL might ask for one on the terminal.
-    return createPublicKey(createPrivateKey({ key: block, passphrase: '' }));
-  } catch {
-    return undefined;
-  }
+  // Without a passphrase, OpenSSL might ask for one on the terminal.
+  return attempt(() => createPublicKey(createPrivateKey({ key: block, passphrase: '' })));
 }

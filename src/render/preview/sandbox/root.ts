@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseMountInfo } from '../../../lib/fs/index.ts';
-import { isWithin, systemCode } from '../../../lib/index.ts';
+import { attempt, isWithin, systemCode } from '../../../lib/index.ts';
 import {
   MS_BIND,
   MS_NODEV,
@@ -225,17 +225,9 @@ function directoriesAboveMounts(): ReadonlySet<string> {
 
 /** Undefined for what is missing, or what this account may not see. */
 function inspect(path: string): Stats | undefined {
-  try {
-    return lstatSync(path);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => lstatSync(path));
 }
 
 function list(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
+  return attempt(() => readdirSync(directory)) ?? [];
 }
