@@ -57,7 +57,7 @@ export {
   problemsOfDaemon,
   problemsOfMembers,
 } from './hosts/join.ts';
-export { type Host, listHosts, missedSubtrees, startingHost } from './hosts/list.ts';
+export { type Host, listHosts, startingHost } from './hosts/list.ts';
 export {
   describeDownMembers,
   isHostOf,
@@ -131,7 +131,7 @@ export { describeFailedRemoval, describeRegistration, roleAdvice } from './regis
 export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/ask.ts';
 export { applyControl, type Control, type Controls } from './requests/control.ts';
 export { ControlAnswerSchema } from './requests/control-answer.ts';
-export { answerPrefix, requestPrefix, SHARED_SCOPE, scopePrefix } from './requests/keys.ts';
+export { answerPrefix, requestPrefix, SHARED_SCOPE, scopeOfPath, scopePrefix } from './requests/keys.ts';
 export {
   type FleetAnswer,
   type FleetRequest,

@@ -6,7 +6,7 @@ import type { RenderStatusResponse } from '../proto/generated/render.ts';
 import type { ClusterView } from '../proto/index.ts';
 import type { Access } from './api/access.ts';
 import { decode } from './api/decode.ts';
-import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.ts';
+import { call, GRPC_CODE, isUnanswered, RpcError, serverTime, toNumber } from './api/gateway.ts';
 import { fetchRenderStatus, withOwnStates } from './api/render.ts';
 import { fetchSession } from './api/session.ts';
 import { type KeyEvent, watch } from './api/watch.ts';
@@ -38,6 +38,8 @@ const HIDDEN_POLL_INTERVAL_MS = 60_000;
 const MIN_REDRAW_INTERVAL_MS = 250;
 /** Without TLS, browsers use HTTP/1.1, and all tabs share six connections. So only visible tabs keep one for a watch. */
 const SHARES_CONNECTIONS = location.protocol === 'http:';
+/** How long the serving host may take to send the page, which needs no store. */
+const HOST_TIMEOUT_MS = 2_000;
 const RECONNECT_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 
 let abortAttempt = () => {};
@@ -72,6 +74,7 @@ export async function maintainConnection(): Promise<never> {
   for (let failures = 0; ;) {
     const attempt = new AbortController();
     abortAttempt = () => attempt.abort();
+    let isStoreDown = false;
     try {
       await new LiveConnection(attempt.signal).run(() => {
         failures = 0;
@@ -79,6 +82,7 @@ export async function maintainConnection(): Promise<never> {
     } catch (error) {
       // Any other error is a bug in the page, which belongs in the browser's console.
       if (!(error instanceof RpcError)) console.error(error);
+      isStoreDown = isUnanswered(error) && !attempt.signal.aborted && (await refreshWithoutStore());
     }
     if (attempt.signal.aborted) continue;
     const delayMs = backoffMs(failures++, RECONNECT_BACKOFF);
@@ -87,9 +91,19 @@ export async function maintainConnection(): Promise<never> {
       state: 'lost',
       since: state === 'lost' ? since : Date.now(),
       retryAt: Date.now() + delayMs,
+      isStoreDown,
     };
     await sleep(delayMs, attempt.signal);
   }
+}
+
+/** Returns whether the serving host answers. If so, its status is fetched anew, and is unknown if that needs the store. */
+async function refreshWithoutStore(): Promise<boolean> {
+  const request = { cache: 'no-cache', signal: AbortSignal.timeout(HOST_TIMEOUT_MS) } as const;
+  const response = await fetch('/ui', request).catch(() => undefined);
+  if (!response?.ok) return false;
+  localStatus.value = await fetchRenderStatus().then(withOwnStates, () => undefined);
+  return true;
 }
 
 /** Resolves after a time, or when the signal is aborted. */

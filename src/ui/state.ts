@@ -16,6 +16,7 @@ export interface MemberSummary {
   readonly id: string;
   /** '' until the member has been started. */
   readonly name: string;
+  /** What the member is while it runs. */
   readonly role: 'leader' | 'follower' | 'learner';
   readonly clientUrls: readonly string[];
   readonly peerUrls: readonly string[];
@@ -34,6 +35,8 @@ export interface ConnectionStatus {
   /** When the connection was lost, and when it is retried, in Unix milliseconds by the browser's clock. */
   readonly since: number;
   readonly retryAt: number;
+  /** Set if the serving host answers although the store doesn't, as a store proxy does without its members. */
+  readonly isStoreDown?: boolean;
 }
 
 export const connection = signal<ConnectionStatus>({ state: 'connecting', since: 0, retryAt: 0 });
@@ -60,7 +63,10 @@ export const now = signal(serverTime());
 
 /** Without a majority, no host can write its report, so the stored ones may be out of date. */
 export const hasMajority = computed(
-  () => cluster.value?.leader !== '' && !(clusterView.value && describeLostMajority(clusterView.value)),
+  () =>
+    !connection.value.isStoreDown &&
+    cluster.value?.leader !== '' &&
+    !(clusterView.value && describeLostMajority(clusterView.value)),
 );
 
 /** The name of the serving host among the reports. A host that is cut off may no longer hold that name. */
@@ -81,7 +87,10 @@ const joined = computed(() => {
 });
 export const hosts = computed(() => {
   const isAlone = !fleet.value.hosts.some(({ host }) => host.name === ownName.value);
-  return joined.value.hosts.map((one) => toHostView(one, { hasMajority: hasMajority.value, isAlone }));
+  return joined.value.hosts.map((one) => {
+    const visible = one.host.name === ownName.value ? localStatus.value : undefined;
+    return toHostView(one, { hasMajority: hasMajority.value, isAlone, visible });
+  });
 });
 /**
  * Whether a host is the one that serves the page. The page can call only that host; of the others it has only the
@@ -90,6 +99,10 @@ export const hosts = computed(() => {
 export function isServingHost(name: string): boolean {
   return fleet.value.hosts.length === 0 || (name !== '' && name === ownName.value);
 }
+export const knownHosts = computed(() => {
+  const all = hosts.value.map(({ host }) => host);
+  return { hosts: all, version: all.find(({ name }) => isServingHost(name))?.summary?.version };
+});
 export const rolloutList = computed(() => (hasMajority.value ? fleet.value : NO_FLEET).rollouts);
 /** The cards of all hosts. */
 export const findings = computed(() => findingsOf(joined.value.problems, hosts.value));
@@ -98,6 +111,7 @@ const isRollingOut = computed(() =>
 );
 /** Says that the store has no majority, or which members are down; otherwise undefined. */
 export const clusterHeadline = computed(() => {
+  if (connection.value.isStoreDown) return 'No connection to the store';
   const { value: view } = clusterView;
   const text =
     view &&

@@ -141,10 +141,17 @@ function hostCells(view: HostView, columns: readonly Column[]): Row['cells'] {
 /** Counts the files with each badge, on all hosts that aren't stopped. */
 export function countBadges(views: readonly HostView[]): Readonly<Partial<Record<Badge, number>>> {
   const counts = { up_to_date: 0, pending: 0, failed: 0, blocked: 0, paused: 0, unknown: 0 };
-  for (const { host, details, isRunning } of views) {
+  for (const { host, details, isRunning, isComplete, badges, listed } of views) {
     const { files = 0, problems = 0 } = host.summary ?? {};
     if (!isRunning && host.presence !== 'stopped') counts.unknown += files;
     if (!isRunning) continue;
+    if (!isComplete && details?.unlisted?.count === 0) {
+      // A list that leaves nothing out, but lacks files with a problem, hides those from this user. So does the grid.
+      const known = new Set([...listed, ...badges.keys()]);
+      for (const dest of known) counts[badges.get(dest) ?? 'up_to_date']++;
+      counts.unknown += Math.max(0, files - known.size);
+      continue;
+    }
     // The details list a limited number of files, but count all of them.
     if (details === undefined) counts.unknown += problems;
     else

@@ -11,7 +11,7 @@ import {
 } from '../../fleet/index.ts';
 import { plural } from '../../lib/text/index.ts';
 import type { RenderStatusResponse } from '../../proto/generated/render.ts';
-import { stateName } from '../../proto/index.ts';
+import { type State, stateName } from '../../proto/index.ts';
 import type { Badge } from './badges.ts';
 import { declaredPath, isDeclared } from './paths.ts';
 
@@ -25,7 +25,7 @@ export interface HostView extends JoinedHost {
   /** Whether some of its files have a pending change. */
   readonly isBehind: boolean;
   /** The state of each file that is known not to be up to date. */
-  readonly badges: ReadonlyMap<string, Badge>;
+  readonly badges: ReadonlyMap<string, State>;
   /** Whether all other files are up to date. */
   readonly isComplete: boolean;
   /** The files that only the host's status names, as it does the items of a `for_each`. */
@@ -35,13 +35,21 @@ export interface HostView extends JoinedHost {
 const NO_FILES: readonly string[] = [];
 const pathsCache = new WeakMap<HostResources, readonly string[]>();
 
-/** `isAlone` is true if the serving host has no report. Beside other hosts, the files of a for_each share one column. */
-export function toHostView(joined: JoinedHost, { hasMajority = true, isAlone = false } = {}): HostView {
+interface ViewOptions {
+  readonly hasMajority?: boolean;
+  /** True if the serving host has no report. Beside other hosts, the files of a for_each share one column. */
+  readonly isAlone?: boolean;
+  /** For the serving host: its status, even if that hides files from this user. */
+  readonly visible?: RenderStatusResponse | undefined;
+}
+
+export function toHostView(joined: JoinedHost, options: ViewOptions = {}): HostView {
+  const { hasMajority = true, isAlone = false, visible = joined.status } = options;
   const { host, details, resources, status } = joined;
   const isUnknown = !hasMajority && status === undefined;
   const isRunning = host.presence === 'running' && !isUnknown;
-  // Unlike a report, a status has all files.
-  const states = status?.resources.map(({ dest, status }) => ({ dest, state: stateName(status) }));
+  // Unlike a report, a status has all files that the user may see.
+  const states = visible?.resources.map(({ dest, status }) => ({ dest, state: stateName(status) }));
   const outdated =
     states?.filter(({ state }) => state !== 'up_to_date') ??
     joined.problems.flatMap(({ dest, name, state }) =>
@@ -52,7 +60,7 @@ export function toHostView(joined: JoinedHost, { hasMajority = true, isAlone = f
     ...joined,
     isRunning,
     isUnknown,
-    files: states && isAlone ? states.map(({ dest }) => dest).sort() : declared,
+    files: status && states && isAlone ? states.map(({ dest }) => dest).sort() : declared,
     isBehind: isRunning && (hostState(host) === 'pending' || Boolean(details?.counts.pending)),
     badges: new Map(outdated.map(({ dest, state }) => [dest, state])),
     isComplete: status !== undefined || host.summary?.problems === outdated.length,
@@ -79,22 +87,8 @@ export function isOffline(view: HostView): boolean {
 export function fileBadge(view: HostView, dest: string): Badge {
   const { isRunning, files, badges, isComplete, listed } = view;
   if (!isRunning) return viewState(view);
-  const exists = listed.has(dest) || isDeclared(files, dest);
-  return (
-    badges.get(dest) ??
-    badges.get(declaredPath(files, dest)) ??
-    (isComplete && exists ? 'up_to_date' : 'unknown')
-  );
-}
-
-/** Whether a host has no problem left with a file or a hook, or with any if `dest` is undefined. */
-export function hasRecovered(view: HostView, dest: string | undefined): boolean {
-  if (!view.isRunning) return false;
-  if (viewState(view) === 'up_to_date') return true;
-  if (dest === undefined || view.details === undefined || view.omitted !== undefined) return false;
-  // The details may leave out a file that is being tried.
-  if (!view.isComplete || view.badges.has(dest)) return false;
-  return !view.problems.some((one) => one.dest === dest && countedState(one) !== 'warning');
+  const isUpToDate = listed.has(dest) || (isComplete && isDeclared(files, dest));
+  return badges.get(dest) ?? badges.get(declaredPath(files, dest)) ?? (isUpToDate ? 'up_to_date' : 'unknown');
 }
 
 /** Whether a file or a hook is working on a change. That includes one that has failed, and is trying the repair. */

@@ -11,7 +11,7 @@ import { capitalize, formatList, shortPath } from './text.ts';
 /** Steps that share one text and one button. */
 export type StepGroup = readonly [Step, ...Step[]];
 
-const CONTROL_ACTIONS = ['retry', 'accept', 'resume'] as const;
+const CONTROL_ACTIONS = ['retry', 'accept', 'pause', 'resume'] as const;
 /** Each control is a request of its own. */
 const MAX_CONTROLS = 50;
 

@@ -4,11 +4,10 @@ import { shellOperand, shellQuote } from '../../lib/text/index.ts';
 import { decodeUtf8, displayLine, displayOutput } from '../api/bytes.ts';
 import type { HistoryChange } from '../api/history.ts';
 import { loadOlderChanges } from '../live.ts';
-import { candidateFiles } from '../model/propagation.ts';
 import { commonDirectory, groupByRevision, MAX_TXN_KEYS, type Transaction } from '../model/transactions.ts';
 import { measureRevision, type RevisionSize } from '../recent-changes.ts';
 import { localStatus, session } from '../state.ts';
-import { ChangeEffect } from './change-effect.tsx';
+import { ChangeEffect, thatMayRead } from './change-effect.tsx';
 import { Toggle } from './controls.tsx';
 import { useAction, useAsync } from './hooks.ts';
 import { Author } from './hosts/cause.tsx';
@@ -135,7 +134,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
     [isTruncated],
   );
   const directory = isTruncated ? (size?.directory ?? '') : commonDirectory(keys);
-  const candidates = candidateFiles(keys, localStatus.value);
+  const candidates = thatMayRead(localStatus.value?.resources, keys);
   const hasDiff = candidates.length > 0 || changes.some(needsDiff);
   return (
     <>
@@ -163,13 +162,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
         </td>
         <td class="meta author">{kind === 'lease ended' ? kind : author && <Author author={author} />}</td>
         {showsKeys ? (
-          <td>
-            {isReplaced ? (
-              <span class="muted">superseded</span>
-            ) : (
-              <ChangeEffect changes={changes} candidates={candidates} />
-            )}
-          </td>
+          <td>{isReplaced ? <span class="muted">superseded</span> : <ChangeEffect changes={changes} />}</td>
         ) : (
           <td class="meta">{revision.toLocaleString('en')}</td>
         )}

@@ -8,7 +8,16 @@ import { hasCritical } from '../model/problems.ts';
 import { clockTime } from '../model/time.ts';
 import { route } from '../route.ts';
 import { signOut } from '../sign-out.ts';
-import { cluster, clusterView, connection, findings, hosts, servingHost, session } from '../state.ts';
+import {
+  cluster,
+  clusterView,
+  connection,
+  findings,
+  hosts,
+  localStatus,
+  servingHost,
+  session,
+} from '../state.ts';
 import { StatusBadge } from './badge.tsx';
 import { hasModifier } from './controls.tsx';
 import { Rollouts } from './hosts/rollouts.tsx';
@@ -112,7 +121,7 @@ export function StatusLine() {
 }
 
 function ConnectionLost() {
-  const { since, retryAt } = connection.value;
+  const { since, retryAt, isStoreDown } = connection.value;
   const time = useSignal(Date.now());
   useEffect(() => {
     const timer = setInterval(() => {
@@ -121,15 +130,16 @@ function ConnectionLost() {
     return () => clearInterval(timer);
   }, []);
   const seconds = Math.ceil((retryAt - time.value) / 1_000);
-  const host = servingHost.value || location.host;
+  // Without a renderer's status, only the name of a member is known, which a store proxy isn't.
+  const host = localStatus.value?.host ?? location.host;
   return (
     <div class="status lost" role="alert">
       <div>
         <span>
           <b>
-            No connection to {host} since {clockTime(since, time.value)}.
+            No connection to {isStoreDown ? 'the store' : host} since {clockTime(since, time.value)}.
           </b>{' '}
-          This page may be out of date. Hosts keep their current files.
+          {isStoreDown && `${host} answers. `}This page may be out of date. Hosts keep their current files.
         </span>
         <span class="align-end row">
           <span class="muted">{seconds > 0 ? `Retrying in ${seconds} s` : 'Reconnecting …'}</span>

@@ -45,6 +45,9 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
       const time = opened.page.getByRole('heading', { name: /^m2 is offline/ }).locator('time');
       const since = await time.getAttribute('datetime', { timeout: 60_000 });
       expect(Date.parse(since ?? '')).toBeGreaterThanOrEqual(killedAt);
+      await opened.page.getByRole('link', { name: 'Cluster' }).click();
+      await opened.page.getByRole('row', { name: /^m2 unreachable/ }).waitFor();
+      await opened.page.getByRole('link', { name: 'Hosts' }).click();
       await cluster.member('m2').restart();
       await upToDate.waitFor();
     },

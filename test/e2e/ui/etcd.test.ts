@@ -89,7 +89,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
       await page.getByRole('link', { name: 'Cluster' }).click();
       await page.getByRole('row', { name: /of 3,600 s \/web\/server$/ }).waitFor();
       await expect
-        .poll(() => page.getByRole('row', { name: /^m\d (leader|follower)/ }).count(), POLL_OPTIONS)
+        .poll(() => page.getByRole('row', { name: /^m\d (leader|unknown)/ }).count(), POLL_OPTIONS)
         .toBe(3);
     });
   },

@@ -99,7 +99,12 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)(
         await failure.getByText(/^Hook purge#1 is blocked on m1, m2 and m3/).waitFor();
         await page.getByRole('heading', { name: '3 problems on 3 hosts' }).waitFor();
         await change(/\/flags\/btea.*changed no file on m1/).waitFor();
-        await change(/\/flags\/beta.*flags\.env on 1 of 3 hosts/).waitFor();
+        const beta = change(/\/flags\/beta.*flags\.env on m1.*unknown on m2 and m3/);
+        await beta.getByRole('button', { name: 'Ask' }).click();
+        await page
+          .getByRole('status')
+          .filter({ hasText: /m2 and m3: paused.*m1: applied/ })
+          .waitFor();
         await change(/\/weights\/canary.*a value is skipped/).waitFor();
         await expectAccessible(page, 'problems');
 
@@ -112,13 +117,16 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)(
         ).toBe(true);
 
         const pause = card(/^flags\.env is paused on m2 and m3$/);
-        expect(await pause.getByRole('button').allTextContents()).toEqual(['Resume on m2 and m3']);
+        expect(await pause.getByRole('button').allTextContents()).toEqual(['Resume on m2 and m3…']);
         await pause.getByRole('button').click();
+        await page.getByText('What Resume writes on m2 and m3 is unknown').waitFor();
+        await page.getByRole('dialog').getByRole('button', { name: 'Resume' }).click();
         await page
           .getByRole('status')
           .filter({ hasText: /m2: resumed.*m3: resumed/ })
           .waitFor();
-        await change(/\/flags\/beta.*flags\.env on 3 hosts/).waitFor();
+        await beta.getByRole('button', { name: 'Ask' }).click();
+        await page.getByText('m1, m2 and m3: applied').waitFor();
         expect(readFileSync(`${directories.get('m3')}/flags.env`, 'utf8')).toBe('BETA=on\n');
 
         // Resuming the rollout would spread the bad change, so that button is folded away.

@@ -68,10 +68,14 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('during a
       await expect
         .poll(() => page.getByRole('link', { name: 'nginx.conf pending' }).count(), POLL_OPTIONS)
         .toBeGreaterThan(1);
+      await expect
+        .poll(() => change('/flags/a'), { timeout: 60_000 })
+        .toMatch(/(?<!not yet in )flags\.json on m1/);
       // A host that has a pending file reports a fast change of another within 10 s.
-      await expect.poll(() => change('/flags/a'), { timeout: 60_000 }).toContain('flags.json on 3 hosts');
-      expect(await page.getByRole('link', { name: 'flags.json up to date' }).count()).toBe(3);
-      await expect.poll(() => change('/web/connections'), POLL_OPTIONS).toContain('not yet in nginx.conf');
+      await expect
+        .poll(() => page.getByRole('link', { name: 'flags.json up to date' }).count(), { timeout: 60_000 })
+        .toBe(3);
+      expect(await change('/web/connections')).toContain('unknown on m2 and m3');
       await expectAccessible(page, 'rollout');
     },
     CLUSTER_TEST_TIMEOUT_MS,

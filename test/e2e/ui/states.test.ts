@@ -91,14 +91,24 @@ describe.skipIf(CHROMIUM === undefined)('the page', () => {
       await ctl('del', '/web/port');
       await page.getByText('There is no new version of the file to show.').waitFor();
       await ctl('put', '--wait', '/web/port', '2');
-      await ctl('pause', 'web');
+      await page.getByRole('button', { name: 'Pause on web1' }).click();
       await page.getByText('No change is waiting.').waitFor();
+      writeFileSync(`${directory}/web.conf`, 'by hand\n');
+      // Only a user gets the lines of an edit, which weren't rendered from keys.
+      await page.getByText('Resume overwrites an edit by hand.').waitFor();
+      await ctl('del', '/web/port');
+      await heading(page, 'After Resume, the file will fail').waitFor();
+      writeFileSync(`${directory}/web.conf`, 'port 2\n');
       for (const port of ['3', '4']) {
         await put(daemon, '/web/port', port);
         await expectDiff(page, 'Waiting change', ['port 2', `port ${port}`]);
       }
       await expectAccessible(page, 'waiting-change');
-      await page.getByRole('button', { name: 'Resume' }).click();
+      await page.goto(`${daemon.url}/ui#hosts`);
+      await page.getByRole('button', { name: 'Resume on web1…' }).click();
+      await expectDiff(page, 'Waiting change', ['port 2', 'port 4']);
+      await page.getByRole('dialog').getByRole('button', { name: 'Resume' }).click();
+      await page.goto(`${daemon.url}/ui${fileView('web')}`);
       await expectDiff(page, 'Applied change', ['port 2', 'port 4']);
       expect(readFileSync(`${directory}/web.conf`, 'utf8')).toBe('port 4\n');
     });
@@ -218,8 +228,12 @@ describe.skipIf(CHROMIUM === undefined)('the page', () => {
       await using opened = await openSignedIn(daemon, 'shop', 'secret');
       const { page } = opened;
       await page.getByRole('button', { name: 'Retry on web1' }).click();
-      await page.getByText(`web1: retrying: ${directory}/shop.conf`).waitFor();
-      writeFileSync(`${directory}/solved`, '');
+      await page.getByText(`web1: failed again: ${directory}/shop.conf`).waitFor();
+      // The daemon also retries by itself, so a repair before the click could remove the button.
+      await page.route('**/render/retry', (route) => {
+        writeFileSync(`${directory}/solved`, '');
+        return route.continue();
+      });
       await page.getByRole('button', { name: 'Retry on web1' }).click();
       await page.getByText(`web1: up to date now: ${directory}/shop.conf`).waitFor();
       await heading(page, 'The file that you may see is up to date on web1').waitFor();

@@ -1,4 +1,4 @@
-import { cluster, hosts } from '../../state.ts';
+import { cluster, clusterView, type MemberSummary } from '../../state.ts';
 import { StatusBadge } from '../badge.tsx';
 import { Records } from '../records.tsx';
 import { Leases } from './leases.tsx';
@@ -14,16 +14,18 @@ export function ClusterPage() {
   );
 }
 
+/** The list of members also has those that are down. Only confetd's members say which ones they reach; etcd's don't. */
+function Role({ id, role }: Pick<MemberSummary, 'id' | 'role'>) {
+  const member = clusterView.value?.members.find(({ ID }) => ID.toString(16) === id);
+  if (member?.isConnected === false) return <StatusBadge badge="offline">unreachable</StatusBadge>;
+  return <>{member === undefined && role === 'follower' ? 'unknown' : role}</>;
+}
+
 function Members() {
   const members = (cluster.value?.members ?? []).toSorted((a, b) => a.name.localeCompare(b.name));
-  const presence = new Map(hosts.value.map(({ host }) => [host.name, host.presence]));
-  const describeRole = (name: string, role: string) => {
-    const state = presence.get(name) ?? 'running';
-    return state === 'running' ? role : <StatusBadge badge={state}>{state}</StatusBadge>;
-  };
   const rows = members.map(({ id, name, role, clientUrls, peerUrls }) => [
     name || 'not started',
-    describeRole(name, role),
+    <Role key="role" id={id} role={role} />,
     <code key="id">{id}</code>,
     <code key="client">{clientUrls.join(' ')}</code>,
     <code key="peer">{peerUrls.join(' ')}</code>,

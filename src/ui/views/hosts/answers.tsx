@@ -1,10 +1,8 @@
-import { signal, useSignalEffect } from '@preact/signals';
+import { signal } from '@preact/signals';
 import { displayOutput } from '../../api/bytes.ts';
 import type { HostAnswer } from '../../api/controls.ts';
 import { refreshSoon } from '../../live.ts';
-import { hasRecovered } from '../../model/host.ts';
 import { formatList } from '../../model/text.ts';
-import { hosts } from '../../state.ts';
 import { errorMessage } from '../hooks.ts';
 
 interface Line {
@@ -33,26 +31,11 @@ export async function showAnswers(title: string, answers: Promise<readonly HostA
   refreshSoon();
 }
 
-const RECOVERED = 'up to date now';
-
-/** Replaces the answer "retrying" once the host has recovered. Returns any other answer as it is. */
-function withResult(one: HostAnswer): HostAnswer {
-  const {
-    host,
-    control: { action, dest },
-    answer,
-  } = one;
-  if (action !== 'retry' || answer?.state !== 'done' || answer.text.startsWith(RECOVERED)) return one;
-  const view = hosts.value.find((other) => other.host.name === host);
-  if (view === undefined || !hasRecovered(view, dest)) return one;
-  return { ...one, answer: { ...answer, text: dest === undefined ? RECOVERED : `${RECOVERED}: ${dest}` } };
-}
-
 /** Hosts that give the same answer share a line. Failures come first. */
 function toLines(answers: readonly HostAnswer[]): readonly Line[] {
   const groups = new Map<string, { readonly hosts: string[]; readonly isFailure: boolean }>();
   for (const { host, answer } of answers) {
-    const text = answer?.text ?? 'no answer, so the command may not have been carried out';
+    const text = answer?.text ?? 'no answer, so the result is unknown';
     const group = groups.get(text) ?? { hosts: [], isFailure: answer?.state !== 'done' };
     if (!group.hosts.includes(host)) group.hosts.push(host);
     groups.set(text, group);
@@ -64,13 +47,6 @@ function toLines(answers: readonly HostAnswer[]): readonly Line[] {
 
 /** What the hosts have answered to the user's last command. */
 export function Answers() {
-  // The result is stored, so that a later failure doesn't bring "retrying" back.
-  useSignalEffect(() => {
-    const { value: shown } = outcome;
-    const answers = shown?.answers.map(withResult) ?? [];
-    if (shown && answers.some((one, index) => one !== shown.answers[index]))
-      outcome.value = { ...shown, answers };
-  });
   const { value } = outcome;
   if (value === undefined) return null;
   const dismiss = () => {

@@ -13,6 +13,9 @@ export function CausingChange({
 }) {
   const isAtFault = state === 'failed' || reason.steps?.some(({ command }) => command === 'rollback');
   if (cause === undefined || !isAtFault) return null;
+  // The host says which change the problem began with. Once its key has another value, the present cause is unknown.
+  const key = encodeUtf8(cause.key);
+  if (changes.value?.some((change) => change.key === key && change.revision > cause.revision)) return null;
   const at = cause.at || findRecentChange(cause)?.at;
   return (
     <small>

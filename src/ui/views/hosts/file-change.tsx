@@ -1,3 +1,4 @@
+import { displayOutput } from '../../api/bytes.ts';
 import { toNumber } from '../../api/gateway.ts';
 import { type FileDetails, toState } from '../../api/render.ts';
 import { parseUnifiedDiff } from '../../model/diff.ts';
@@ -14,7 +15,14 @@ const TITLES: Readonly<Record<string, string>> = {
 
 /** A file's newest change, titled by what has become of it. */
 export function FileChange({ details }: { readonly details: FileDetails }) {
-  const { diff = '', diff_outcome: outcome = '', subtrees } = details;
+  const { diff = '', diff_outcome: outcome = '', subtrees, render_problem: problem } = details;
+  if (problem !== undefined)
+    return (
+      <section>
+        <h2>After Resume, the file will fail</h2>
+        <pre class="output">{displayOutput(problem.message ?? '')}</pre>
+      </section>
+    );
   const title = TITLES[outcome];
   if (title === undefined) return <p class="muted">{whyNoChange(details)}</p>;
   const revision = toNumber(details.diff_revision);
@@ -23,6 +31,7 @@ export function FileChange({ details }: { readonly details: FileDetails }) {
       <h2>
         {title} {revision > 0 && <small>revision {revision.toLocaleString('en')}</small>}
       </h2>
+      {details.overwrites_edit && <p class="warning">Resume overwrites an edit by hand.</p>}
       {diff === '' ? (
         <p class="muted">{whyNoDiff(details)}</p>
       ) : (

@@ -6,13 +6,14 @@ import { stateName, stateText } from '../../../proto/index.ts';
 import { decodeUtf8, displayOutput } from '../../api/bytes.ts';
 import { decode } from '../../api/decode.ts';
 import { type FileDetails, fetchFileWithTexts, toState } from '../../api/render.ts';
+import type { Badge } from '../../model/badges.ts';
 import { fileBadge, type HostView } from '../../model/host.ts';
 import { declaredPath } from '../../model/paths.ts';
 import { copiesOf } from '../../model/places.ts';
 import { problemOfFile } from '../../model/problems.ts';
 import { baseName, capitalize } from '../../model/text.ts';
 import { linkTo } from '../../route.ts';
-import { changes, hosts, isServingHost, localStatus } from '../../state.ts';
+import { changes, hosts, isServingHost, localStatus, now } from '../../state.ts';
 import { BadgeIcon, StatusBadge } from '../badge.tsx';
 import { HiddenFiles } from '../hidden.tsx';
 import { useAsync } from '../hooks.ts';
@@ -22,7 +23,7 @@ import { FileDependencies } from './dependencies.tsx';
 import { FileChange } from './file-change.tsx';
 import { FileHistory } from './history.tsx';
 import { Warning } from './problems.tsx';
-import { NextSteps } from './steps.tsx';
+import { NextSteps, PauseButton } from './steps.tsx';
 import { FileTexts } from './texts.tsx';
 
 interface FileProps {
@@ -30,6 +31,8 @@ interface FileProps {
   readonly name: string;
   readonly dest: string;
 }
+
+const PAUSABLE: readonly Badge[] = ['up_to_date', 'pending', 'blocked', 'failed'];
 
 /** One file on one host: its state, its last change, its text and template, its dependencies and its history. */
 export function FilePage({ name, dest }: FileProps) {
@@ -49,11 +52,12 @@ export function FilePage({ name, dest }: FileProps) {
           {baseName(dest)} on {name}
         </h1>
         <OtherHosts name={name} dest={dest} />
+        {PAUSABLE.includes(fileBadge(view, dest)) && <PauseButton host={name} dest={dest} />}
       </section>
       {!view.isRunning ? (
         <p>
-          {name} {view.isUnknown ? "can't report without a majority" : 'has stopped reporting'}, so the state
-          of this file is unknown.
+          {view.isUnknown ? `No current report of ${name} can be read` : `${name} has stopped reporting`}, so
+          the state of this file is unknown.
         </p>
       ) : local !== undefined ? (
         <LocalFile view={view} file={local} />
@@ -182,7 +186,9 @@ function LocalFile({ view, file }: { readonly view: HostView; readonly file: Res
   // A change of the template or a repair rewrites the file without a change of keys.
   // Each render of a file that is held back may give another diff. Fetching the details of a failed one repeats its check.
   const heldRenders = ['up_to_date', 'failed'].includes(stateName(status)) ? 0 : renders;
-  const inputs = [newest, hasApplied, stateKey, swaps, drifts, heldRenders, refreshCount.value];
+  // No counter shows an edit of a paused file, so its details are fetched with each status.
+  const polledAt = stateName(status) === 'paused' ? now.value : 0;
+  const inputs = [newest, hasApplied, stateKey, swaps, drifts, heldRenders, polledAt, refreshCount.value];
   const { value: details, error } = useAsync(() => fetchFileWithTexts(dest), inputs);
   const refresh = () => {
     refreshCount.value++;
@@ -221,7 +227,7 @@ interface FileStateProps extends HostFileProps {
 
 function FileState({ view, dest, file, details }: FileStateProps) {
   const problem = problemOfFile(view, dest, file && localStatus.value);
-  const { status, service } = details?.status ?? {};
+  const { status } = details?.status ?? {};
   if (problem === undefined) {
     // The details may be newer than the host's report.
     const badge = status ? toState(status) : file ? stateName(file.status) : fileBadge(view, dest);
@@ -246,7 +252,6 @@ function FileState({ view, dest, file, details }: FileStateProps) {
   const [occurrence] = problem.occurrences;
   const { reason, state } = occurrence;
   const badge = state === 'warning' ? 'up_to_date' : state;
-  const serviceOutput = badge === 'failed' ? (service?.output ?? '') : '';
   return (
     <section>
       <h2>
@@ -254,12 +259,6 @@ function FileState({ view, dest, file, details }: FileStateProps) {
         <CausingChange occurrence={occurrence} />
       </h2>
       <pre class="output">{displayOutput(reason.message)}</pre>
-      {serviceOutput !== '' && !reason.message.includes(serviceOutput) && (
-        <>
-          <p class="muted">Output of {service?.name}:</p>
-          <pre class="output">{displayOutput(serviceOutput)}</pre>
-        </>
-      )}
       <NextSteps cause={problem} />
     </section>
   );

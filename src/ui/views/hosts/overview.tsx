@@ -6,6 +6,7 @@ import {
   changes,
   cluster,
   clusterHeadline,
+  connection,
   findings,
   fleet,
   hasMajority,
@@ -46,7 +47,9 @@ export function OverviewPage() {
         <h1>{isEmpty && !canRead(RESERVED) ? `No files on ${servingHost.value}` : heading.value}</h1>
         {!hasMajority.value && (
           <p class="muted">
-            No host can report without a majority.{' '}
+            {connection.value.isStoreDown
+              ? 'The reports of the hosts are in the store.'
+              : 'No host can report without a majority.'}{' '}
             {localStatus.value === undefined
               ? 'The state of the files is unknown.'
               : `This page shows the present state of ${servingHost.value}. That of the other hosts is unknown.`}

@@ -1,30 +1,41 @@
 import { useSignal } from '@preact/signals';
-import type { VNode } from 'preact';
-import { type Cause, ROLLOUTS_PREFIX, SHARED_SCOPE, scopePrefix } from '../../../fleet/index.ts';
+import type { ComponentChildren, VNode } from 'preact';
+import {
+  type Cause,
+  type HostProblem,
+  patternFor,
+  ROLLOUTS_PREFIX,
+  SHARED_SCOPE,
+  scopePrefix,
+} from '../../../fleet/index.ts';
 import { referenceStep } from '../../../grading/index.ts';
 import { prefixEnd } from '../../../lib/index.ts';
 import { commandLine } from '../../../proto/index.ts';
 import { displayOutput, encodeUtf8 } from '../../api/bytes.ts';
 import { controlHosts, controlServingHost, type HostControl } from '../../api/controls.ts';
+import { fetchFileDetails } from '../../api/render.ts';
 import { sendRolloutAction } from '../../api/rollouts.ts';
-import { destsOf } from '../../model/problems.ts';
+import { isFile } from '../../model/problems.ts';
 import { controlLabel, controlsOf, groupSteps, type StepGroup } from '../../model/steps.ts';
+import { formatList } from '../../model/text.ts';
 import {
   connection,
   fleet,
   hasMajority,
   hosts,
   isServingHost,
+  knownHosts,
   localStatus,
   rolloutList,
   session,
 } from '../../state.ts';
 import { ErrorAlert } from '../controls.tsx';
-import { useAction } from '../hooks.ts';
+import { useAction, useAsync } from '../hooks.ts';
 import { Modal } from '../keys/modal.tsx';
 import { RollbackButton } from '../keys/undo.tsx';
 import { showAnswers } from './answers.tsx';
 import { Commands, connectionFlags } from './commands.tsx';
+import { FileChange } from './file-change.tsx';
 
 /** Many files with the same problem can have a rollback each. */
 const MAX_STEPS = 5;
@@ -45,12 +56,52 @@ export function NextSteps({ cause }: { readonly cause: Cause }) {
           <li key={JSON.stringify(steps)}>
             <p>{withCode(displayOutput(steps[0].text) + (lines.length > 0 ? ':' : '.'))}</p>
             {lines.length > 0 &&
-              (buttonFor(steps, destsOf(cause), hasSeveralRollbacks) ?? <Commands lines={lines} />)}
+              (buttonFor(steps, cause.occurrences, hasSeveralRollbacks) ?? <Commands lines={lines} />)}
           </li>
         );
       })}
       {groups.length > MAX_STEPS && <li class="muted">The page of each file has its own steps.</li>}
     </ol>
+  );
+}
+
+/** Nothing if the user may not pause the file. */
+export function PauseButton({ host, dest }: Place) {
+  const step = { text: 'To stop updates', command: 'pause', operands: [dest], hosts: patternFor([host]) };
+  const button = buttonFor([step], [{ host, dest }], false);
+  return button ? <div>{button}</div> : null;
+}
+
+type Place = Pick<HostProblem, 'host' | 'dest'>;
+
+/** What Resume will write, as far as a host can be asked: only the serving one shows its files. */
+function ResumeEffect({ places }: { readonly places: readonly Place[] }) {
+  const files = places.filter(({ dest }) => isFile(dest));
+  const shown = files.filter(({ host }) => isServingHost(host)).slice(0, MAX_STEPS);
+  const others = new Set(files.flatMap((file) => (shown.includes(file) ? [] : file.host)));
+  return (
+    <>
+      {shown.map(({ dest }) => (
+        <WaitingChange key={dest} dest={dest} />
+      ))}
+      {others.size > 0 && (
+        <p class="warning">
+          What Resume writes {shown.length > 0 && 'to other files '}on {formatList([...others])} is unknown,
+          and may overwrite an edit by hand. There, <code>confetctl why --local FILE</code> shows it.
+        </p>
+      )}
+    </>
+  );
+}
+
+function WaitingChange({ dest }: Pick<Place, 'dest'>) {
+  const { value: details, error } = useAsync(() => fetchFileDetails(dest), []);
+  const note = error === '' ? 'Loading …' : `What Resume writes is unknown. ${error}`;
+  return (
+    <div>
+      <code>{dest}</code>
+      {details === undefined ? <p class="muted">{note}</p> : <FileChange details={details} />}
+    </div>
   );
 }
 
@@ -84,7 +135,7 @@ function mayControl({ dest }: HostControl): boolean {
   return session.value?.readOnlyReason === undefined && (all || dests.some((one) => one === dest));
 }
 
-function buttonFor(steps: StepGroup, shown: readonly string[], namesRevision: boolean): VNode | undefined {
+function buttonFor(steps: StepGroup, places: readonly Place[], namesRevision: boolean): VNode | undefined {
   const [{ command, operands = [], revision }] = steps;
   if (command === 'rollback') {
     if (!revision || operands.length === 0 || !operands.every(mayChange)) return undefined;
@@ -112,23 +163,37 @@ function buttonFor(steps: StepGroup, shown: readonly string[], namesRevision: bo
   const isDirect = controls.every((control) => control.hosts.every(isServingHost));
   const isAllowed = isDirect ? controls.every(mayControl) : mayChange(scopePrefix('control', SHARED_SCOPE));
   if (controls.length === 0 || !isAllowed) return undefined;
-  const label = displayOutput(controlLabel(controls, shown));
-  const known = hosts.value.map(({ host }) => host);
-  const version = known.find(({ name }) => isServingHost(name))?.summary?.version;
+  const label = displayOutput(
+    controlLabel(
+      controls,
+      places.map(({ dest }) => dest),
+    ),
+  );
   const perform = () =>
-    showAnswers(label, isDirect ? controlServingHost(controls) : controlHosts(controls, known, version));
-  return <StepButton label={label} steps={steps} asksFirst={command === 'accept'} perform={perform} />;
+    showAnswers(label, isDirect ? controlServingHost(controls) : controlHosts(controls, knownHosts.value));
+  return (
+    <StepButton
+      label={label}
+      steps={steps}
+      asksFirst={command === 'accept' || command === 'resume'}
+      perform={perform}
+    >
+      {command === 'resume' && <ResumeEffect places={places} />}
+    </StepButton>
+  );
 }
 
 interface StepButtonProps {
   readonly label: string;
   readonly steps: StepGroup;
-  /** Set for a command that overrides a safety check. */
+  /** Set for a command that overrides a safety check, or may overwrite an edit. */
   readonly asksFirst: boolean;
   readonly perform: () => Promise<void>;
+  /** Shown with the question. */
+  readonly children?: ComponentChildren;
 }
 
-function StepButton({ label, steps, asksFirst, perform }: StepButtonProps) {
+function StepButton({ label, steps, asksFirst, perform, children }: StepButtonProps) {
   const isAsking = useSignal(false);
   const { isBusy, error, run } = useAction(perform);
   const lines = commandLines(steps);
@@ -158,6 +223,7 @@ function StepButton({ label, steps, asksFirst, perform }: StepButtonProps) {
         <Modal title={`${label}?`} close={close}>
           <p>{displayOutput(steps[0].text)}:</p>
           <Commands lines={lines} />
+          {children}
           <p class="row">
             <button type="button" class="primary" data-overrides onClick={start}>
               {label}

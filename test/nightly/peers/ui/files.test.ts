@@ -100,8 +100,8 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
 
     // Each host is asked for its own file.
     await page.getByRole('button', { name: /^Retry on .* and / }).click();
-    await page.getByText(`${serving}: retrying: ${directory}/web.conf`).waitFor();
-    await page.getByText(`web2: retrying: ${otherDirectory}/${UNSAFE}web.conf`).waitFor();
+    await page.getByText(`${serving}: failed again: ${directory}/web.conf`).waitFor();
+    await page.getByText(`web2: failed again: ${otherDirectory}/${UNSAFE}web.conf`).waitFor();
     await page.getByRole('button', { name: 'Dismiss' }).click();
 
     const file = join(directory, 'web.conf');
@@ -124,7 +124,11 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
       .first()
       .waitFor();
 
-    writeFileSync(join(directory, 'solved'), '');
+    // The daemon also retries by itself, so a repair before the click could remove the button.
+    await page.route('**/render/retry', (route) => {
+      writeFileSync(join(directory, 'solved'), '');
+      return route.continue();
+    });
     await page.getByRole('button', { name: `Retry on ${serving}` }).click();
     await page.getByText(`${serving}: up to date now: ${file}`).waitFor();
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
@@ -151,6 +155,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
 
     expect(await asRoot('pause', note)).toMatchObject({ code: 0 });
     await page.getByRole('button', { name: 'Resume' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Resume' }).click();
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
   }, 120_000);
 

@@ -253,7 +253,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await put(daemon, '/web/cert', 'undone');
     await using opened = await openPage(`${daemon.url}/ui`);
     const rows = opened.page.locator('.changes tr');
-    await rows.filter({ hasText: /refused → undone/, hasNotText: /superseded|hosts/ }).waitFor();
+    await rows.filter({ hasText: /refused → undone/, hasNotText: /superseded|\d of \d+ hosts/ }).waitFor();
     await rows.filter({ hasText: /new → refused.*superseded/ }).waitFor();
   });
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Problem, RenderStatusResponse, Status_State } from '../../../../src/proto/generated/render.ts';
 import { countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.ts';
 import { headline } from '../../../../src/ui/model/headline.ts';
-import { fileBadge, hasRecovered, hostBadge, isChanging } from '../../../../src/ui/model/host.ts';
+import { fileBadge, hostBadge, isChanging } from '../../../../src/ui/model/host.ts';
 import { copiesOf } from '../../../../src/ui/model/places.ts';
 import { findingsOf } from '../../../../src/ui/model/problems.ts';
 import { failed, findingsIn, host, viewOf, viewsOf, waitingHost } from './support.ts';
@@ -109,13 +109,6 @@ test("a file is unknown if its host doesn't say that it has it", () => {
     'unknown',
     'unknown',
   ]);
-});
-
-test("a file hasn't recovered while it has failed, or may still be tried", () => {
-  const broken = host('a', ['/a', '/x'], [failed('/x')]);
-  expect(['/a', '/x', undefined].map((dest) => hasRecovered(broken, dest))).toEqual([true, false, false]);
-  expect(hasRecovered(waitingHost('a'), '/web.conf')).toBe(false);
-  expect(hasRecovered(waitingHost('a', 2), '/a')).toBe(false);
 });
 
 test.each([

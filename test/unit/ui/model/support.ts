@@ -32,7 +32,7 @@ export const waitingHost = (name: string, pending = 1) =>
     name,
     ['/a', '/b', '/db.conf', '/web.conf'],
     [reportedFile('/web.conf', 'pending', 'RolloutWait', 'waits for a slot', { subtrees: ['/web'] })],
-    { details: { counts: { failed: 0, blocked: 0, paused: 0, pending } } },
+    { details: { counts: { failed: 0, blocked: 0, paused: 0, pending }, unlisted: { count: pending - 1 } } },
   );
 
 /** Creates the report of a file whose rollout was halted at the host `at`. */
