@@ -1,7 +1,7 @@
 // Keeps values and the output of commands out of the records that narrow roles read: see `records/private-texts.ts`.
 
 import type { Client } from '../client/index.ts';
-import { Mutex } from '../lib/index.ts';
+import { lacksPermission, Mutex } from '../lib/index.ts';
 import { type Clock, sleep } from '../lib/io/index.ts';
 import { bytesOf, byteText, parseJson } from '../lib/text/index.ts';
 import {
@@ -63,6 +63,8 @@ class PrivateWriter {
   readonly #signal: AbortSignal;
   /** The whole records that this process has stored with such texts, by key. */
   readonly #written = new Map<string, Written & Pick<Entry, 'modRevision'>>();
+  /** The keys of the records for which this process has stored private texts, and not deleted them. */
+  readonly #withTexts = new Set<string>();
   /** Not the record's own lease, which only those could then use who may write the private directory. */
   readonly #lease: OnDemandLease;
   readonly #leaseMutex = new Mutex();
@@ -88,7 +90,10 @@ class PrivateWriter {
     }
     const response = await this.#deps.api.txn({ ...request, success });
     const modRevision = response.header?.revision ?? 0;
-    if (response.succeeded) for (const one of records) this.#written.set(one.key, { ...one, modRevision });
+    for (const one of response.succeeded ? records : []) {
+      this.#written.set(one.key, { ...one, modRevision });
+      if (one.place === 'private') this.#withTexts.add(one.key);
+    }
     if (this.#written.size > 0 && !this.#isReviewing) void this.#keepReviewing();
     return response;
   }
@@ -135,9 +140,15 @@ class PrivateWriter {
     // An operator who pauses a halted rollout stores its record again, with the note.
     const isInUse = isOwn || stored?.value.includes(NOTES.private) === true;
     const place = isInUse ? await this.#placeFor(key) : undefined;
+    if (place !== 'private' && this.#withTexts.has(key)) {
+      const success = [deleteOp({ key: bytesOf(privateKey(key)) })];
+      const deletion = await api.txn({ compare, success, failure: [] }).catch((error: unknown) => {
+        if (!lacksPermission(error)) throw error;
+      });
+      if (deletion?.succeeded === false) return;
+      this.#withTexts.delete(key);
+    }
     if (place === record.place) return;
-    if (place !== 'private' && place !== 'denied' && record.place === 'private')
-      await api.txn({ compare, success: [deleteOp({ key: bytesOf(privateKey(key)) })], failure: [] });
     // The revision of an answer says which process has given it.
     if (isOwn && !key.startsWith(FULL_ANSWERS_PREFIX))
       await this.txn({ compare, success: [put(record)], failure: [] });

@@ -193,7 +193,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())(
       const lease = /lease (\w+)/.exec(await as('root', 'lease grant 100'))?.[1];
       await as('root', `put /_confetd/alive/old 4294967295 --lease ${lease}`);
       await shows('root', 'get /_confetd/details/a', /left out while a host runs confetd 0\.2/, REVIEW);
-      expect(await as('root', `get ${PRIVATE}details/a`)).toBe(' exit 0');
+      await shows('root', `get ${PRIVATE}details/a`, /^ exit 0$/, REVIEW);
       expect(await as('deploy', 'get --prefix /_confetd/')).not.toContain(MARK);
     });
   },

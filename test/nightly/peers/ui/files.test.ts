@@ -66,6 +66,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
       ['user', 'grant-role', 'root', 'root'],
       ['role', 'add', 'host'],
       ['role', 'grant-permission', 'host', 'readwrite', '/_confetd/', '--prefix'],
+      ['role', 'grant-permission', 'host', 'readwrite', '/_confetd.private/', '--prefix'],
       ['role', 'grant-permission', 'host', 'read', '/', '--prefix'],
       ['user', 'add', 'host:pass'],
       ['user', 'grant-role', 'host', 'host'],
