@@ -10,7 +10,7 @@ import { FunctionError } from './function.ts';
 import { findAddresses, findServices, type NameSources } from './host-names.ts';
 import { type Lookup, type LookupResult, type LookupResults, type Resolver, serviceName } from './lookups.ts';
 import { plain } from './phrase.ts';
-import type { SrvRecord } from './values.ts';
+import { SrvRecord } from './values.ts';
 
 /** Maximum size of a file that a template reads. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
@@ -63,15 +63,10 @@ function withSources<T>(signal: AbortSignal, find: (sources: NameSources) => Pro
       read: readIfPresent,
       addresses: (name, family) =>
         ask(signal, () => (family === 4 ? client.resolve4(name) : client.resolve6(name))),
-      services: (name) =>
-        ask<SrvRecord>(signal, async () =>
-          (await client.resolveSrv(name)).map(({ name: target, port, priority, weight }) => ({
-            target,
-            port,
-            priority,
-            weight,
-          })),
-        ),
+      services: async (name) => {
+        const records = await ask(signal, () => client.resolveSrv(name));
+        return records.map((one) => new SrvRecord(one.name, one.port, one.priority, one.weight));
+      },
       briefly: (query) => {
         const timer = setTimeout(cancel, BRIEF_QUERY_MS);
         return query.finally(() => clearTimeout(timer));

@@ -2,14 +2,12 @@
 // No keys are needed: the text is read as if each branch were taken once.
 
 import type { FileSyntax } from '../lib/syntax/index.ts';
-import { isSecretName } from '../lib/text/index.ts';
+import { isSecretName, positionAt, type TextPosition } from '../lib/text/index.ts';
 import { checkValues } from './syntax/check.ts';
 import type { Mark } from './syntax/marks.ts';
 import type { Delimiters } from './types.ts';
 
-export interface TagNote {
-  readonly line: number;
-  readonly column: number;
+export interface TagNote extends TextPosition {
   readonly message: string;
 }
 
@@ -38,8 +36,7 @@ export function tagNotes(
     : HANDLEBARS_TAG;
   const notes: TagNote[] = [];
   const note = (offset: number, message: string): void => {
-    const lines = text.slice(0, offset).split('\n');
-    notes.push({ line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1, message });
+    notes.push({ ...positionAt(text, offset), message });
   };
   const parts: (string | Mark)[] = [];
   const variables = new Map<string, boolean>();

@@ -246,10 +246,7 @@ export interface SkippedKey {
 }
 
 /** A name in a template, such as `app.name`, that always stands for the same key or directory. */
-export interface KeyPath {
-  readonly file: string;
-  readonly line: number;
-  readonly column: number;
+export interface KeyPath extends ErrorPosition {
   readonly text: string;
   /** Without the prefix. */
   readonly key: string;

@@ -119,29 +119,16 @@ function write(value: Value, indent: string, newline: string, count: (text: stri
   if (value instanceof Time)
     return goJsonString(new Date(value.unixMs).toISOString().replace(/\.?0*Z$/, 'Z'));
   const inner = newline + indent;
-  if (isList(value)) {
-    const items = value.map((item) => count(write(item, indent, inner, count)));
-    return formatContainer('[', ']', items, indent, newline);
-  }
   const isStruct = value instanceof KvPair || value instanceof SrvRecord;
-  const entries = (isStruct ? structFields(value) : sortedEntries(value)).map(
-    ([key, item]) =>
-      `${goJsonString(key)}:${indent === '' ? '' : ' '}${count(write(item, indent, inner, count))}`,
-  );
-  return formatContainer('{', '}', entries, indent, newline);
-}
-
-function formatContainer(
-  open: string,
-  close: string,
-  items: readonly string[],
-  indent: string,
-  newline: string,
-): string {
-  if (items.length === 0) return open + close;
-  if (indent === '') return open + items.join(',') + close;
-  const inner = newline + indent;
-  return `${open}${inner}${items.join(`,${inner}`)}${newline}${close}`;
+  const items = isList(value)
+    ? value.map((item) => count(write(item, indent, inner, count)))
+    : (isStruct ? structFields(value) : sortedEntries(value)).map(
+        ([key, item]) =>
+          `${goJsonString(key)}:${indent === '' ? '' : ' '}${count(write(item, indent, inner, count))}`,
+      );
+  const content =
+    indent === '' || items.length === 0 ? items.join(',') : inner + items.join(`,${inner}`) + newline;
+  return isList(value) ? `[${content}]` : `{${content}}`;
 }
 
 /** Like JavaScript, Go uses an exponent below 1e-6 and from 1e21 on; it also writes e-07 as e-7. */

@@ -28,6 +28,11 @@ export async function readTemplateFile(
   return withoutByteOrderMark(byteText(bytes));
 }
 
+/** Whether {@link readTemplateFile} has failed because there is no such file. */
+export function isMissingFile(error: unknown): boolean {
+  return error instanceof Error && systemCode(error.cause) === 'ENOENT';
+}
+
 /** Returns undefined if the path isn't a directory. */
 export async function listDirectory(
   disk: TemplateDisk,

@@ -17,39 +17,25 @@ import { formatComplex, formatFloat64, formatInt } from './numbers.ts';
 import { type FormatSpec, PLAIN, pad } from './spec.ts';
 import { formatTime } from './time.ts';
 
-/** `badVerbs` lists the verbs that don't match their argument, in Go's notation: `%!d(string=x)`. */
-export interface FormatResult {
-  readonly text: string;
-  readonly badVerbs: readonly string[];
-}
-
-/**
- * Formats one argument like Go's fmt package. Throws a FunctionError if lists and maps produce more than `maxSize`
- * characters: small values that contain one another many times can become huge.
- */
-export function formatValue(
-  spec: FormatSpec,
-  value: Value,
-  maxSize = Number.POSITIVE_INFINITY,
-): FormatResult {
-  const state: FormatState = { badVerbs: [], remaining: maxSize };
-  return { text: format(spec, value, state, 0), badVerbs: state.badVerbs };
-}
-
 /** Formats a value like `%v`. */
 export function formatPlain(value: Value, maxSize = Number.POSITIVE_INFINITY): string {
   if (typeof value === 'string') return value;
-  return format(PLAIN, value, { badVerbs: [], remaining: maxSize }, 0);
+  return formatValue(PLAIN, value, { badVerbs: [], remaining: maxSize });
 }
 
 /** State while one argument is formatted. */
 interface FormatState {
+  /** Gets the verbs that don't match their argument, in Go's notation: `%!d(string=x)`. */
   readonly badVerbs: string[];
   /** Number of characters that the argument's remaining elements may produce. */
   remaining: number;
 }
 
-function format(spec: FormatSpec, value: Value, state: FormatState, depth: number): string {
+/**
+ * Formats one argument like Go's fmt package. Throws a FunctionError if lists and maps produce more than the remaining
+ * characters: small values that contain one another many times can become huge.
+ */
+export function formatValue(spec: FormatSpec, value: Value, state: FormatState, depth = 0): string {
   if (depth === 0 && spec.verb === 'T') {
     return pad(spec, isAbsent(value) ? '<nil>' : truncate(spec, typeName(value)));
   }
@@ -62,7 +48,7 @@ function format(spec: FormatSpec, value: Value, state: FormatState, depth: numbe
   if (spec.verb === 'p') return badVerb(spec, value, state, depth);
   if (depth >= MAX_DEPTH) return '…';
   const formatElement = (item: Value): string => {
-    const part = format(spec, item, state, depth + 1);
+    const part = formatValue(spec, item, state, depth + 1);
     state.remaining -= part.length + 1;
     if (state.remaining < 0) throw new FunctionError(phrase`a value exceeds the output limit`);
     return part;
@@ -125,19 +111,10 @@ export function sortedEntries(map: object): [string, Value][] {
 }
 
 function formatString(spec: FormatSpec, value: string): string | undefined {
-  switch (spec.verb) {
-    case 'v':
-      return spec.goSyntax ? formatQuoted(spec, truncate(spec, value)) : pad(spec, truncate(spec, value));
-    case 's':
-      return pad(spec, truncate(spec, value));
-    case 'q':
-      return formatQuoted(spec, truncate(spec, value));
-    case 'x':
-    case 'X':
-      return formatHex(spec, value);
-    default:
-      return undefined;
-  }
+  const { verb } = spec;
+  if (verb === 'q' || (verb === 'v' && spec.goSyntax)) return formatQuoted(spec, truncate(spec, value));
+  if (verb === 's' || verb === 'v') return pad(spec, truncate(spec, value));
+  return verb === 'x' || verb === 'X' ? formatHex(spec, value) : undefined;
 }
 
 function truncate({ precision }: FormatSpec, value: string): string {
@@ -165,7 +142,7 @@ function formatHex(spec: FormatSpec, value: string): string {
 function badVerb(spec: FormatSpec, value: Value, state: FormatState, depth: number): string {
   const text = isAbsent(value)
     ? `%!${spec.verb}(<nil>)`
-    : `%!${spec.verb}(${typeName(value)}=${format({ ...spec, verb: 'v' }, value, state, depth)})`;
+    : `%!${spec.verb}(${typeName(value)}=${formatValue({ ...spec, verb: 'v' }, value, state, depth)})`;
   state.badVerbs.push(text);
   return text;
 }

@@ -2,35 +2,22 @@ import { type FloatVerb, formatFloat, goQuoteRune, isPrintable } from '../../lib
 import type { Complex128, Int } from '../values.ts';
 import { type FormatSpec, pad } from './spec.ts';
 
+/** The base of each verb that prints an integer's digits. */
+const BASES: Readonly<Record<string, number>> = { v: 10, d: 10, b: 2, o: 8, O: 8, x: 16 };
+
 /**
  * Formats an integer; returns undefined if the verb isn't valid for integers. `signed` is false for Go's uint types.
  */
 export function formatInt(spec: FormatSpec, value: Int, signed = true): string | undefined {
-  switch (spec.verb) {
-    case 'v':
-      return !signed && spec.goSyntax
-        ? formatDigits({ ...spec, sharp: true }, value, 16)
-        : formatDigits(spec, value, 10);
-    case 'd':
-      return formatDigits(spec, value, 10);
-    case 'b':
-      return formatDigits(spec, value, 2);
-    case 'o':
-    case 'O':
-      return formatDigits(spec, value, 8);
-    case 'x':
-      return formatDigits(spec, value, 16);
-    case 'X':
-      return formatDigits(spec, value, 16).toUpperCase();
-    case 'c':
-      return pad(spec, toCharacter(value));
-    case 'q':
-      return pad(spec, goQuoteRune(value < 0 || value > 0x10ffff ? 0xfffd : Number(value), spec.plus));
-    case 'U':
-      return formatCodePoint(spec, value);
-    default:
-      return undefined;
-  }
+  const { verb } = spec;
+  if (verb === 'v' && !signed && spec.goSyntax) return formatDigits({ ...spec, sharp: true }, value, 16);
+  const base = BASES[verb];
+  if (base !== undefined) return formatDigits(spec, value, base);
+  if (verb === 'X') return formatDigits(spec, value, 16).toUpperCase();
+  if (verb === 'c') return pad(spec, toCharacter(value));
+  if (verb === 'q')
+    return pad(spec, goQuoteRune(value < 0 || value > 0x10ffff ? 0xfffd : Number(value), spec.plus));
+  return verb === 'U' ? formatCodePoint(spec, value) : undefined;
 }
 
 function formatDigits(spec: FormatSpec, value: Int, base: number): string {
@@ -64,28 +51,9 @@ function toCharacter(value: Int): string {
 
 /** Formats a float64; returns undefined if the verb isn't valid for floats. */
 export function formatFloat64(spec: FormatSpec, value: number): string | undefined {
-  switch (spec.verb) {
-    case 'v':
-      return formatFloatVerb(spec, value, 'g', -1);
-    case 'b':
-    case 'g':
-    case 'G':
-    case 'x':
-    case 'X':
-      return formatFloatVerb(spec, value, spec.verb, -1);
-    case 'e':
-    case 'E':
-    case 'f':
-      return formatFloatVerb(spec, value, spec.verb, 6);
-    case 'F':
-      return formatFloatVerb(spec, value, 'f', 6);
-    default:
-      return undefined;
-  }
-}
-
-function formatFloatVerb(spec: FormatSpec, value: number, verb: FloatVerb, defaultPrecision: number): string {
-  const precision = spec.precision ?? defaultPrecision;
+  if (!'vbgGxXeEfF'.includes(spec.verb)) return undefined;
+  const verb = spec.verb === 'v' ? 'g' : spec.verb === 'F' ? 'f' : (spec.verb as FloatVerb);
+  const precision = spec.precision ?? ('eEf'.includes(verb) ? 6 : -1);
   const formatted = formatFloat(value, verb, precision);
   const signed = /^[+-]/.test(formatted) ? formatted : `+${formatted}`;
   const sign = signed.startsWith('+') && spec.space && !spec.plus ? ' ' : signed.slice(0, 1);

@@ -1,8 +1,11 @@
 import { FunctionError } from '../function.ts';
 import { phrase, plain } from '../phrase.ts';
 import { isAbsent, Uint, type Value } from '../values.ts';
-import { type FormatResult, formatPlain, formatValue, typeName } from './format.ts';
+import { formatPlain, formatValue, typeName } from './format.ts';
 import type { FormatSpec } from './spec.ts';
+
+/** `badVerbs` lists the errors in the text, in Go's notation. */
+type FormatResult = { readonly text: string; readonly badVerbs: readonly string[] };
 
 /** Converts an argument for a verb before it is formatted. */
 export type ArgumentAdapter = (verb: string, value: Value) => Value;
@@ -22,7 +25,7 @@ export function sprintf(
   maxSize = Number.POSITIVE_INFINITY,
   wrap: ArgumentWrapper = (text) => text,
 ): FormatResult {
-  return new Printer(format, args, adapt, maxSize, wrap).run();
+  return new Printer(format, args).run(adapt, maxSize, wrap);
 }
 
 /** Like Go's fmt.Sprint: adds a space between two arguments if neither is text. */
@@ -46,9 +49,6 @@ const MAX_WIDTH = 1_000_000;
 class Printer {
   readonly #format: string;
   readonly #args: readonly Value[];
-  readonly #adapt: ArgumentAdapter;
-  readonly #maxSize: number;
-  readonly #wrap: ArgumentWrapper;
   readonly #badVerbs: string[] = [];
   #offset = 0;
   #nextArg = 0;
@@ -56,21 +56,12 @@ class Printer {
   #indexed = false;
   #badIndex = false;
 
-  constructor(
-    format: string,
-    args: readonly Value[],
-    adapt: ArgumentAdapter,
-    maxSize: number,
-    wrap: ArgumentWrapper,
-  ) {
-    this.#wrap = wrap;
+  constructor(format: string, args: readonly Value[]) {
     this.#format = format;
     this.#args = args;
-    this.#adapt = adapt;
-    this.#maxSize = maxSize;
   }
 
-  run(): FormatResult {
+  run(adapt: ArgumentAdapter, maxSize: number, wrap: ArgumentWrapper): FormatResult {
     let text = '';
     while (this.#offset < this.#format.length) {
       const percent = this.#format.indexOf('%', this.#offset);
@@ -80,21 +71,21 @@ class Printer {
       }
       text += this.#format.slice(this.#offset, percent);
       this.#offset = percent + 1;
-      text += this.#verb(text.length);
-      if (text.length > this.#maxSize)
-        throw new FunctionError(phrase`the text exceeds the limit of ${plain(this.#maxSize)} bytes`);
+      text += this.#verb(adapt, maxSize - text.length, wrap);
+      if (text.length > maxSize)
+        throw new FunctionError(phrase`the text exceeds the limit of ${plain(maxSize)} bytes`);
     }
     if (!this.#indexed && this.#nextArg < this.#args.length) {
       const extra = this.#args
         .slice(this.#nextArg)
-        .map((arg) => (isAbsent(arg) ? '<nil>' : `${typeName(arg)}=${formatPlain(arg, this.#maxSize)}`));
+        .map((arg) => (isAbsent(arg) ? '<nil>' : `${typeName(arg)}=${formatPlain(arg, maxSize)}`));
       text += this.#recordBadVerb(`%!(EXTRA ${extra.join(', ')})`);
     }
     return { text, badVerbs: this.#badVerbs };
   }
 
-  /** Parses one verb after its `%`, and returns its output. `outputSize` is the length of the output so far. */
-  #verb(outputSize: number): string {
+  /** Parses one verb after its `%`, and returns its output. `remaining` is what the size limit leaves for that. */
+  #verb(adapt: ArgumentAdapter, remaining: number, wrap: ArgumentWrapper): string {
     this.#badIndex = false;
     const flags = this.#flags();
     let minus = flags.includes('-');
@@ -157,13 +148,9 @@ class Printer {
       fieldNames: plus && verb === 'v',
       goSyntax: sharp && verb === 'v',
     };
-    const formatted = formatValue(
-      spec,
-      this.#adapt(verb, this.#args[this.#nextArg++]),
-      this.#maxSize - outputSize,
-    );
-    this.#badVerbs.push(...formatted.badVerbs);
-    return errors + this.#wrap(formatted.text, verb, this.#nextArg - 1);
+    const index = this.#nextArg++;
+    const text = formatValue(spec, adapt(verb, this.#args[index]), { badVerbs: this.#badVerbs, remaining });
+    return errors + wrap(text, verb, index);
   }
 
   #flags(): string {

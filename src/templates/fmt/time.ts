@@ -6,11 +6,8 @@ export function formatTime(unixMs: number): string {
 /** Like Go's Time.Format in UTC: the layout shows how Monday, 2 January 2006, 15:04:05 would be written. */
 export function formatTimeLayout(unixMs: number, layout: string): string {
   const time = new Date(unixMs);
-  return layout.replace(LAYOUT_PATTERN, (element) => {
-    const format = LAYOUT_ELEMENTS.get(element);
-    if (format !== undefined) return format(time);
-    return formatFraction(time, element);
-  });
+  const format = (element: string) => LAYOUT_ELEMENTS.get(element)?.(time) ?? formatFraction(time, element);
+  return layout.replace(LAYOUT_PATTERN, format);
 }
 
 const DAYS = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday'];

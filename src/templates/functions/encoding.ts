@@ -177,35 +177,18 @@ function decodeBase64(context: FunctionContext, text: string): string {
  * none.
  */
 function base64ErrorOffset(text: string): number | undefined {
-  const bytes = bytesOf(text);
-  const isLineBreak = (offset: number): boolean =>
-    bytes[offset] === LINE_FEED || bytes[offset] === CARRIAGE_RETURN;
-  let offset = 0;
-  /** Number of characters in the current group of four. */
-  let groupLength = 0;
-  for (; offset < bytes.length; offset++) {
-    if (isLineBreak(offset)) continue;
-    const byte = bytes[offset] as number;
-    if (byte === PADDING) break;
-    if (!BASE64_ALPHABET.has(byte)) return offset;
-    groupLength = (groupLength + 1) % 4;
-  }
-  if (offset === bytes.length) return groupLength === 0 ? undefined : offset - groupLength;
-  if (groupLength < 2) return offset;
-  let next = offset + 1;
-  while (isLineBreak(next)) next++;
+  // The text is ASCII up to any error, so its offsets are those of its bytes.
+  const offset = text.search(/[^A-Za-z0-9+/\r\n]|$/);
+  /** Number of characters in the last group of four. */
+  const groupLength = text.slice(0, offset).replace(/[\r\n]+/g, '').length % 4;
+  if (offset === text.length) return groupLength === 0 ? undefined : offset - groupLength;
+  if (text[offset] !== '=' || groupLength < 2) return offset;
+  const skipLineBreaks = (from: number): number => from + text.slice(from).search(/[^\r\n]|$/);
+  let next = skipLineBreaks(offset + 1);
   if (groupLength === 2) {
-    if (next === bytes.length) return bytes.length;
-    if (bytes[next] !== PADDING) return next - 1;
-    next++;
-    while (isLineBreak(next)) next++;
+    if (next === text.length) return next;
+    if (text[next] !== '=') return next - 1;
+    next = skipLineBreaks(next + 1);
   }
-  return next < bytes.length ? next : undefined;
+  return next < text.length ? next : undefined;
 }
-
-const LINE_FEED = 10;
-const CARRIAGE_RETURN = 13;
-const PADDING = 61;
-const BASE64_ALPHABET = new Set(
-  Buffer.from('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'),
-);

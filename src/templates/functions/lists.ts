@@ -34,13 +34,9 @@ export const listFunctions = [
    * @example uniq (list 1 1)
    */
   define('uniq', ['list'], 'list', (context, list) => {
-    const seen = new Set<string>();
-    return list.filter((item) => {
-      const identity = identityOf(context, item);
-      const isNew = !seen.has(identity);
-      seen.add(identity);
-      return isNew;
-    });
+    const firstItems = new Map<string, Value>();
+    for (const item of list) firstItems.getOrInsert(identityOf(context, item), item);
+    return [...firstItems.values()];
   }),
   /**
    * `without LIST VALUE`: Omits these values.

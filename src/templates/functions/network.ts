@@ -55,25 +55,12 @@ export const networkFunctions = [
    * `lookupIfaceIPV4 INTERFACE`: The first IPv4 address of a network interface, or empty text.
    * @example lookupIfaceIPV4 "eth0"
    */
-  define(
-    'lookupIfaceIPV4',
-    ['string'],
-    'string',
-    (context, name) => requestLookup<'interface'>(context, { type: 'interface', name }, []).find(isV4) ?? '',
-  ),
+  define('lookupIfaceIPV4', ['string'], 'string', (context, name) => interfaceAddress(context, name, 4)),
   /**
    * `lookupIfaceIPV6 INTERFACE`: The first IPv6 address of a network interface, or empty text.
    * @example lookupIfaceIPV6 "eth0"
    */
-  define(
-    'lookupIfaceIPV6',
-    ['string'],
-    'string',
-    (context, name) =>
-      requestLookup<'interface'>(context, { type: 'interface', name }, []).find(
-        (address) => !isV4(address),
-      ) ?? '',
-  ),
+  define('lookupIfaceIPV6', ['string'], 'string', (context, name) => interfaceAddress(context, name, 6)),
   /**
    * `hostname`: This host's name.
    * @example hostname
@@ -115,6 +102,11 @@ export const addressFunctions = [
 ];
 
 const NOT_AN_ADDRESS = 'HOST:PORT was expected, such as db.internal:80 or [fd00::1]:80';
+
+function interfaceAddress(context: FunctionContext, name: string, family: 4 | 6): string {
+  const addresses = requestLookup<'interface'>(context, { type: 'interface', name }, []);
+  return addresses.find((address) => isV4(address) === (family === 4)) ?? '';
+}
 
 function lookUpAddresses(context: FunctionContext, query: Omit<AddressLookup, 'type'>): readonly string[] {
   return [...requestLookup<'address'>(context, { type: 'address', ...query }, [])].sort();

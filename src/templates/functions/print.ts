@@ -4,6 +4,7 @@ import { sprintf } from '../fmt/printf.ts';
 import { define, type FunctionContext, FunctionError } from '../function.ts';
 import { phrase } from '../phrase.ts';
 import { Float64, type Value } from '../values.ts';
+import { scalarText } from './conversions.ts';
 import { toInteger } from './numbers.ts';
 
 /**
@@ -122,12 +123,7 @@ export function coerceForVerb(verb: string, value: Value): Value {
       ? (parseLongInteger(value) ?? new Float64(Number(value)))
       : value;
   }
-  if (verb === 's' || verb === 'v' || verb === 'q') {
-    if (typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean')
-      return String(value);
-    if (value instanceof Float64) return String(value.value);
-  }
-  return value;
+  return 'svq'.includes(verb) ? (scalarText(value) ?? value) : value;
 }
 
 const HTML_ESCAPES = new Map([

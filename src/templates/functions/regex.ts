@@ -1,5 +1,5 @@
 import type { RE2JS as Pattern } from 're2js';
-import { loadPackage, messageOf } from '../../lib/index.ts';
+import { attempt, loadPackage, messageOf } from '../../lib/index.ts';
 import { define, type FunctionContext, FunctionError } from '../function.ts';
 
 /**
@@ -34,12 +34,8 @@ export const regexFunctions = [
 
 /** Whether a pattern is valid, and its first match is neither empty nor the whole text. */
 export function matchesPartOf(pattern: string, text: string): boolean {
-  try {
-    const matcher = loadRe2().compile(pattern).matcher(text);
-    return matcher.find() && !['', text].includes(matcher.group() ?? '');
-  } catch {
-    return false;
-  }
+  const matcher = attempt(() => loadRe2().compile(pattern))?.matcher(text);
+  return matcher?.find() === true && !['', text].includes(matcher.group() ?? '');
 }
 
 function replaceAll(context: FunctionContext, pattern: string, text: string, replacement: string): string {

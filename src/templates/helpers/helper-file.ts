@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { ConfetdError, type ErrorPosition } from '../../lib/index.ts';
 import { RESERVED_NAMES } from '../functions/reserved-names.ts';
-import { type CallStack, Helper, type HelperCode } from './helper.ts';
+import { type CallStack, createHelper, type Helper, type HelperCode } from './helper.ts';
 import { describeThrown, type HelperSource, lineOfError } from './source.ts';
 import { runWithTimeout } from './watchdog.ts';
 
@@ -46,7 +46,7 @@ export function loadHelperFile(
   if (codes.length === 0) return failedFile(source, `the file exports no function: ${HOW_TO_EXPORT}`);
   const helpers: Helper[] = [];
   for (const [name, code] of codes) {
-    const helper = new Helper(name, code, source, stack);
+    const helper = createHelper(name, code, source, stack);
     const problem = problemOf(name, code);
     if (problem !== undefined)
       return { error: helperError(helper.position, problem), names: new Set(codes.map(([other]) => other)) };

@@ -31,8 +31,7 @@ export class Helpers {
       if ('error' in loaded) this.#failures.push(loaded);
       else for (const helper of loaded) this.#add(helper);
     }
-    const own = [...this.#helpers].map(([name, helper]) => [name, helper.function] as const);
-    this.functions = new Map([...builtIn, ...own]);
+    this.functions = new Map([...builtIn, ...this.#helpers]);
   }
 
   /** Each has a position in a file of helpers. */

@@ -1,6 +1,7 @@
 // Runs the user's helpers so that a mistake in one neither hangs nor ends the process.
 
 import { type Context, createContext, Script } from 'node:vm';
+import { defer } from '../../lib/index.ts';
 
 /** node:vm accepts no longer timeout. */
 const MAX_TIMEOUT_MS = 2 ** 32 - 1;
@@ -38,25 +39,19 @@ export function runWithTimeout<T>(timeoutMs: number, task: () => T): { readonly 
  * catches mistakes; it is no sandbox.
  */
 function withHelperGlobals<T>(task: () => T): T {
-  const restore = [
-    replace(process, ['exit'], () => forbidden('process.exit: throw an error instead')),
-    replace(globalThis, TIMERS, (name) => forbidden(`${name}, since it has to be synchronous`)),
-    replace(console, ['log', 'info', 'debug'], () => console.error),
-  ];
-  try {
-    return task();
-  } finally {
-    for (const undo of restore) undo();
-  }
+  using _exit = replace(process, ['exit'], () => forbidden('process.exit: throw an error instead'));
+  using _timers = replace(globalThis, TIMERS, (name) => forbidden(`${name}, since it has to be synchronous`));
+  using _log = replace(console, ['log', 'info', 'debug'], () => console.error);
+  return task();
 }
 
-/** Returns a function that restores the properties. */
-function replace(owner: object, names: readonly string[], substitute: (name: string) => unknown): () => void {
+/** Disposing of the result restores the properties. */
+function replace(owner: object, names: readonly string[], substitute: (name: string) => unknown): Disposable {
   const originals = Object.fromEntries(
     names.map((name): [string, unknown] => [name, Reflect.get(owner, name)]),
   );
   for (const name of names) Reflect.set(owner, name, substitute(name));
-  return () => void Object.assign(owner, originals);
+  return defer(() => void Object.assign(owner, originals));
 }
 
 function forbidden(what: string): () => never {

@@ -3,7 +3,7 @@ import { envFile } from './env-file.ts';
 import { haproxy, haproxyList, haproxyMap } from './haproxy.ts';
 import { json } from './json.ts';
 import { nginx } from './nginx.ts';
-import type { Grammar, Place } from './place.ts';
+import { type Grammar, type Place, uniform } from './place.ts';
 import { properties } from './properties.ts';
 import { shell } from './shell.ts';
 import { toml } from './toml.ts';
@@ -19,10 +19,6 @@ const LINE: Place = {
   encoders: { toJson: [], toYaml: [], toTOML: [] },
   takesStatements: true,
 };
-
-function uniform(harmless: RegExp, place: Place): Grammar {
-  return { harmless, lex: (text, assign) => assign(text.length, place) };
-}
 
 export const GRAMMARS: Readonly<Record<Syntax, Grammar>> = {
   nginx,

@@ -13,6 +13,7 @@ import {
   type Spot,
   splitsWord,
   type Test,
+  uniform,
   WORD_OR_ADDRESS,
   withinQuotes,
 } from './place.ts';
@@ -172,12 +173,8 @@ export const haproxyMap: Grammar = {
   ),
 };
 
-const PATTERN: Place = {
+export const haproxyList = uniform(WORD_OR_ADDRESS, {
   name: 'in a list of patterns',
   refuses: [...ONE_LINE, START_OF_LINE],
   takesStatements: true,
-};
-export const haproxyList: Grammar = {
-  harmless: WORD_OR_ADDRESS,
-  lex: (text, assign) => assign(text.length, PATTERN),
-};
+});

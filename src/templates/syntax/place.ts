@@ -99,6 +99,11 @@ export const splitsWord: Test = ({ text, before, after }) => {
   return splitsLeft || splitsRight ? /\s/.exec(text)?.[0] : undefined;
 };
 
+/** A grammar that has only one place. */
+export function uniform(harmless: RegExp, place: Place): Grammar {
+  return { harmless, lex: (text, assign) => assign(text.length, place) };
+}
+
 /** A lexer whose pattern has one group for each of `places`. */
 export function patternLexer(outside: Place, pattern: RegExp, ...places: Place[]): Grammar['lex'] {
   return (text, assign) => {

@@ -1,10 +1,10 @@
 import { basename } from 'node:path';
 import { isUnfinishedFileError } from '../../../lib/fs/index.ts';
-import { ConfetdError, isWithin, messageOf, systemCode } from '../../../lib/index.ts';
+import { ConfetdError, isWithin, messageOf } from '../../../lib/index.ts';
 import { TagNames } from '../../tag-names.ts';
 import type { CompileOptions, TemplateEngine } from '../../template-engine.ts';
 import type { Template, TemplateDisk } from '../../types.ts';
-import { MAX_FILES, readTemplateFile } from '../files.ts';
+import { isMissingFile, MAX_FILES, readTemplateFile } from '../files.ts';
 import {
   cleanIncludePath,
   type FileContents,
@@ -130,8 +130,7 @@ export class GoTemplateEngine implements TemplateEngine {
     try {
       return await this.#parse(path, call.source, call);
     } catch (error) {
-      if (call.isConditional && error instanceof Error && systemCode(error.cause) === 'ENOENT')
-        return undefined;
+      if (call.isConditional && isMissingFile(error)) return undefined;
       throw error;
     }
   }
@@ -167,9 +166,6 @@ function confdError(path: string, reason: string, cause: unknown): ConfetdError 
 }
 
 function includeError({ source, offset }: IncludeCall, reason: string, cause?: unknown): ConfetdError {
-  const position = { file: source.name, line: lineAt(source.text, offset), column: 0 };
-  return new ConfetdError('template', `template: ${position.file}:${position.line}: ${reason}`, {
-    cause,
-    position,
-  });
+  const { message, position } = new ParseError(source.name, lineAt(source.text, offset), reason);
+  return new ConfetdError('template', message, { cause, position });
 }

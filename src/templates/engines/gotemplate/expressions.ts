@@ -1,6 +1,6 @@
 import { phrase, plain } from '../../phrase.ts';
 import type { CompileOptions } from '../../template-engine.ts';
-import { isMap, isTruthy, itemOf, type Operand, realValue, Time } from '../../values.ts';
+import { isMap, isTruthy, itemOf, type Operand, realValue, Time, type Value } from '../../values.ts';
 import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.ts';
 import { type IsUsedWord, testedOperands } from './conditions.ts';
 import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.ts';
@@ -15,6 +15,7 @@ import {
   type OperandNode,
   type PipeNode,
 } from './parse/nodes.ts';
+import type { GoRun } from './run.ts';
 import type { VariableScope } from './scope.ts';
 
 /**
@@ -69,11 +70,6 @@ export class PipelineCompiler {
     return (frame) => isTrue(frame.run, realValue(evaluate(frame)), node.pipe);
   }
 
-  /** Returns the slots of a compiled pipeline's variables, in order. */
-  variableSlots(node: PipeNode): readonly (number | undefined)[] {
-    return node.variables.map(({ name }) => this.#scope.findSlot(name));
-  }
-
   #compileAssignment(node: PipeNode): ((frame: Frame, value: Operand) => void) | undefined {
     if (node.variables.length === 0) return undefined;
     const assignments = node.variables.map(({ name }) => {
@@ -117,7 +113,14 @@ export class PipelineCompiler {
       case 'variable': {
         const read = this.#variable(first.name);
         if (first.fields.length === 0) return this.#withoutArguments(first, args, hasPiped, read);
-        return this.#variableChain(first, read, args, hasPiped);
+        const chain = this.#chain(first.fields, first, args, hasPiped);
+        const slot = this.#scope.findSlot(first.name) ?? 0;
+        return (frame, piped) => {
+          frame.run.node = first;
+          const receiver =
+            first.name === '$' ? orTopLevel(frame.run, read(frame), first.fields) : read(frame);
+          return chain(frame, receiver, frame.boxed[slot] === true, piped);
+        };
       }
       case 'pipe':
         return this.#withoutArguments(first, args, hasPiped, this.pipeline(first));
@@ -187,18 +190,12 @@ export class PipelineCompiler {
   }
 
   #call(name: string, errorNode: Node, args: readonly OperandNode[], hasPiped: boolean): Call {
-    if (name === 'and') {
-      return compileShortCircuit(
-        (run, value) => !isTrue(run, value, errorNode),
-        name,
-        args,
-        hasPiped,
-        this.#operand,
-      );
+    if (name === 'and' || name === 'or') {
+      // `or` also selects a value, as in `or (getenv "GZIP") "on"`. If its result is a condition, that is examined.
+      const isDecisive = (run: GoRun, value: Value): boolean =>
+        name === 'or' ? isTruthy(value) : !isTrue(run, value, errorNode);
+      return compileShortCircuit(isDecisive, name, args, hasPiped, this.#operand);
     }
-    // `or` also selects a value, as in `or (getenv "GZIP") "on"`. If its result is a condition, that is examined.
-    if (name === 'or')
-      return compileShortCircuit((_, value) => isTruthy(value), name, args, hasPiped, this.#operand);
     const fn = findFunction(name, this.#functions);
     if (fn === undefined)
       return (frame) => frame.run.fail(phrase`"${plain(name)}" is not a defined function`);
@@ -217,21 +214,6 @@ export class PipelineCompiler {
       return value === UNSET
         ? frame.run.fail(phrase`undefined variable: ${plain(name)}`)
         : (value as Operand);
-    };
-  }
-
-  #variableChain(
-    node: OperandNode & { readonly type: 'variable' },
-    read: Evaluate,
-    args: readonly OperandNode[],
-    hasPiped: boolean,
-  ): CompiledCommand {
-    const chain = this.#chain(node.fields, node, args, hasPiped);
-    const slot = this.#scope.findSlot(node.name) ?? 0;
-    return (frame, piped) => {
-      frame.run.node = node;
-      const receiver = node.name === '$' ? orTopLevel(frame.run, read(frame), node.fields) : read(frame);
-      return chain(frame, receiver, frame.boxed[slot] === true, piped);
     };
   }
 

@@ -14,10 +14,7 @@ const MAX_DEPTH = 500;
 export class Program {
   readonly source: TemplateSource;
   readonly trees: Trees;
-  readonly #templates = new Map<
-    string,
-    { readonly activeTemplate: ActiveTemplate; readonly body: CompiledBody }
-  >();
+  readonly #templates = new Map<string, ActiveTemplate & CompiledBody>();
 
   /** @throws {ParseError} If the file doesn't parse. */
   constructor(source: TemplateSource) {
@@ -25,12 +22,8 @@ export class Program {
     this.trees = parseGoTemplate(source);
     const call: CallTemplate = (run, name, dot) => this.call(run, name, dot);
     for (const [name, root] of this.trees) {
-      this.#templates.set(name, { activeTemplate: { name, source }, body: compileBody(root, call, source) });
+      this.#templates.set(name, { name, source, ...compileBody(root, call, source) });
     }
-  }
-
-  has(name: string): boolean {
-    return this.#templates.has(name);
   }
 
   /** Runs one of the templates; its output is appended to the output of `run`. */
@@ -42,9 +35,9 @@ export class Program {
     const value = dot();
     run.checkLimits();
     const { node, action, activeTemplate } = run;
-    run.activeTemplate = template.activeTemplate;
+    run.activeTemplate = template;
     run.depth++;
-    template.body.step(new Frame(run, value, template.body.variables));
+    template.step(new Frame(run, value, template.variables));
     run.depth--;
     run.activeTemplate = activeTemplate;
     run.node = node;

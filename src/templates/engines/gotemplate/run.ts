@@ -2,7 +2,7 @@ import type { ErrorPosition } from '../../../lib/index.ts';
 import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../lib/text/index.ts';
 import { type Phrase, phrase, plain } from '../../phrase.ts';
 import { RenderRun, type Tag } from '../../render-run.ts';
-import type { RenderContext } from '../../types.ts';
+import type { RenderContext, RenderResult } from '../../types.ts';
 import type { Value, ValueMap } from '../../values.ts';
 import { formatNode, type Node } from './parse/nodes.ts';
 import { goPosition, type TemplateSource } from './parse/token-stream.ts';
@@ -64,8 +64,7 @@ export class GoRun extends RenderRun {
   /** Kept apart, so that they never take the place of a graver mistake. */
   readonly #warnings = new Map<string, string>();
   readonly #falseWords = new Map<string, string>();
-  /** See `RenderResult`. */
-  readonly mistakePositions: ErrorPosition[] = [];
+  readonly #mistakePositions: ErrorPosition[] = [];
   #variables: ValueMap | undefined;
   #text = '';
 
@@ -81,21 +80,17 @@ export class GoRun extends RenderRun {
     return hasLoneBytes(text) ? byteText(bytesOf(text)) : text;
   }
 
-  get mistakes(): readonly string[] {
-    return [...this.#mistakes.values(), ...this.#warnings.values(), ...this.#falseWords.values()].slice(
-      0,
-      MAX_MISTAKES,
-    );
-  }
-
-  /** See `RenderResult`. */
-  get mayBeMeant(): boolean {
-    return this.#mistakes.size === 0;
-  }
-
-  /** See `RenderResult`. */
-  get hasOnlyNotes(): boolean {
-    return this.#mistakes.size + this.#warnings.size === 0;
+  /** Adds the mistakes that were reported to the render's result. */
+  withMistakes(result: RenderResult): RenderResult {
+    const all = [...this.#mistakes.values(), ...this.#warnings.values(), ...this.#falseWords.values()];
+    if (all.length === 0) return result;
+    return {
+      ...result,
+      mistakes: all.slice(0, MAX_MISTAKES),
+      mistakePositions: this.#mistakePositions,
+      mayBeMeant: this.#mistakes.size === 0,
+      hasOnlyNotes: all.length === this.#falseWords.size,
+    };
   }
 
   /** `.Env`. It is no copy, because the variables that a render reads are recorded. */
@@ -126,7 +121,7 @@ export class GoRun extends RenderRun {
     const id = `${name}:${node?.offset}`;
     if (found.has(id) || found.size >= MAX_MISTAKES) return;
     const position = { file: name, ...goPosition(text, node?.offset ?? 0) };
-    this.mistakePositions.push(position);
+    this.#mistakePositions.push(position);
     const place = node && `${name}:${position.line}: at <${truncated(formatNode(node), MAX_MISTAKE_CODE)}>`;
     found.set(id, `${place ?? name}: ${typeof message === 'string' ? message : message()}`);
   }

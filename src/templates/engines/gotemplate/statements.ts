@@ -5,15 +5,7 @@ import type { CompileOptions } from '../../template-engine.ts';
 import { isList, isMap, isTruthy, itemOf, listType, type Operand, realValue } from '../../values.ts';
 import { printValue } from './builtins/text.ts';
 import { PipelineCompiler } from './expressions.ts';
-import {
-  BREAK,
-  CONTINUE,
-  type CompiledStatement,
-  type ControlFlow,
-  type Evaluate,
-  type Frame,
-  NEXT,
-} from './frame.ts';
+import { BREAK, CONTINUE, type CompiledStatement, type ControlFlow, type Frame, NEXT } from './frame.ts';
 import { reportNoValue } from './mistakes.ts';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.ts';
 import type { GoRun } from './run.ts';
@@ -161,7 +153,7 @@ class StatementCompiler {
   #range(node: BranchNode): CompiledStatement {
     const mark = this.#scope.mark();
     const pipeline = this.#expressions.pipeline(node.pipe);
-    const slots = this.#expressions.variableSlots(node.pipe);
+    const slots = node.pipe.variables.map(({ name }) => this.#scope.findSlot(name));
     const elementSlot = slots.at(-1);
     const indexSlot = slots.length > 1 ? slots[0] : undefined;
     const body = this.#scoped(node.list);
@@ -213,12 +205,11 @@ class StatementCompiler {
   }
 
   #template(node: TemplateNode): CompiledStatement {
-    const pipeline: Evaluate =
-      node.pipe === undefined ? () => undefined : this.#expressions.pipeline(node.pipe);
+    const pipeline = node.pipe && this.#expressions.pipeline(node.pipe);
     return (frame) => {
       frame.run.node = node;
       frame.run.action = node.pipe;
-      this.#call(frame.run, node.name, () => pipeline(frame));
+      this.#call(frame.run, node.name, () => pipeline?.(frame));
       frame.run.node = node;
       return NEXT;
     };

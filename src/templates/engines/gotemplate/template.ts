@@ -31,16 +31,13 @@ export function goTemplate(
       },
       (error) => toRenderError(run, error),
     );
-    const { mistakes, mistakePositions, mayBeMeant, hasOnlyNotes } = run;
-    return mistakes.length === 0
-      ? result
-      : { ...result, mistakes, mistakePositions, mayBeMeant, hasOnlyNotes };
+    return run.withMistakes(result);
   }
 
   function include(run: GoRun, name: string, data: Value): string {
     const currentPath = run.including.at(-1);
     const current = currentPath === undefined ? main : library.program(currentPath);
-    if (current !== undefined && name !== current.source.name && current.has(name))
+    if (current !== undefined && name !== current.source.name && current.trees.has(name))
       return run.capture(() => current.call(run, name, () => data));
     const path = cleanIncludePath(name);
     if (path === undefined)

@@ -114,7 +114,7 @@ function convertArgument(
     throw new FunctionError(phrase`argument ${plain(index + 1)} is absent`);
   }
   const converted = convert(value, type);
-  if (converted !== undefined && hasType(converted, type)) return converted;
+  if (converted !== undefined) return converted;
   if (hasParsedType(value, fn.parsedTypes)) return value;
   if (type === 'int' && typeof value === 'bigint')
     throw new FunctionError(
@@ -126,23 +126,21 @@ function convertArgument(
   );
 }
 
+/** Returns undefined if the value doesn't suit the type. */
 function convert(value: Value, type: ParamType): Value {
-  if (type === 'bool' && typeof value === 'string') return value !== '' && parseSwitch(value);
-  return type === 'int' ? toInteger(value) : value;
-}
-
-function hasType(value: Value, type: ParamType): boolean {
   switch (type) {
     case 'string':
-      return typeof value === 'string';
+      return typeof value === 'string' ? value : undefined;
     case 'bool':
-      return typeof value === 'boolean';
+      if (typeof value === 'string') return value !== '' && parseSwitch(value);
+      return typeof value === 'boolean' ? value : undefined;
     case 'list':
-      return isList(value);
+      return isList(value) ? value : undefined;
     case 'map':
-      return isMap(value);
+      return isMap(value) ? value : undefined;
     case 'int':
+      return toInteger(value);
     case 'any':
-      return true;
+      return value;
   }
 }

@@ -1,11 +1,10 @@
 import { posix } from 'node:path';
-import { systemCode } from '../../../lib/index.ts';
 import type { TemplateFunction } from '../../function.ts';
 import { functions as builtInFunctions } from '../../functions/registry.ts';
 import { TagNames } from '../../tag-names.ts';
 import type { CompileOptions, TemplateEngine } from '../../template-engine.ts';
 import type { Template, TemplateDisk } from '../../types.ts';
-import { listDirectory, MAX_FILES, readTemplateFile } from '../files.ts';
+import { isMissingFile, listDirectory, MAX_FILES, readTemplateFile } from '../files.ts';
 import { type SourceLocation, templateError } from './locations.ts';
 import { Handlebars, parseHandlebars } from './parse.ts';
 import { HandlebarsRun, type Program, SITE_HELPER } from './run.ts';
@@ -162,8 +161,4 @@ class Compilation {
 function fileOf(name: string): string | undefined {
   if (name.split('/').some((segment) => /^\.*$|[\0\\]/.test(segment))) return undefined;
   return EXTENSION.test(name) ? name : `${name}.hbs`;
-}
-
-function isMissingFile(error: unknown): boolean {
-  return error instanceof Error && systemCode(error.cause) === 'ENOENT';
 }

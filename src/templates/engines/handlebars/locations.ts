@@ -1,11 +1,8 @@
-import { ConfetdError } from '../../../lib/index.ts';
+import { ConfetdError, type ErrorPosition } from '../../../lib/index.ts';
 import { type Phrase, phrase } from '../../phrase.ts';
 
 /** A position in a template; line and column start at 1. `text` is the source text there, for errors. */
-export interface SourceLocation {
-  readonly file: string;
-  readonly line: number;
-  readonly column: number;
+export interface SourceLocation extends ErrorPosition {
   readonly text: string;
 }
 

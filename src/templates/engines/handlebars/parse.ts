@@ -10,20 +10,14 @@ import { templateError } from './locations.ts';
  * @throws {ConfetdError} `template`, with the position of the syntax error.
  */
 export function parseHandlebars(source: string, file: string): hbs.AST.Program {
-  const zeroAt = source.indexOf('\0');
-  if (zeroAt >= 0) throw templateError({ file, ...positionAt(source, zeroAt), text: '' }, ZERO_BYTE);
+  const rejectAt = (offset: number, message: string): void => {
+    if (offset >= 0) throw templateError({ file, ...positionAt(source, offset), text: '' }, message);
+  };
+  rejectAt(source.indexOf('\0'), ZERO_BYTE);
   // Handlebars would see one line, and keep the lines of tags that stand alone.
-  if (source.includes('\r') && !source.includes('\n'))
-    throw templateError(
-      { file, ...positionAt(source, source.indexOf('\r')), text: '' },
-      'the lines end with a lone CR: save the template with LF or CRLF',
-    );
-  const tooDeepAt = findExcessiveNesting(source);
-  if (tooDeepAt !== undefined)
-    throw templateError(
-      { file, ...positionAt(source, tooDeepAt), text: '' },
-      'the template is too deeply nested',
-    );
+  if (!source.includes('\n'))
+    rejectAt(source.indexOf('\r'), 'the lines end with a lone CR: save the template with LF or CRLF');
+  rejectAt(findExcessiveNesting(source) ?? -1, 'the template is too deeply nested');
   try {
     return Handlebars.parse(source);
   } catch (error) {

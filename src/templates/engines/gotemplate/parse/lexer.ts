@@ -89,8 +89,12 @@ const SINGLE_CHARACTER_TOKENS: ReadonlyMap<string, TokenType> = new Map([
 // These patterns are sticky, so that they match only at a given offset.
 const WHITESPACE = /[ \t\r\n]*/y;
 const ASCII_ALPHANUMERICS = /\w*/y;
-const STRING = /"[^"\\\n]*(?:\\[^\n][^"\\\n]*)*"/y;
-const CHARACTER = /'[^'\\\n]*(?:\\[^\n][^'\\\n]*)*'/y;
+/** The quoted literals by their quote, with what an error calls them. */
+const LITERALS: ReadonlyMap<string, readonly [type: TokenType, pattern: RegExp, name: string]> = new Map([
+  ['"', ['string', /"[^"\\\n]*(?:\\[^\n][^"\\\n]*)*"/y, 'quoted string']],
+  ["'", ['char constant', /'[^'\\\n]*(?:\\[^\n][^'\\\n]*)*'/y, 'character constant']],
+  ['`', ['raw string', /`[^`]*`/y, 'raw quoted string']],
+]);
 /** Also accepts invalid numbers such as `0x0.2` and `089`, which the parser rejects. */
 const NUMBER =
   /[+-]?(?:0[xX][\da-fA-F_]*(?:\.[\da-fA-F_]*)?(?:[pP][+-]?[\d_]*)?|0[oO][0-7_]*(?:\.[0-7_]*)?|0[bB][01_]*(?:\.[01_]*)?|[\d_]*(?:\.[\d_]*)?(?:[eE][+-]?[\d_]*)?)i?/y;
@@ -114,17 +118,12 @@ function scan(text: string, offset: number, closer: string): ScanResult {
     return ['space', trimsRight(text, end - 1, closer) ? end - 1 : end];
   }
   if (char === ':') return text[after] === '=' ? ['declare', after + 1] : 'expected :=';
-  if (char === '"')
-    return terminatedLiteral(matchEnd(STRING, text, offset), offset, 'string', 'unterminated quoted string');
-  if (char === "'")
-    return terminatedLiteral(
-      matchEnd(CHARACTER, text, offset),
-      offset,
-      'char constant',
-      'unterminated character constant',
-    );
-  if (char === '`')
-    return terminatedLiteral(text.indexOf('`', after) + 1, 0, 'raw string', 'unterminated raw quoted string');
+  const literal = LITERALS.get(char);
+  if (literal !== undefined) {
+    const [type, pattern, name] = literal;
+    const end = matchEnd(pattern, text, offset);
+    return end > offset ? [type, end] : `unterminated ${name}`;
+  }
   if (char === '$') return scanName(text, after, closer, 'variable', 'variable');
   // A dot begins a field, unless a digit or the end of the text follows it.
   if (char === '.' && after < text.length && !isDigit(charAt(text, after)))
@@ -135,11 +134,6 @@ function scan(text: string, offset: number, closer: string): ScanResult {
   return char >= ' ' && char <= '~'
     ? ['char', after]
     : `unrecognized character in action: ${formatRune(char)}`;
-}
-
-/** Returns the token of a quoted literal, or `message` if `end` is `notFound` because the closing quote is missing. */
-function terminatedLiteral(end: number, notFound: number, type: TokenType, message: string): ScanResult {
-  return end === notFound ? message : [type, end];
 }
 
 /** Reads the name after a dot or a dollar sign. `bareType` is the token's type if no name follows. */

@@ -2,16 +2,15 @@ import { goQuote } from '../../../../lib/text/index.ts';
 import type { NumberLiteral } from './numbers.ts';
 
 /** A node at which errors can be reported. `offset` counts UTF-16 code units from the start of the file. */
-interface Positioned {
+interface Positioned<Type extends string> {
+  readonly type: Type;
   readonly offset: number;
 }
 
-export interface TextNode extends Positioned {
-  readonly type: 'text';
+export interface TextNode extends Positioned<'text'> {
   readonly text: string;
 }
-export interface ActionNode extends Positioned {
-  readonly type: 'action';
+export interface ActionNode extends Positioned<'action'> {
   readonly pipe: PipeNode;
 }
 export interface BranchNode {
@@ -20,8 +19,7 @@ export interface BranchNode {
   readonly list: Statements;
   readonly elseList: Statements;
 }
-export interface TemplateNode extends Positioned {
-  readonly type: 'template';
+export interface TemplateNode extends Positioned<'template'> {
   readonly name: string;
   readonly pipe: PipeNode | undefined;
 }
@@ -31,52 +29,40 @@ export interface JumpNode {
 export type StatementNode = TextNode | ActionNode | BranchNode | TemplateNode | JumpNode;
 export type Statements = readonly StatementNode[];
 
-export interface PipeNode extends Positioned {
-  readonly type: 'pipe';
+export interface PipeNode extends Positioned<'pipe'> {
   readonly assigns: boolean;
   readonly variables: readonly VariableNode[];
   readonly commands: readonly CommandNode[];
 }
-export interface CommandNode extends Positioned {
-  readonly type: 'command';
+export interface CommandNode extends Positioned<'command'> {
   readonly operands: readonly [OperandNode, ...OperandNode[]];
 }
-export interface IdentifierNode extends Positioned {
-  readonly type: 'identifier';
+export interface IdentifierNode extends Positioned<'identifier'> {
   readonly name: string;
 }
 /** A variable with optional fields, such as `$x.Field`. */
-export interface VariableNode extends Positioned {
-  readonly type: 'variable';
+export interface VariableNode extends Positioned<'variable'> {
   readonly name: string;
   readonly fields: readonly string[];
 }
-export interface FieldNode extends Positioned {
-  readonly type: 'field';
+export interface FieldNode extends Positioned<'field'> {
   readonly fields: readonly string[];
 }
 /** Fields of another expression, such as `(…).Field` or `function.Field`. */
-export interface ChainNode extends Positioned {
-  readonly type: 'chain';
+export interface ChainNode extends Positioned<'chain'> {
   readonly node: IdentifierNode | PipeNode;
   readonly fields: readonly string[];
 }
-export interface NumberNode extends Positioned {
-  readonly type: 'number';
+export interface NumberNode extends Positioned<'number'> {
   readonly text: string;
   readonly number: NumberLiteral;
 }
-export interface StringNode extends Positioned {
-  readonly type: 'string';
+export interface StringNode extends Positioned<'string'> {
   readonly quoted: string;
   readonly text: string;
 }
-export interface BoolNode extends Positioned {
-  readonly type: 'bool';
+export interface BoolNode extends Positioned<'bool'> {
   readonly value: boolean;
-}
-export interface DotOrNilNode extends Positioned {
-  readonly type: 'dot' | 'nil';
 }
 export type OperandNode =
   | IdentifierNode
@@ -86,7 +72,7 @@ export type OperandNode =
   | NumberNode
   | StringNode
   | BoolNode
-  | DotOrNilNode
+  | Positioned<'dot' | 'nil'>
   | PipeNode;
 
 /** A node to which an error can refer. */
