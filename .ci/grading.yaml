@@ -10,6 +10,7 @@ ui/views/hosts/problems.tsx: Modified
 # These keep a problem from being told twice.
 cli/confetctl/commands/status/files/other-problems.ts: SourceLost ConfigInvalid HostWarning
 cli/confetctl/commands/status/hosts/overview.ts: NoLeader StoreFull
+fleet/hosts/causes.ts: ServiceCrashed
 fleet/hosts/entries.ts: ConfigInvalid SourceLost SourceBehind SourceChanged # The last two show a restored store.
 
 # These select the problems that concern a caller, which the table then grades.

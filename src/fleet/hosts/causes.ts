@@ -99,6 +99,8 @@ function undoneKeys({ reason }: HostProblem): readonly string[] {
 /** The confdir at the start of an error's position, such as `/etc/confetd` in `/etc/confetd/templates/a.hbs:1:2`. */
 const CONFDIR = /^\/\S*(?=\/(?:conf\.d|templates)\/)/;
 
+const DIRECTORIES = /\/\S*\//g;
+
 /** Leaves out what differs between hosts and files that have the same problem: paths, the item, times and process IDs. */
 function fingerprint(problem: HostProblem): string {
   const { dest, state } = problem;
@@ -106,6 +108,9 @@ function fingerprint(problem: HostProblem): string {
   // Each host counts the age of a list by itself.
   if (isStaleList(problem)) return JSON.stringify([item]);
   if (isHaltedRollout(problem)) return JSON.stringify([code, rollout]);
+  // Each file of a service reports its crash, and one that has failed itself does so as a warning.
+  if (code === 'ServiceCrashed')
+    return JSON.stringify([code, withoutVolatile(message).replace(DIRECTORIES, '')]);
   // A hook of the cluster is pending on every host, and each names the part of the wait that it knows.
   if (state === 'pending' && dest !== '' && !dest.startsWith('/')) return JSON.stringify([dest, code]);
   const path = by || dest;

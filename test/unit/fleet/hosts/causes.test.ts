@@ -76,3 +76,11 @@ test('the rollbacks of one cause to one revision are one command', () => {
   const [cause] = groupByCause([failed('/x', '/a', 3), failed('/y', '/b', 3), failed('/z', '/c', 5)]);
   expect(cause?.steps.map(({ operands }) => operands)).toEqual([['/a', '/b'], ['/c']]);
 });
+
+test('the crash of a service is one cause for its files in different directories', () => {
+  const crash = { code: 'ServiceCrashed', message: 'nginx has crashed: /etc/nginx/nginx.pid is stale' };
+  const all = ['/etc/nginx/nginx.conf', '/etc/nginx/sites/a'].map((dest) =>
+    problem('a', dest, 'failed', crash),
+  );
+  expect(groupByCause([...all, problem('a', '/etc/nginx/b', 'warning', crash)])).toHaveLength(1);
+});
