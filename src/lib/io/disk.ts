@@ -75,6 +75,13 @@ export async function writeFile(
   await file.sync();
 }
 
+/** The size of a file in bytes. */
+export async function fileSize(disk: Disk, path: string): Promise<number> {
+  const file = await disk.open(path, 'read');
+  await using _ = deferAsync(() => file.close());
+  return await file.size();
+}
+
 /** Reads a whole file. */
 export async function readFile(disk: Pick<ReadOnlyDisk, 'open'>, path: string): Promise<Buffer> {
   const file = await disk.open(path, 'read');

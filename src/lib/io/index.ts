@@ -19,6 +19,7 @@ export {
 export {
   type Disk,
   type DiskFile,
+  fileSize,
   type ReadOnlyDisk,
   type ReadOnlyFile,
   readFile,

@@ -17,12 +17,12 @@ export function memberKeys(member: MemberService): LocalMember {
     onClusterChange: (listener) => member.onHealthChange(listener),
     range: (request) => member.range(request, INTERNAL_PRINCIPAL),
     txn: async (request) => await member.txn(request, INTERNAL_PRINCIPAL),
-    leaseGrant: (request) => member.leaseGrant(request, INTERNAL_PRINCIPAL),
-    leaseRevoke: (request) => member.leaseRevoke(request, INTERNAL_PRINCIPAL),
+    leaseGrant: (request) => member.leases.grant(request, INTERNAL_PRINCIPAL),
+    leaseRevoke: (request) => member.leases.revoke(request, INTERNAL_PRINCIPAL),
     leaseKeepAlive: async (id) => {
       // A host that receives no changes must not look alive to the others, nor keep its locks.
       if (member.stallCause !== undefined) throw new ConfetdError('unavailable', member.stallCause);
-      return await member.leaseKeepAlive(id);
+      return await member.leases.keepAlive(id);
     },
     watch({ key, rangeEnd }, { revision }, listener) {
       const range = { key: toByteString(key), end: toByteString(rangeEnd) };

@@ -164,7 +164,10 @@ export async function adoptPeerUrls(config: Config, member: Member): Promise<voi
   const [self, ...others] = member.storedCluster().members;
   if (self?.id !== member.identity.memberId || others.length > 0) return;
   if (advertisesOtherUrls(config, self.peerUrls))
-    await member.memberUpdate({ ID: self.id, peerURLs: [...config.flags['initial-advertise-peer-urls']] });
+    await member.membership.update({
+      ID: self.id,
+      peerURLs: [...config.flags['initial-advertise-peer-urls']],
+    });
 }
 
 function advertisesOtherUrls(

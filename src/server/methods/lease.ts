@@ -41,25 +41,25 @@ export function leaseMethods({
       permission: 'user',
       run: async (request, principal) => {
         checkLeaseGrant(request);
-        return await member.leaseGrant(request, principal);
+        return await member.leases.grant(request, principal);
       },
     }),
     leaseRevoke: gate.method({
       permission: accesses.leaseWrite,
-      run: withMessage(member, (request, principal) => member.leaseRevoke(request, principal)),
+      run: withMessage(member, (request, principal) => member.leases.revoke(request, principal)),
     }),
     leaseKeepAlive: gate.stream({
       permission: accesses.leaseWrite,
       run: async ({ ID }) => {
-        const TTL = await member.leaseKeepAlive(ID);
+        const TTL = await member.leases.keepAlive(ID);
         return { header: headers.now(), ID, TTL };
       },
     }),
     leaseTimeToLive: gate.method({
       permission: 'user',
       run: async (request, principal) => {
-        const response = await member
-          .leaseTimeToLive(request)
+        const response = await member.leases
+          .timeToLive(request)
           .catch((error: unknown) => missingLeaseResponse(request, error, headers));
         if (response.keys.length === 0) return response;
         // The leader's list of keys may be newer than this member's permissions.
@@ -71,7 +71,7 @@ export function leaseMethods({
     leaseLeases: gate.method({
       permission: 'user',
       run: async (_request, principal) => {
-        const response = await member.leaseLeases();
+        const response = await member.leases.list();
         // As in etcd, the list is for users who may read the keys of all leases.
         await runInSlices(requireAll(accesses.leaseRead, response.leases, principal.user), () =>
           clock.yield(),

@@ -147,22 +147,22 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         permission: 'root',
         linearizableAuth: true,
         check: ({ peerURLs }) => void parsePeerUrls(peerURLs),
-        run: (request, principal) => member.memberAdd(request, principal).then(withoutRevision),
+        run: (request, principal) => member.membership.add(request, principal).then(withoutRevision),
       }),
       memberRemove: gate.method({
         permission: 'root',
         linearizableAuth: true,
-        run: (request, principal) => member.memberRemove(request, principal).then(withoutRevision),
+        run: (request, principal) => member.membership.remove(request, principal).then(withoutRevision),
       }),
       memberUpdate: gate.method({
         permission: 'root',
         linearizableAuth: true,
-        run: (request, principal) => member.memberUpdate(request, principal).then(withoutRevision),
+        run: (request, principal) => member.membership.update(request, principal).then(withoutRevision),
       }),
       memberPromote: gate.method({
         permission: 'root',
         linearizableAuth: true,
-        run: (request, principal) => member.memberPromote(request, principal).then(withoutRevision),
+        run: (request, principal) => member.membership.promote(request, principal).then(withoutRevision),
       }),
       memberList: gate.method({
         permission: 'user',

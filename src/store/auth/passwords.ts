@@ -88,9 +88,8 @@ export class Passwords {
     const digest = this.#digest(user, expected, password);
     if (this.#isCached(user, digest)) return true;
     const key = checkKey(digest, client);
-    let check = this.#checks.get(key);
-    if (check === undefined) {
-      check = this.#queue
+    return this.#checks.getOrInsertComputed(key, () =>
+      this.#queue
         .run(client, async () => {
           // The same password may have been verified for another address while this task was queued.
           if (this.#isCached(user, digest)) return true;
@@ -98,10 +97,8 @@ export class Passwords {
           if (matches) this.#verified.set(user, digest);
           return matches;
         })
-        .finally(() => this.#checks.delete(key));
-      this.#checks.set(key, check);
-    }
-    return check;
+        .finally(() => this.#checks.delete(key)),
+    );
   }
 
   /** Removes the cached password of a user, or of all users. */

@@ -25,7 +25,7 @@ export {
   parseInitialCluster,
   parseMembers,
 } from './initial-cluster.ts';
-export { memberChangeError } from './member-change.ts';
+export { memberChangeError, toConfChange } from './member-change.ts';
 export {
   countRemoved,
   getMember,

@@ -1,7 +1,8 @@
 import { ConfetdError } from '../../lib/index.ts';
-import { MemberChange, MemberChange_Kind } from '../../proto/generated/member.ts';
-import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../proto/generated/raft.ts';
+import { MemberChange_Kind } from '../../proto/generated/member.ts';
+import { ConfChange, type Entry, EntryType } from '../../proto/generated/raft.ts';
 import { clusterId, memberId } from './identity.ts';
+import { toConfChange } from './member-change.ts';
 import { isPeerUrl, samePeerUrls } from './peer-urls.ts';
 
 /** A name in --initial-cluster with all its URLs. */
@@ -97,13 +98,8 @@ function rejectDuplicateUrl(
 export function bootstrapEntries(cluster: InitialCluster): Entry[] {
   return cluster.members.map(({ id, peerUrls }, position) => {
     const member = { id, name: '', peerUrls: [...peerUrls], clientUrls: [], isLearner: false };
-    const context = MemberChange.encode({
-      id: undefined,
-      requester: undefined,
-      kind: MemberChange_Kind.ADD,
-      member,
-    }).finish();
-    const data = ConfChange.encode({ id: 0n, type: ConfChangeType.ADD_NODE, nodeId: id, context }).finish();
+    const change = toConfChange({ id: undefined, requester: undefined, kind: MemberChange_Kind.ADD, member });
+    const data = ConfChange.encode(change).finish();
     return { type: EntryType.CONF_CHANGE, term: 1, index: position + 1, data };
   });
 }

@@ -1,5 +1,6 @@
 import { ConfetdError, etcdError, unreachable } from '../../lib/index.ts';
-import { type MemberChange, MemberChange_Kind } from '../../proto/generated/member.ts';
+import { MemberChange, MemberChange_Kind } from '../../proto/generated/member.ts';
+import { type ConfChange, ConfChangeType } from '../../proto/generated/raft.ts';
 import type { Member } from './members.ts';
 
 /** etcd's limit: each learner costs the leader as much as a voter and doesn't add fault tolerance. */
@@ -51,4 +52,29 @@ export function memberChangeError(
 /** Whether another member has one of this member's URLs. */
 function hasUrlConflict(members: readonly Member[], { id, peerUrls }: Member): boolean {
   return members.some((other) => other.id !== id && other.peerUrls.some((url) => peerUrls.includes(url)));
+}
+
+/** Creates the raft entry for a membership change. */
+export function toConfChange(change: MemberChange): ConfChange {
+  return {
+    id: 0n,
+    type: confChangeType(change),
+    nodeId: change.member?.id ?? 0n,
+    context: MemberChange.encode(change).finish(),
+  };
+}
+
+function confChangeType({ kind, member }: MemberChange): ConfChangeType {
+  switch (kind) {
+    case MemberChange_Kind.ADD:
+      return member?.isLearner === true ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
+    case MemberChange_Kind.PROMOTE:
+      return ConfChangeType.ADD_NODE;
+    case MemberChange_Kind.REMOVE:
+      return ConfChangeType.REMOVE_NODE;
+    case MemberChange_Kind.UPDATE:
+      return ConfChangeType.UPDATE_NODE;
+    default:
+      return unreachable(kind);
+  }
 }

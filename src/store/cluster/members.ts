@@ -2,10 +2,10 @@ import { attempt, type ByteString } from '../../lib/index.ts';
 import { StoredMember } from '../../proto/generated/store.ts';
 import type { RowAccess, Store } from '../mvcc/index.ts';
 import { formatId } from './identity.ts';
-import type { InitialMember } from './initial-cluster.ts';
 
 /** A member of the cluster as stored on all members. It has no name until it has started for the first time. */
 export type Member = StoredMember;
+type NamedMember = Pick<Member, 'id' | 'name'>;
 
 /** Clusters are small (etcd recommends at most seven members); this limits what one listing reads. */
 const MAX_MEMBERS = 1_000;
@@ -38,7 +38,7 @@ export function getMember(rows: Pick<RowAccess, 'get'>, id: bigint): Member | un
 export function memberName(
   rows: Pick<RowAccess, 'get'>,
   id: bigint,
-  initial: readonly InitialMember[] = [],
+  initial: readonly NamedMember[] = [],
 ): string {
   return getMember(rows, id)?.name || initial.find((member) => member.id === id)?.name || formatId(id);
 }
@@ -72,10 +72,10 @@ export function countRemoved(rows: Pick<RowAccess, 'range'>): number {
 export class RaftCluster {
   readonly #store: Pick<Store, 'table'>;
   readonly #self: bigint;
-  readonly #initial: readonly InitialMember[];
+  readonly #initial: readonly NamedMember[];
 
   /** `self` is the ID of the local member. `initial` names the members that haven't published a name yet. */
-  constructor(store: Pick<Store, 'table'>, self: bigint, initial: readonly InitialMember[]) {
+  constructor(store: Pick<Store, 'table'>, self: bigint, initial: readonly NamedMember[]) {
     this.#store = store;
     this.#self = self;
     this.#initial = initial;

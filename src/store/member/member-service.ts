@@ -7,6 +7,8 @@ import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../mvcc/index.ts';
 import type { V2Keys } from '../v2/index.ts';
 import type { MemberStatistics } from './consensus/statistics.ts';
 import type { DirectoryIdentity, MemberIdentity } from './directory/identity.ts';
+import type { Leases } from './services/leases.ts';
+import type { Membership } from './services/membership.ts';
 import type { UserService } from './services/users.ts';
 
 export interface MemberStatus {
@@ -87,20 +89,11 @@ export interface MemberService {
   /** The same keys, as etcd's v2 API shows them. */
   readonly v2: V2Keys;
 
-  leaseGrant(request: rpc.LeaseGrantRequest, principal?: Principal): Promise<rpc.LeaseGrantResponse>;
-  leaseRevoke(request: rpc.LeaseRevokeRequest, principal?: Principal): Promise<rpc.LeaseRevokeResponse>;
-  /** Returns the renewed TTL in seconds, or 0 if there is no such lease. */
-  leaseKeepAlive(id: bigint): Promise<number>;
-  leaseTimeToLive(request: rpc.LeaseTimeToLiveRequest): Promise<rpc.LeaseTimeToLiveResponse>;
-  leaseLeases(): Promise<rpc.LeaseLeasesResponse>;
+  readonly leases: Pick<Leases, 'grant' | 'revoke' | 'keepAlive' | 'timeToLive' | 'list'>;
   /** The first key from `from` on that is attached to a lease, as far as this member has applied the log. */
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined;
 
-  // Any member accepts these requests, and forwards them to the leader.
-  memberAdd(request: rpc.MemberAddRequest, principal?: Principal): Promise<rpc.MemberAddResponse>;
-  memberRemove(request: rpc.MemberRemoveRequest, principal?: Principal): Promise<rpc.MemberRemoveResponse>;
-  memberUpdate(request: rpc.MemberUpdateRequest, principal?: Principal): Promise<rpc.MemberUpdateResponse>;
-  memberPromote(request: rpc.MemberPromoteRequest, principal?: Principal): Promise<rpc.MemberPromoteResponse>;
+  readonly membership: Pick<Membership, 'add' | 'remove' | 'update' | 'promote'>;
   /**
    * Resolves once `target` is the leader.
    *

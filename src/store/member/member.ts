@@ -109,6 +109,8 @@ export class Member implements MemberService {
   readonly authenticator: Authenticator;
   readonly users: UserService;
   readonly v2: V2Keys;
+  readonly leases: Leases;
+  readonly membership: Membership;
   readonly #deps: MemberDeps;
   readonly #accesses = new Accesses((lease, from) => this.nextLeaseKey(lease, from));
   #stopped = false;
@@ -119,6 +121,8 @@ export class Member implements MemberService {
     this.authenticator = deps.authenticator;
     this.users = deps.users;
     this.v2 = deps.v2;
+    this.leases = deps.leases;
+    this.membership = deps.membership;
     this.#deps = deps;
   }
 
@@ -312,51 +316,12 @@ export class Member implements MemberService {
     return this.#deps.store.watch(spec, sink);
   }
 
-  leaseGrant(request: rpc.LeaseGrantRequest, principal = ANONYMOUS): Promise<rpc.LeaseGrantResponse> {
-    return this.#deps.leases.grant(request, principal);
-  }
-
-  leaseRevoke(request: rpc.LeaseRevokeRequest, principal = ANONYMOUS): Promise<rpc.LeaseRevokeResponse> {
-    return this.#deps.leases.revoke(request, principal);
-  }
-
-  leaseKeepAlive(id: bigint): Promise<number> {
-    return this.#deps.leases.keepAlive(id);
-  }
-
-  leaseTimeToLive(request: rpc.LeaseTimeToLiveRequest): Promise<rpc.LeaseTimeToLiveResponse> {
-    return this.#deps.leases.timeToLive(request);
-  }
-
-  leaseLeases(): Promise<rpc.LeaseLeasesResponse> {
-    return this.#deps.leases.list();
-  }
-
   grantedTtl(lease: bigint): number | undefined {
     return this.#deps.leases.grantedTtl(lease);
   }
 
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined {
     return this.#deps.store.nextLeaseKey(lease, from);
-  }
-
-  memberAdd(request: rpc.MemberAddRequest, principal?: Principal): Promise<rpc.MemberAddResponse> {
-    return this.#deps.membership.add(request, principal);
-  }
-
-  memberRemove(request: rpc.MemberRemoveRequest, principal?: Principal): Promise<rpc.MemberRemoveResponse> {
-    return this.#deps.membership.remove(request, principal);
-  }
-
-  memberUpdate(request: rpc.MemberUpdateRequest, principal?: Principal): Promise<rpc.MemberUpdateResponse> {
-    return this.#deps.membership.update(request, principal);
-  }
-
-  memberPromote(
-    request: rpc.MemberPromoteRequest,
-    principal?: Principal,
-  ): Promise<rpc.MemberPromoteResponse> {
-    return this.#deps.membership.promote(request, principal);
   }
 
   moveLeader(target: bigint): Promise<void> {

@@ -41,23 +41,11 @@ export async function openStorage(options: MemberOptions, deps: StartMemberDeps)
     path: `${options.directory}/member/reserve`,
     // By default that is twice as much as the changes that may wait in memory for the database.
     bytes: options.walSegmentBytes ?? SEGMENT_BYTES,
-    onShort: (isShort) => diskMonitor.onReserveShort(isShort),
+    onShort: (isShort) => diskMonitor.setFull('reserve', isShort),
     onFailure: (error) => halt.trigger(error),
   });
-  try {
-    return await openFiles(options, deps, { diskMonitor, reserve, halt });
-  } catch (error) {
-    reserve.close();
-    throw error;
-  }
-}
-
-async function openFiles(
-  options: MemberOptions,
-  deps: StartMemberDeps,
-  { diskMonitor, reserve, halt }: Pick<MemberStorage, 'diskMonitor' | 'reserve' | 'halt'>,
-): Promise<MemberStorage> {
-  const { clock, log, disk } = deps;
+  using cleanUp = new DisposableStack();
+  cleanUp.defer(() => reserve.close());
   const walOptions: WalOptions = {
     clock,
     ...(options.walSegmentBytes === undefined ? {} : { segmentBytes: options.walSegmentBytes }),
@@ -85,7 +73,7 @@ async function openFiles(
     clock,
     ...(options.applySliceRows === undefined ? {} : { sliceRows: options.applySliceRows }),
     onFailure: (error) => halt.trigger(error),
-    onDiskFull: (full) => diskMonitor.onStateFull(full),
+    onDiskFull: (full) => diskMonitor.setFull('state', full),
     runWrite: (write) => reserve.useForBatch(write),
     onStalled: (seconds) => diskMonitor.onStalled(seconds),
     ...(deps.stateWritten === undefined ? {} : { onWritten: deps.stateWritten }),
@@ -95,6 +83,7 @@ async function openFiles(
     await store.close();
     throw error;
   });
+  cleanUp.move();
   return { directory, wal: opened.wal, contents, store, diskMonitor, reserve, halt };
 }
 

@@ -39,7 +39,7 @@ export interface MemberPeerHandlerDeps {
   readonly loop: Pick<RaftLoop, 'receive' | 'withRaft'>;
   readonly retention: Pick<LogRetention, 'snapshotFinished'>;
   readonly installer: Pick<SnapshotInstaller, 'stage'>;
-  readonly diskMonitor: Pick<DiskMonitor, 'onSnapshotFull'>;
+  readonly diskMonitor: Pick<DiskMonitor, 'setFull'>;
   readonly leadership: Pick<Leadership, 'isLeader'>;
   readonly admission: Pick<PeerAdmission, 'admit' | 'hello'>;
   readonly foreignClaims: Pick<ForeignClaims, 'onCalled'>;
@@ -126,11 +126,11 @@ export class MemberPeerHandler implements PeerHandler {
     log.info({ peer: this.memberName(message.from) }, 'receiving the state from the leader');
     try {
       await installer.stage(chunks, (metadata) => {
-        diskMonitor.onSnapshotFull(false);
+        diskMonitor.setFull('snapshot', false);
         loop.receive([{ ...message, snapshot: { data: Buffer.alloc(0), metadata } }]);
       });
     } catch (error) {
-      if (isOutOfSpace(error)) diskMonitor.onSnapshotFull(true);
+      if (isOutOfSpace(error)) diskMonitor.setFull('snapshot', true);
       throw error;
     }
   }

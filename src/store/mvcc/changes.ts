@@ -1,4 +1,5 @@
 import type { ByteString, SliceBudget, Sliced } from '../../lib/index.ts';
+import type { ChangeCursor } from '../../proto/generated/history.ts';
 import { StoredEvent_Previous } from '../../proto/generated/store.ts';
 import { readOrigin } from './authors.ts';
 import { decodeEvent } from './events.ts';
@@ -23,12 +24,6 @@ const MAX_SKIPPED_EVENTS = 20_000;
  */
 const CHANGE_ROWS = 10;
 
-/** A revision, and a position within it. */
-export interface ChangePosition {
-  readonly revision: number;
-  readonly sub: number;
-}
-
 /** What happened to a key in one revision. */
 export interface StoredChange {
   readonly key: ByteString;
@@ -46,12 +41,12 @@ export interface ChangesPage {
   /** The newest first. */
   readonly changes: readonly StoredChange[];
   /** The next page has the changes before this position; undefined if there are none. */
-  readonly next: ChangePosition | undefined;
+  readonly next: ChangeCursor | undefined;
 }
 
 export interface ChangesQuery extends KeyRange {
   /** Only changes before this position. */
-  readonly before: ChangePosition;
+  readonly before: ChangeCursor;
   /** Maximum number of changes in the page; 0 for as many as fit. */
   readonly limit: number;
 }
@@ -64,7 +59,7 @@ export interface ChangesSource {
 
 /** One step of a search: a change, or an event of another key. */
 interface Step {
-  readonly position: ChangePosition;
+  readonly position: ChangeCursor;
   readonly change?: Omit<StoredChange, 'expired' | 'origin'>;
 }
 
@@ -79,7 +74,7 @@ export function* readChanges(
 ): Sliced<ChangesPage> {
   const limit = query.limit > 0 ? Math.min(query.limit, MAX_PAGE_CHANGES) : MAX_PAGE_CHANGES;
   const changes: StoredChange[] = [];
-  let next: ChangePosition | undefined;
+  let next: ChangeCursor | undefined;
   let bytes = 0;
   let skipped = 0;
   for (const { position, change } of query.end === '' ? scanKey(store, query) : scanRange(store, query)) {

@@ -2,6 +2,7 @@
 // only roughly, and revisions that were imported from etcd have none.
 
 import type { SliceBudget, Sliced } from '../../lib/index.ts';
+import type { TimePosition } from '../../proto/generated/history.ts';
 import type { ChangesSource } from './changes.ts';
 import { decodeEvent } from './events.ts';
 import { eventKey } from './keys.ts';
@@ -10,17 +11,6 @@ import { eventKey } from './keys.ts';
 const ORDERED_REVISIONS = 5_000;
 /** What the lookup of one revision takes from the budget of a time slice, in rows. */
 const LOOKUP_ROWS = 3;
-
-/** Where a point in time lies in the history. The revisions between `lastBefore` and `firstAfter` are on either side. */
-export interface TimePosition {
-  /** No revision up to this one is later. 0 if the history may begin later. */
-  readonly lastBefore: number;
-  /** No revision from this one on is as early. It may not exist yet, but the one before it can be read. */
-  readonly firstAfter: number;
-  /** The revision at which the history begins, and its time; 0 if it has none. */
-  readonly oldestRevision: number;
-  readonly oldestTimeMs: number;
-}
 
 /** Bisects the revisions up to `newest`, and then looks on both sides for those that are out of order. */
 export function* searchTime(

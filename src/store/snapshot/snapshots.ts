@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { ConfetdError, codeOf, deferAsync, messageOf } from '../../lib/index.ts';
-import { type Clock, type Disk, type Log, sleep } from '../../lib/io/index.ts';
+import { ConfetdError, codeOf, messageOf } from '../../lib/index.ts';
+import { type Clock, type Disk, fileSize, type Log, sleep } from '../../lib/io/index.ts';
 import { type BackendCopy, removeDatabase } from '../mvcc/index.ts';
 
 /** Maximum number of concurrent snapshots: each needs up to twice the size of the state. */
@@ -140,12 +140,6 @@ export class Snapshots {
       .finally(() => this.#removing.delete(removed));
     this.#removing.add(removed);
   }
-}
-
-async function fileSize(disk: Disk, path: string): Promise<number> {
-  const file = await disk.open(path, 'read');
-  await using _ = deferAsync(() => file.close());
-  return await file.size();
 }
 
 async function* withDigest(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {

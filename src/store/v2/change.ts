@@ -35,81 +35,59 @@ const ORDER_DIGITS = 20;
  * V2Error} and changes nothing.
  */
 export function* applyChange(context: V2Context, request: V2Request): Sliced<V2Event> {
-  const path = toByteString(request.path);
+  const { txn } = context;
+  const path = changedPath(txn, request);
   const action = requestedAction(request);
+  if (path === ROOT && action !== 'compareAndDelete') throw pathError(txn, 107, ROOT);
   switch (action) {
     case 'delete':
       return yield* remove(context, request, path);
     case 'compareAndDelete':
-      return yield* deleteNode(context, yield* requireMatch(context.txn, request, path), action);
-    case 'create':
-      return yield* create(context, request, createdPath(context.txn, request, path));
-    case 'compareAndSwap':
-      return yield* compareAndSwap(context, request, path);
-    case 'update':
-      return yield* update(context, request, path);
-    case 'set':
-      return yield* set(context, request, path);
+      return yield* deleteNode(context, yield* requireMatch(txn, request, path), action);
+    case 'create': {
+      const parents = yield* missingParents(txn, path);
+      if ((yield* findNode(txn, path)) !== undefined) throw pathError(txn, 105, path);
+      return write(context, request, { action, path, parents });
+    }
+    case 'compareAndSwap': {
+      const previous = yield* requireMatch(txn, request, path);
+      const parents = yield* missingParents(txn, path);
+      return write(context, request, { action, path, parents, previous });
+    }
+    // Changes the value and TTL of a file, or the TTL of a directory.
+    case 'update': {
+      const previous = yield* requireNode(txn, path);
+      if (previous.isDirectory && request.value.length > 0) throw pathError(txn, 102, path);
+      const parents = yield* missingParents(txn, path);
+      return write(context, request, { action, path, parents, previous });
+    }
+    // Creates a node, replacing a file if there is one.
+    case 'set': {
+      const previous = request.refresh ? yield* requireNode(txn, path) : yield* findNode(txn, path);
+      const parents = yield* missingParents(txn, path);
+      if (previous?.isDirectory === true) throw pathError(txn, 102, path);
+      return write(context, request, { action, path, parents, previous });
+    }
     default:
       return unreachable(action);
   }
 }
 
 /** An in-order key is named after the revision that creates it. */
-function createdPath(txn: ReadView, { kind }: V2Request, path: ByteString): ByteString {
-  if (kind !== V2Request_Kind.CREATE_IN_ORDER) return path;
+function changedPath(txn: ReadView, request: V2Request): ByteString {
+  const path = toByteString(request.path);
+  if (request.kind !== V2Request_Kind.CREATE_IN_ORDER) return path;
   return subtreePrefix(path) + String(txn.revision + 1).padStart(ORDER_DIGITS, '0');
-}
-
-function* create(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
-  const { txn } = context;
-  rejectRoot(txn, path);
-  const parents = yield* missingParents(txn, path);
-  if ((yield* findNode(txn, path)) !== undefined) throw pathError(txn, 105, path);
-  return write(context, request, { action: 'create', path, parents });
-}
-
-/** Creates a node, replacing a file if there is one. */
-function* set(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
-  const { txn } = context;
-  rejectRoot(txn, path);
-  const previous = request.refresh ? yield* requireNode(txn, path) : yield* findNode(txn, path);
-  const parents = yield* missingParents(txn, path);
-  if (previous?.isDirectory === true) throw pathError(txn, 102, path);
-  return write(context, request, { action: 'set', path, parents, previous });
-}
-
-/** Changes the value and TTL of a file, or the TTL of a directory. */
-function* update(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
-  const { txn } = context;
-  rejectRoot(txn, path);
-  const previous = yield* requireNode(txn, path);
-  if (previous.isDirectory && request.value.length > 0) throw pathError(txn, 102, path);
-  const parents = yield* missingParents(txn, path);
-  return write(context, request, { action: 'update', path, parents, previous });
-}
-
-function* compareAndSwap(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
-  const { txn } = context;
-  rejectRoot(txn, path);
-  const previous = yield* requireMatch(txn, request, path);
-  const parents = yield* missingParents(txn, path);
-  return write(context, request, { action: 'compareAndSwap', path, parents, previous });
 }
 
 function* remove(context: V2Context, request: V2Request, path: ByteString): Sliced<V2Event> {
   const { txn } = context;
-  rejectRoot(txn, path);
   const node = yield* requireNode(txn, path);
   if (node.isDirectory && !request.recursive) {
     if (!request.dir) throw pathError(txn, 102, path);
     if (!(yield* isEmpty(txn, path))) throw pathError(txn, 108, path);
   }
   return yield* deleteNode(context, node, 'delete', request.recursive);
-}
-
-function rejectRoot(txn: ReadView, path: ByteString): void {
-  if (path === ROOT) throw pathError(txn, 107, ROOT);
 }
 
 /** The file at a path if it has the value and index that the request expects. */

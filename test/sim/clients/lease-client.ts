@@ -38,7 +38,7 @@ export class LeaseClient {
     const TTL = 2 + this.#prng.below(3);
     const machine = this.#world.anyMachine(this.#prng);
     const requestedMs = clock.monotonicMs();
-    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseGrant({ TTL, ID: 0n }));
+    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leases.grant({ TTL, ID: 0n }));
     if (reply.kind !== 'ok') return undefined;
     const { ID: id, TTL: ttl } = reply.response;
     trace.add(this.#name, `lease ${id.toString(16)} granted for ${ttl} s`);
@@ -72,7 +72,7 @@ export class LeaseClient {
       await sleep(clock, (ttl * 1_000) / 3);
       const machine = this.#world.anyMachine(this.#prng);
       const requestedMs = clock.monotonicMs();
-      const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseKeepAlive(id));
+      const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leases.keepAlive(id));
       if (reply.kind !== 'ok') {
         failures++;
         continue;
@@ -88,7 +88,7 @@ export class LeaseClient {
   async #checkTimeToLive(id: bigint): Promise<void> {
     const machine = this.#world.anyMachine(this.#prng);
     const request = { ID: id, keys: true };
-    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseTimeToLive(request));
+    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leases.timeToLive(request));
     if (reply.kind !== 'ok') return;
     const { TTL } = reply.response;
     this.#world.trace.add(this.#name, `lease ${id.toString(16)} has ${TTL} s left at ${machine.name}`);
@@ -98,7 +98,7 @@ export class LeaseClient {
   async #revoke(id: bigint): Promise<void> {
     this.#world.leases.revokeRequested(id);
     const machine = this.#world.anyMachine(this.#prng);
-    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseRevoke({ ID: id }));
+    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leases.revoke({ ID: id }));
     this.#world.trace.add(this.#name, `lease ${id.toString(16)} revoked: ${reply.kind}`);
   }
 }

@@ -68,7 +68,7 @@ export class Operator {
       const learner = (await this.#members())?.find(({ isLearner }) => isLearner);
       if (learner === undefined) return;
       const reply = await this.#onAnyMachine((machine) =>
-        this.#rpc.call(machine, TIMEOUT_MS, (member) => member.memberPromote({ ID: learner.ID })),
+        this.#rpc.call(machine, TIMEOUT_MS, (member) => member.membership.promote({ ID: learner.ID })),
       );
       this.#traceReply(`promotion of ${this.#nameOf(learner)}`, reply);
     });
@@ -84,7 +84,7 @@ export class Operator {
       if (chosen === undefined || machine === undefined) return;
       const peerURLs = this.#prng.chance(0.5) ? [machine.url] : [machine.otherUrl];
       const reply = await this.#onAnyMachine((via) =>
-        this.#rpc.call(via, TIMEOUT_MS, (member) => member.memberUpdate({ ID: chosen.ID, peerURLs })),
+        this.#rpc.call(via, TIMEOUT_MS, (member) => member.membership.update({ ID: chosen.ID, peerURLs })),
       );
       this.#traceReply(`${machine.name} to ${peerURLs.join()}`, reply);
     });
@@ -151,7 +151,7 @@ export class Operator {
   async #join(machine: Machine, isLearner: boolean): Promise<void> {
     const peerURLs = [machine.url];
     const reply = await this.#onAnyMachine((via) =>
-      this.#rpc.call(via, TIMEOUT_MS, (member) => member.memberAdd({ peerURLs, isLearner })),
+      this.#rpc.call(via, TIMEOUT_MS, (member) => member.membership.add({ peerURLs, isLearner })),
     );
     this.#traceReply(`${machine.name} added${isLearner ? ' as a learner' : ''}`, reply);
     if (reply.kind === 'unreachable' || reply.kind === 'error') {
@@ -174,7 +174,7 @@ export class Operator {
     const machine = this.#world.machines.find(({ id }) => id === row.ID);
     if (machine !== undefined) machine.removed = true;
     const reply = await this.#onAnyMachine((via) =>
-      this.#rpc.call(via, TIMEOUT_MS, (member) => member.memberRemove({ ID: row.ID })),
+      this.#rpc.call(via, TIMEOUT_MS, (member) => member.membership.remove({ ID: row.ID })),
     );
     this.#traceReply(`${this.#nameOf(row)} removed`, reply);
     const members = await this.#members();

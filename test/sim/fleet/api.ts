@@ -33,9 +33,9 @@ export class ClusterApi implements FleetApi {
 
   range: FleetApi['range'] = (request) => this.#call((member) => member.range(request));
   txn: FleetApi['txn'] = (request) => this.#call(async (member) => member.txn(request));
-  leaseGrant: FleetApi['leaseGrant'] = (request) => this.#call((member) => member.leaseGrant(request));
-  leaseRevoke: FleetApi['leaseRevoke'] = (request) => this.#call((member) => member.leaseRevoke(request));
-  leaseKeepAlive: FleetApi['leaseKeepAlive'] = (id) => this.#call((member) => member.leaseKeepAlive(id));
+  leaseGrant: FleetApi['leaseGrant'] = (request) => this.#call((member) => member.leases.grant(request));
+  leaseRevoke: FleetApi['leaseRevoke'] = (request) => this.#call((member) => member.leases.revoke(request));
+  leaseKeepAlive: FleetApi['leaseKeepAlive'] = (id) => this.#call((member) => member.leases.keepAlive(id));
 
   watch: FleetApi['watch'] = ({ key, rangeEnd }, { revision }, listener) =>
     this.follow({

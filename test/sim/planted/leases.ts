@@ -27,7 +27,7 @@ export const expireOnFollower: PlantedBug = {
           process?.schedule(ttl * 1_000, () => {
             const member = machines.get(process)?.member;
             if (member !== undefined && member.leader !== member.identity.memberId)
-              member.leaseRevoke({ ID: id }).catch(() => undefined);
+              member.leases.revoke({ ID: id }).catch(() => undefined);
           });
         },
     ),

@@ -45,6 +45,19 @@ export class FakeMember implements MemberService {
   readonly authRules = new FakeRules();
   readonly authenticator: Authenticator = this.authRules;
   readonly users = new FakeUsers();
+  readonly leases: MemberService['leases'] = {
+    grant: (request) => this.#leaseGrant(request),
+    revoke: (request) => this.#leaseRevoke(request),
+    keepAlive: (id) => this.#leaseKeepAlive(id),
+    timeToLive: (request) => this.#leaseTimeToLive(request),
+    list: () => this.#leaseLeases(),
+  };
+  readonly membership: MemberService['membership'] = {
+    add: (request) => this.#memberAdd(request),
+    remove: (request) => this.#memberRemove(request),
+    update: (request) => this.#memberUpdate(request),
+    promote: (request) => this.#memberPromote(request),
+  };
   readonly term = 2;
   isLearner = false;
   /** The author of the last put. */
@@ -212,7 +225,7 @@ export class FakeMember implements MemberService {
     return watcher;
   }
 
-  async leaseGrant(request: rpc.LeaseGrantRequest): Promise<rpc.LeaseGrantResponse> {
+  async #leaseGrant(request: rpc.LeaseGrantRequest): Promise<rpc.LeaseGrantResponse> {
     const ID = request.ID === 0n ? BigInt(this.#leases.size + 1000) : request.ID;
     if (this.#leases.has(ID))
       throw new ConfetdError('failed_precondition', 'etcdserver: lease already exists');
@@ -220,7 +233,7 @@ export class FakeMember implements MemberService {
     return { header: this.#header(), ID, TTL: Math.max(request.TTL, 2), error: '' };
   }
 
-  async leaseRevoke(request: rpc.LeaseRevokeRequest): Promise<rpc.LeaseRevokeResponse> {
+  async #leaseRevoke(request: rpc.LeaseRevokeRequest): Promise<rpc.LeaseRevokeResponse> {
     const lease = this.#lease(request.ID);
     const events: StoreEvent[] = [];
     for (const key of [...lease.keys].sort()) {
@@ -231,7 +244,7 @@ export class FakeMember implements MemberService {
     return { header: this.#header() };
   }
 
-  async leaseKeepAlive(id: bigint): Promise<number> {
+  async #leaseKeepAlive(id: bigint): Promise<number> {
     this.keepAlivesInFlight++;
     this.maxKeepAlives = Math.max(this.maxKeepAlives, this.keepAlivesInFlight);
     await this.gate;
@@ -240,7 +253,7 @@ export class FakeMember implements MemberService {
     return this.#leases.get(id)?.ttl ?? 0;
   }
 
-  async leaseTimeToLive(request: rpc.LeaseTimeToLiveRequest): Promise<rpc.LeaseTimeToLiveResponse> {
+  async #leaseTimeToLive(request: rpc.LeaseTimeToLiveRequest): Promise<rpc.LeaseTimeToLiveResponse> {
     const { ttl, keys } = this.#lease(request.ID);
     const listed = request.keys ? [...keys].map(toBytes) : [];
     return { header: this.#header(), ID: request.ID, TTL: ttl, grantedTTL: ttl, keys: listed };
@@ -250,7 +263,7 @@ export class FakeMember implements MemberService {
     return [...(this.#leases.get(lease)?.keys ?? [])].sort().find((key) => key >= from);
   }
 
-  async leaseLeases(): Promise<rpc.LeaseLeasesResponse> {
+  async #leaseLeases(): Promise<rpc.LeaseLeasesResponse> {
     return { header: this.#header(), leases: [...this.#leases.keys()].map((ID) => ({ ID })) };
   }
 
@@ -272,7 +285,7 @@ export class FakeMember implements MemberService {
     return { header: this.#header(), members: this.members };
   }
 
-  async memberAdd({ peerURLs, isLearner }: rpc.MemberAddRequest): Promise<rpc.MemberAddResponse> {
+  async #memberAdd({ peerURLs, isLearner }: rpc.MemberAddRequest): Promise<rpc.MemberAddResponse> {
     this.#maybeFail('memberAdd');
     const member = {
       ID: this.identity.memberId + BigInt(this.members.length),
@@ -285,14 +298,14 @@ export class FakeMember implements MemberService {
     return { header: undefined, member, members: this.members };
   }
 
-  async memberRemove({ ID }: rpc.MemberRemoveRequest): Promise<rpc.MemberRemoveResponse> {
+  async #memberRemove({ ID }: rpc.MemberRemoveRequest): Promise<rpc.MemberRemoveResponse> {
     this.#member(ID);
     this.#removed.add(ID);
     this.members = this.members.filter((member) => member.ID !== ID);
     return { header: undefined, members: this.members };
   }
 
-  async memberUpdate({ ID, peerURLs }: rpc.MemberUpdateRequest): Promise<rpc.MemberUpdateResponse> {
+  async #memberUpdate({ ID, peerURLs }: rpc.MemberUpdateRequest): Promise<rpc.MemberUpdateResponse> {
     this.#member(ID).peerURLs = peerURLs;
     return { header: undefined, members: this.members };
   }
@@ -305,7 +318,7 @@ export class FakeMember implements MemberService {
     return this.#removed.has(id);
   }
 
-  async memberPromote({ ID }: rpc.MemberPromoteRequest): Promise<rpc.MemberPromoteResponse> {
+  async #memberPromote({ ID }: rpc.MemberPromoteRequest): Promise<rpc.MemberPromoteResponse> {
     this.#member(ID).isLearner = false;
     return { header: undefined, members: this.members };
   }

@@ -4,12 +4,13 @@ import { AlarmRequest_AlarmAction, AlarmType } from '../../../proto/generated/et
 import type { MemberChange } from '../../../proto/generated/member.ts';
 import type { MembersChanged } from '../../../proto/generated/peer.ts';
 import { INTERNAL_PRINCIPAL, type Principal } from '../../auth/index.ts';
+import { toConfChange } from '../../cluster/index.ts';
 import type { ConfChangeRejection, RawNode } from '../../raft/index.ts';
 import type { Alarms } from '../apply/alarms.ts';
 import { mayGrow } from '../apply/apply.ts';
 import type { DiskMonitor } from '../directory/disk-monitor.ts';
 import type { DiskReserve } from '../directory/disk-reserve.ts';
-import { type RequestKind, requestBytes, toConfChange } from '../log/entry-codec.ts';
+import { type RequestKind, requestBytes } from '../log/entry-codec.ts';
 import { type PendingProposals, proposalError } from './proposals.ts';
 import type { Quota } from './quota.ts';
 import type { RaftLoop } from './raft-loop.ts';

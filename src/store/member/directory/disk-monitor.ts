@@ -40,22 +40,7 @@ export class DiskMonitor {
   /** Called when there is no disk space for the next WAL segment, and when there is again. */
   onWalFull(full: boolean, walDirectory: string): void {
     this.#walDirectory = walDirectory;
-    this.#set('wal', full);
-  }
-
-  /** Called when the state can't be written for lack of disk space, and when it can be again. */
-  onStateFull(full: boolean): void {
-    this.#set('state', full);
-  }
-
-  /** Called when a snapshot from the leader doesn't fit on the disk, and when none is needed any more. */
-  onSnapshotFull(full: boolean): void {
-    this.#set('snapshot', full);
-  }
-
-  /** Called when a part of the member's reserve is missing, and when it no longer is. */
-  onReserveShort(isShort: boolean): void {
-    this.#set('reserve', isShort);
+    this.setFull('wal', full);
   }
 
   /** Called when a write of the state has been in progress for `seconds`. */
@@ -66,7 +51,8 @@ export class DiskMonitor {
     );
   }
 
-  #set(part: Part, full: boolean): void {
+  /** Called when a part lacks disk space, and when it no longer does or is no longer needed. */
+  setFull(part: Part, full: boolean): void {
     if (full === this.#full.has(part)) return;
     const fields = { directory: this.directoryOf(part) };
     const subject = SUBJECTS[part];

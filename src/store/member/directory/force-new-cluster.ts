@@ -1,11 +1,17 @@
 import { ConfetdError, firstForcedTerm } from '../../../lib/index.ts';
 import { MemberChange_Kind } from '../../../proto/generated/member.ts';
 import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.ts';
-import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.ts';
+import {
+  formatId,
+  isRemoved,
+  listMembers,
+  type Member,
+  samePeerUrls,
+  toConfChange,
+} from '../../cluster/index.ts';
 import { type AuxiliaryTable, type Store, TxnBuffer, tableRows } from '../../mvcc/index.ts';
 import type { Wal, WalContents } from '../../wal/index.ts';
 import { applyMemberChange } from '../apply/membership.ts';
-import { toConfChange } from '../log/entry-codec.ts';
 import { removedError } from './errors.ts';
 import type { DirectoryIdentity } from './identity.ts';
 

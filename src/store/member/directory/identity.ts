@@ -5,11 +5,7 @@ import type { Backend, Write } from '../../mvcc/index.ts';
 const IDENTITY_ROW = 'identity';
 
 /** The identity of a running member. */
-export interface MemberIdentity {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  /** The random ID of its data directory. Unlike the member ID, which is derived from the peer URLs, it is unique. */
-  readonly directoryId: bigint;
+export interface MemberIdentity extends Pick<DirectoryIdentity, 'memberId' | 'clusterId' | 'directoryId'> {
   readonly name: string;
 }
 
@@ -20,7 +16,7 @@ export interface MemberIdentity {
 export interface DirectoryIdentity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** Chosen at random when the directory was created. Distinguishes it from other directories of the same member. */
+  /** Chosen at random when the directory was created. Unlike the member ID, which the peer URLs determine, it is unique. */
   readonly directoryId: bigint;
   /** Whether the member was added to a running cluster, rather than being one of its initial members. */
   readonly joinedExistingCluster: boolean;

@@ -1,6 +1,4 @@
-import { unreachable } from '../../../lib/index.ts';
-import { MemberChange, MemberChange_Kind, Request, type RequestId } from '../../../proto/generated/member.ts';
-import { type ConfChange, ConfChangeType } from '../../../proto/generated/raft.ts';
+import { Request, type RequestId } from '../../../proto/generated/member.ts';
 import { BinaryReader } from '../../../proto/index.ts';
 import type { Principal } from '../../auth/index.ts';
 
@@ -33,29 +31,4 @@ export function requestBytes(kind: RequestKind): number {
  */
 export function decodeRequest(data: Buffer): Request {
   return Request.decode(new BinaryReader(data, true));
-}
-
-/** Creates the raft entry for a membership change. */
-export function toConfChange(change: MemberChange): ConfChange {
-  return {
-    id: 0n,
-    type: confChangeType(change),
-    nodeId: change.member?.id ?? 0n,
-    context: MemberChange.encode(change).finish(),
-  };
-}
-
-function confChangeType({ kind, member }: MemberChange): ConfChangeType {
-  switch (kind) {
-    case MemberChange_Kind.ADD:
-      return member?.isLearner === true ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
-    case MemberChange_Kind.PROMOTE:
-      return ConfChangeType.ADD_NODE;
-    case MemberChange_Kind.REMOVE:
-      return ConfChangeType.REMOVE_NODE;
-    case MemberChange_Kind.UPDATE:
-      return ConfChangeType.UPDATE_NODE;
-    default:
-      return unreachable(kind);
-  }
 }

@@ -3,7 +3,7 @@ import { type Clock, type Log, sleep } from '../../../lib/io/index.ts';
 import {
   type Description,
   HandshakeResult,
-  type Hello,
+  Hello,
   type PeerResponse,
 } from '../../../proto/generated/peer.ts';
 import {
@@ -70,17 +70,12 @@ export async function bootstrap(
 ): Promise<BootstrapResult> {
   const isSingleMember = options.clusterState === 'new' && options.cluster.members.length === 1;
   if (!isSingleMember && options.peerListener === 'none') throw peerListenerRequiredError(options.peerUrls);
-  const hello: Hello = {
-    clusterId: 0n,
-    memberId: 0n,
+  const hello = Hello.fromPartial({
     instance: directoryId,
     peerUrls: [...options.peerUrls],
     protocol: PEER_PROTOCOL,
     logVersion: LOG_VERSION,
-    boot: 0,
-    bootId: 0n,
-    references: [],
-  };
+  });
   if (options.clusterState === 'existing') return await joinCluster(options.cluster, deps, hello);
   return await bootstrapNewCluster(options, deps, hello);
 }

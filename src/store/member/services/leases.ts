@@ -1,7 +1,7 @@
 import { etcdError, toBytes } from '../../../lib/index.ts';
 import type { Clock } from '../../../lib/io/index.ts';
 import type * as rpc from '../../../proto/generated/etcd_rpc.ts';
-import type { Principal } from '../../auth/index.ts';
+import { ANONYMOUS } from '../../auth/index.ts';
 import type { Lessor } from '../../lease/index.ts';
 import { isV2TtlLease, type Store } from '../../mvcc/index.ts';
 import { revisionHeader } from '../apply/convert.ts';
@@ -63,7 +63,7 @@ export class Leases {
     this.#ids = new LeaseIdGenerator(deps.self, deps.clock.wallMs());
   }
 
-  async grant(request: rpc.LeaseGrantRequest, principal: Principal): Promise<rpc.LeaseGrantResponse> {
+  async grant(request: rpc.LeaseGrantRequest, principal = ANONYMOUS): Promise<rpc.LeaseGrantResponse> {
     const { lessor, proposer } = this.#deps;
     // ID and TTL are chosen before the request enters the log: applying it must not depend on randomness or local
     // flags.
@@ -72,7 +72,7 @@ export class Leases {
     return await proposer.propose({ $case: 'leaseGrant', value: { ID, TTL } }, principal);
   }
 
-  async revoke(request: rpc.LeaseRevokeRequest, principal: Principal): Promise<rpc.LeaseRevokeResponse> {
+  async revoke(request: rpc.LeaseRevokeRequest, principal = ANONYMOUS): Promise<rpc.LeaseRevokeResponse> {
     // TTLs of the v2 API are also leases; only the leader revokes those.
     if (isV2TtlLease(request.ID)) throw etcdError('leaseNotFound');
     return await this.#deps.proposer.propose({ $case: 'leaseRevoke', value: request }, principal);

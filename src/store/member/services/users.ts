@@ -8,7 +8,6 @@ import {
   type AuthState,
   getRole,
   type MemberAuthenticator,
-  type Principal,
   ROOT,
   type TokenReplicator,
   type UserChange,
@@ -31,20 +30,6 @@ const ROOT_PERMISSION = {
   rangeEnd: Buffer.from([0]),
 };
 
-/** Users and roles. Reads are linearizable. */
-export interface UserService {
-  status(): Promise<rpc.AuthStatusResponse>;
-  /** Checks a password, which comes from this address, and returns a token. */
-  authenticate(request: rpc.AuthenticateRequest, address: string): Promise<rpc.AuthenticateResponse>;
-  /** Ends a token of this user on all members, unless it is a JWT. */
-  signOut(token: string, user: string): Promise<void>;
-  change(change: UserChange, principal?: Principal): Promise<{ header: rpc.ResponseHeader | undefined }>;
-  user(name: string): Promise<rpc.AuthUserGetResponse>;
-  users(): Promise<rpc.AuthUserListResponse>;
-  role(name: string): Promise<rpc.AuthRoleGetResponse>;
-  roles(): Promise<rpc.AuthRoleListResponse>;
-}
-
 export interface UsersDeps {
   readonly log: Log;
   readonly store: Store;
@@ -56,14 +41,17 @@ export interface UsersDeps {
   readonly headers: Pick<ResponseHeaders, 'complete'>;
 }
 
-/** Handles requests that concern users and roles. */
-export class Users implements UserService {
+export type UserService = Pick<Users, keyof Users>;
+
+/** Handles requests that concern users and roles. Reads are linearizable. */
+export class Users {
   readonly #deps: UsersDeps;
 
   constructor(deps: UsersDeps) {
     this.#deps = deps;
   }
 
+  /** Checks a password, which comes from this address, and returns a token. */
   async authenticate(
     { name, password }: rpc.AuthenticateRequest,
     address: string,
@@ -76,11 +64,15 @@ export class Users implements UserService {
     return this.#respond({ token });
   }
 
+  /** Ends a token of this user on all members, unless it is a JWT. */
   async signOut(token: string, user: string): Promise<void> {
     if (this.#deps.auth.isEnabled) await this.#deps.authenticator.logOut(token, user);
   }
 
-  async change(change: UserChange, principal = ANONYMOUS) {
+  async change(
+    change: UserChange,
+    principal = ANONYMOUS,
+  ): Promise<{ header: rpc.ResponseHeader | undefined }> {
     const { proposer, log } = this.#deps;
     const kind: RequestKind = { $case: 'auth', value: { change: await this.#hashPassword(change) } };
     try {

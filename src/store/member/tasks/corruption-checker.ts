@@ -1,5 +1,5 @@
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../../lib/index.ts';
-import { type Clock, type Log, sleep, type Timer } from '../../../lib/io/index.ts';
+import { type Clock, type Log, sleep } from '../../../lib/io/index.ts';
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
@@ -53,7 +53,6 @@ export interface CorruptionCheckerDeps {
  */
 export class CorruptionChecker {
   readonly #deps: CorruptionCheckerDeps;
-  #timer: Timer | undefined;
   readonly #stop = new AbortController();
 
   constructor(deps: CorruptionCheckerDeps) {
@@ -62,13 +61,11 @@ export class CorruptionChecker {
 
   /** Starts with a comparison of this member's own state. Must be called only once. */
   start(): void {
-    if (this.#deps.options.hashCheckMs === 0) return;
-    this.#run(() => this.#initialCheck());
+    if (this.#deps.options.hashCheckMs !== 0) void this.#run();
   }
 
   stop(): void {
     this.#stop.abort();
-    this.#timer?.cancel();
   }
 
   get #stopped(): boolean {
@@ -85,18 +82,16 @@ export class CorruptionChecker {
     return sleep(this.#deps.clock, ms, this.#stop.signal);
   }
 
-  #run(work: () => Promise<unknown>): void {
-    const { clock, log, options } = this.#deps;
-    work()
-      .catch((error) => {
+  async #run(): Promise<void> {
+    const { log, options } = this.#deps;
+    for (let isFirst = true; !this.#stopped; isFirst = false) {
+      try {
+        await (isFirst ? this.#initialCheck() : this.#compareWithFollowers());
+      } catch (error) {
         if (!this.#stopped) log.warn({}, `could not compare the members' states: ${messageOf(error)}`);
-      })
-      .finally(() => {
-        if (this.#stopped) return;
-        this.#timer = clock.schedule(options.hashCheckMs, () =>
-          this.#run(() => this.#compareWithFollowers()),
-        );
-      });
+      }
+      await this.#pause(options.hashCheckMs);
+    }
   }
 
   /** Compares this member's state with another one after startup, and retries until that was possible. */

@@ -14,7 +14,7 @@ const MAX_TICK_HEARTBEATS = 5;
 export interface StallMonitorDeps {
   readonly options: { readonly heartbeatMs: number };
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'diskWait' | 'failReads'>;
-  readonly diskMonitor: Pick<DiskMonitor, 'describeFull' | 'directoryOf' | 'onSnapshotFull'>;
+  readonly diskMonitor: Pick<DiskMonitor, 'describeFull' | 'directoryOf' | 'setFull'>;
   readonly proposals: Pick<PendingProposals, 'failAll'>;
 }
 
@@ -47,7 +47,7 @@ export class StallMonitor implements BackgroundTask {
     this.#waitedMs = loop.diskWait === this.#wait ? this.#waitedMs + elapsedMs : 0;
     this.#wait = loop.diskWait;
     // A member that advances no longer needs the snapshot that didn't fit.
-    if (loop.appliedIndex !== this.#appliedIndex) diskMonitor.onSnapshotFull(false);
+    if (loop.appliedIndex !== this.#appliedIndex) diskMonitor.setFull('snapshot', false);
     this.#appliedIndex = loop.appliedIndex;
 
     const wasStalled = this.#cause !== undefined;

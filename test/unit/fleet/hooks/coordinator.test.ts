@@ -71,7 +71,7 @@ test('a lock is taken over when it has lasted longer than any run, but not while
   const { clock, member, a } = await setup();
   const request = { ...REQUEST, knownHolder: 'x' };
   const statuses: string[] = [];
-  await clock.until(member.leaseGrant({ ID: 1n, TTL: 1_000_000 }));
+  await clock.until(member.leases.grant({ ID: 1n, TTL: 1_000_000 }));
   const changeHands = () => clock.until(member.put(put(`${PREFIX}slots/0`, 'x', 1n)));
   await changeHands();
   const acquired = (async () => {

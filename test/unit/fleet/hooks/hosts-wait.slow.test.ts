@@ -28,7 +28,7 @@ async function fleet() {
       new Prng(1),
     );
     const [alive, records] = [leases.next(), leases.next()];
-    for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 36_000 }));
+    for (const ID of [alive, records]) await clock.until(member.leases.grant({ ID, TTL: 36_000 }));
     const summary = {
       state: 'up_to_date',
       revision: 1,
@@ -47,9 +47,9 @@ async function fleet() {
       async goOffline(): Promise<void> {
         host.crash();
         responder.close();
-        await clock.until(member.leaseRevoke({ ID: alive }));
+        await clock.until(member.leases.revoke({ ID: alive }));
       },
-      forget: () => clock.until(member.leaseRevoke({ ID: records })),
+      forget: () => clock.until(member.leases.revoke({ ID: records })),
     });
   }
   const [a, b, c] = [await start('a'), await start('b'), await start('c')];

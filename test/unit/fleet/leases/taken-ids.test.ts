@@ -18,7 +18,7 @@ async function outrunProcess() {
   const api: FleetApi = {
     ...store,
     async leaseGrant(request) {
-      if (sameProcess.holder(request.ID) === undefined) await member.leaseGrant(request);
+      if (sameProcess.holder(request.ID) === undefined) await member.leases.grant(request);
       return await store.leaseGrant(request);
     },
   };

@@ -32,7 +32,7 @@ async function fleet() {
   ) {
     const leases = new ProcessLeases({ pid: 1, host: ++count, isRunning: () => false }, new Prng(1));
     const [alive, records] = [leases.next(), leases.next()];
-    for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 3_600 }));
+    for (const ID of [alive, records]) await clock.until(member.leases.grant({ ID, TTL: 3_600 }));
     const report = (stopped: boolean, more = {}) => {
       const summary = {
         state: 'up_to_date',
@@ -55,7 +55,7 @@ async function fleet() {
     );
     const crash = async (): Promise<void> => {
       responder.close();
-      await clock.until(member.leaseRevoke({ ID: alive }));
+      await clock.until(member.leases.revoke({ ID: alive }));
     };
     return {
       connection,
@@ -66,7 +66,7 @@ async function fleet() {
       },
       crash,
       stop: (summary = {}) => crash().then(() => report(true, summary)),
-      expire: () => clock.until(member.leaseRevoke({ ID: records })),
+      expire: () => clock.until(member.leases.revoke({ ID: records })),
     };
   }
 
@@ -334,7 +334,7 @@ test('reports an outage at the timeout, even if the hosts that were seen have an
 test('copied and malformed records are ignored with a warning', async () => {
   const { clock, member, start, ask, warnings, never } = await fleet();
   await start('a', never);
-  await clock.until(member.leaseGrant({ ID: 7n, TTL: 3_600 }));
+  await clock.until(member.leases.grant({ ID: 7n, TTL: 3_600 }));
   await clock.until(member.put(put('/_confetd/requests/wait/copy', '{}')));
   await clock.until(member.put(put('/_confetd/requests/wait/bad', '{"hosts":"["}', 7n)));
   await clock.until(member.put(put('/_confetd/requests/newer/1', '{}', 7n)));
@@ -370,7 +370,7 @@ test.each<[string, Partial<FleetRequest<'wait'>>]>([
 async function fleetWithBatch() {
   const all = await fleet();
   const { clock, member } = all;
-  await clock.until(member.leaseGrant({ ID: 7n, TTL: 3_600 }));
+  await clock.until(member.leases.grant({ ID: 7n, TTL: 3_600 }));
   let count = 0;
   const store = async (requests: number, request: Partial<FleetRequest<'wait'>>): Promise<void> => {
     const puts = Array.from({ length: requests }, () =>

@@ -186,8 +186,8 @@ describe('a host that hangs', () => {
     const a = start('a', 1);
     await a.askOnce();
     await clock.advance(2_000);
-    for (const { ID } of (await clock.until(member.leaseLeases())).leases)
-      await clock.until(member.leaseRevoke({ ID }));
+    for (const { ID } of (await clock.until(member.leases.list())).leases)
+      await clock.until(member.leases.revoke({ ID }));
     expect(await a.askOnce()).toMatchObject({ status: 'pending' });
   });
 });
@@ -270,7 +270,7 @@ describe('two hosts of the same name', () => {
     const [first, second] = [start('a', 1), start('a', 2)];
     // The first one reports to the cluster.
     const alive = first.leases.next();
-    await clock.until(member.leaseGrant({ ID: alive, TTL: 1_000 }));
+    await clock.until(member.leases.grant({ ID: alive, TTL: 1_000 }));
     await clock.until(member.put(put(`${ALIVE_PREFIX}a`, '', alive)));
     await first.acquire();
     return { ...all, first, second };

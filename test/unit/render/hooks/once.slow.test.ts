@@ -80,7 +80,7 @@ test('another host repeats the run of one that dies', async () => {
 
 test('one host takes over a lock that nobody releases', async () => {
   const { source, clock, member, delivered, forge } = await cluster();
-  await clock.until(member.leaseGrant({ ID: 1n, TTL: 1_000_000 }));
+  await clock.until(member.leases.grant({ ID: 1n, TTL: 1_000_000 }));
   await forge(LOCK_KEY, 'nobody', 1n);
   await source.put('/a/1');
   await clock.advance(ONCE.timeoutMs);

@@ -68,7 +68,7 @@ describe('with authentication', () => {
   });
 
   test('access to a lease requires permission for its keys', async () => {
-    await harness.member.leaseGrant({ ID: 5n, TTL: 60 });
+    await harness.member.leases.grant({ ID: 5n, TTL: 60 });
     await harness.member.put(put('/db', '1', { lease: 5n }));
     expect(await rpc.outcome(KVService.put, put('/web/a', '', { lease: 5n }), as('web'))).toEqual(DENIED);
     expect(await rpc.outcome(LeaseService.leaseRevoke, { ID: 5n }, as('web'))).toEqual(DENIED);
@@ -121,7 +121,7 @@ describe('on a member that has not applied yet that authentication is enabled', 
 test('the keys of a lease are checked against permissions that are as new as the list', async () => {
   const { member } = harness;
   member.authRules.set('web', ['/web/']);
-  await member.leaseGrant({ ID: 5n, TTL: 60 });
+  await member.leases.grant({ ID: 5n, TTL: 60 });
   await member.put(put('/web/a', '1', { lease: 5n }));
   member.linearizable = async () => member.authRules.set('web', []);
   expect(await rpc.outcome(LeaseService.leaseTimeToLive, { ID: 5n, keys: true }, as('web'))).toEqual(DENIED);

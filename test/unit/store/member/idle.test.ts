@@ -54,12 +54,12 @@ test.each([
 test('it wakes up rarely for a lease that is renewed, expires it on time, and then has no timer', async () => {
   const { clock, member } = await started();
   await clock.advance(MINUTE_MS);
-  const { ID } = await clock.until(member.leaseGrant({ ID: 0n, TTL: 60 }));
+  const { ID } = await clock.until(member.leases.grant({ ID: 0n, TTL: 60 }));
   await clock.until(member.put(put('/a', '1', ID)));
   await clock.advance(AFTERMATH_MS);
   for (let renewals = 0; renewals < 10; renewals++) {
     expect(await countWakeUps(clock, 20_000)).toBeLessThanOrEqual(5);
-    expect(await clock.until(member.leaseKeepAlive(ID))).toBe(60);
+    expect(await clock.until(member.leases.keepAlive(ID))).toBe(60);
   }
   await clock.advance(59_900);
   expect(await textAt(clock, member, '/a')).toBe('1');
@@ -72,11 +72,11 @@ test('it wakes up rarely for a lease that is renewed, expires it on time, and th
 test('a suspension right after the first grant of an idle member does not count against the lease', async () => {
   const { clock, host, member } = await started();
   await clock.advance(MINUTE_MS);
-  const { ID } = await clock.until(member.leaseGrant({ ID: 0n, TTL: 5 }));
+  const { ID } = await clock.until(member.leases.grant({ ID: 0n, TTL: 5 }));
   host.process.pause();
   await clock.advance(MINUTE_MS);
   host.process.resume();
-  expect(await clock.until(member.leaseKeepAlive(ID))).toBe(5);
+  expect(await clock.until(member.leases.keepAlive(ID))).toBe(5);
 });
 
 test('a write to an idle member fails if the disk is full', async () => {
@@ -90,12 +90,12 @@ test('a write to an idle member fails if the disk is full', async () => {
 test('it ticks while it has a learner, also after a restart, and stops when that is removed', async () => {
   const { clock, host, member } = await started();
   await clock.advance(MINUTE_MS);
-  const added = await clock.until(member.memberAdd({ ...ADD, isLearner: true }));
+  const added = await clock.until(member.membership.add({ ...ADD, isLearner: true }));
   expect(await countWakeUps(clock, 10_000)).toBeGreaterThanOrEqual(90);
   host.crashProcess();
   const again = await clock.until(host.start());
   expect(await countWakeUps(clock, 10_000)).toBeGreaterThanOrEqual(90);
-  await clock.until(again.memberRemove({ ID: added.member?.ID ?? 0n }));
+  await clock.until(again.membership.remove({ ID: added.member?.ID ?? 0n }));
   await clock.advance(10_000);
   expect(clock.idleMs).toBe(NEVER);
 });
@@ -105,7 +105,7 @@ test('with a second voter that never responds, it steps down and reports that', 
   await clock.advance(MINUTE_MS);
   const leaders: bigint[] = [];
   member.onHealthChange(() => leaders.push(member.leader));
-  await clock.until(member.memberAdd(ADD));
+  await clock.until(member.membership.add(ADD));
   await clock.advance(2_100);
   // The first call is for the new member.
   expect(leaders.slice(0, 2)).toEqual([member.identity.memberId, 0n]);

@@ -39,7 +39,7 @@ const SLICED = { applySliceRows: 2 };
 const LEASE = 7n;
 
 async function fill(member: Member, round = 0): Promise<void> {
-  await member.leaseGrant(LeaseGrantRequest.fromPartial({ ID: LEASE, TTL: 1_000 }));
+  await member.leases.grant(LeaseGrantRequest.fromPartial({ ID: LEASE, TTL: 1_000 }));
   for (let at = 0; at < 12; at++) await member.put(put(`/a/${at + 10}`, `${round}`));
   for (let at = 0; at < 9; at++) await member.put(put(`/l/${at}`, `${round}`, LEASE));
   for (let at = 0; at < 8; at++) await member.put(put(`/t/${at}`, `${round}`));
@@ -48,7 +48,7 @@ async function fill(member: Member, round = 0): Promise<void> {
 /** Three long entries, one after the other. */
 const LONG: readonly ((member: Member) => Thenable<unknown>)[] = [
   (member) => member.deleteRange(remove('/a/', '/a0')),
-  (member) => member.leaseRevoke({ ID: LEASE }),
+  (member) => member.leases.revoke({ ID: LEASE }),
   (member) =>
     member.txn(
       TxnRequest.fromPartial({
@@ -59,7 +59,7 @@ const LONG: readonly ((member: Member) => Thenable<unknown>)[] = [
 
 async function describeState(member: Member): Promise<string> {
   const { kvs, header } = await member.range(all());
-  const { TTL } = await member.leaseTimeToLive(LeaseTimeToLiveRequest.fromPartial({ ID: LEASE }));
+  const { TTL } = await member.leases.timeToLive(LeaseTimeToLiveRequest.fromPartial({ ID: LEASE }));
   const rows = kvs.map((kv) => `${kv.key.toString()}=${kv.value.toString()}@${kv.modRevision} ${kv.lease}`);
   return `${header?.revision} ${TTL > 0} ${rows.join()}`;
 }
@@ -194,7 +194,7 @@ test('a lease and its keys stay visible until the entry that revokes it is compl
   const clock = new VirtualClock();
   const member = await clock.until(new SimHost(clock, 6).start(SLICED));
   await clock.until(fill(member));
-  const revoked = member.leaseRevoke({ ID: LEASE });
+  const revoked = member.leases.revoke({ ID: LEASE });
   const { appliedIndex } = member.status();
   let waited = 0;
   const counts = new Set<number>();
@@ -211,5 +211,5 @@ test('a lease and its keys stay visible until the entry that revokes it is compl
   expect(waited).toBeGreaterThan(20);
   await clock.until(revoked);
   expect((await clock.until(member.range(all(true)))).kvs).toHaveLength(20);
-  expect((await clock.until(member.leaseLeases())).leases).toEqual([]);
+  expect((await clock.until(member.leases.list())).leases).toEqual([]);
 });

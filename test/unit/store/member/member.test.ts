@@ -212,7 +212,7 @@ describe('requests', () => {
 describe('leases', () => {
   test('the keys of an expired lease are deleted in one revision', async () => {
     const { clock, member } = await started();
-    const { ID, TTL } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 5 })));
+    const { ID, TTL } = await clock.until(member.leases.grant(LeaseGrantRequest.fromPartial({ TTL: 5 })));
     expect(TTL).toBe(5);
     // The member's two lowest bytes lead the ID.
     expect(ID >> 48n).toBe(0x694dn);
@@ -223,14 +223,14 @@ describe('leases', () => {
     await clock.advance(1_500);
     expect(await textAt(clock, member, '/a')).toBeUndefined();
     expect(member.revision).toBe(revision + 1);
-    expect(await clock.until(member.leaseKeepAlive(ID))).toBe(0);
-    const gone = await clock.until(member.leaseTimeToLive(LeaseTimeToLiveRequest.fromPartial({ ID })));
+    expect(await clock.until(member.leases.keepAlive(ID))).toBe(0);
+    const gone = await clock.until(member.leases.timeToLive(LeaseTimeToLiveRequest.fromPartial({ ID })));
     expect(gone.TTL).toBe(-1);
   });
 
   test('a restart resets each lease to its full TTL, so that none expires early', async () => {
     const { clock, host, member } = await started();
-    const { ID } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 10 })));
+    const { ID } = await clock.until(member.leases.grant(LeaseGrantRequest.fromPartial({ TTL: 10 })));
     await clock.until(member.put(put('/a', 'v', ID)));
     await clock.advance(9_000);
     host.crashProcess();
@@ -243,7 +243,7 @@ describe('leases', () => {
 
   test('a TTL shorter than one and a half election timeouts is raised to that', async () => {
     const { clock, member } = await started();
-    const { TTL } = await clock.until(member.leaseGrant(LeaseGrantRequest.fromPartial({ TTL: 1 })));
+    const { TTL } = await clock.until(member.leases.grant(LeaseGrantRequest.fromPartial({ TTL: 1 })));
     expect(TTL).toBe(2);
   });
 });
@@ -294,7 +294,7 @@ test('no alarm is forgotten in a restart, however many there are', async () => {
 
 test('a frozen store refuses changes and expires no lease, also after a restart, until it is disarmed', async () => {
   const { clock, host, member: first } = await started();
-  const { ID } = await clock.until(first.leaseGrant({ ID: 0n, TTL: 5 }));
+  const { ID } = await clock.until(first.leases.grant({ ID: 0n, TTL: 5 }));
   await clock.until(first.put(put('a', 'leased', ID)));
   const alarm = { memberID: 0n, alarm: FROZEN_ALARM };
   await clock.until(first.alarm({ ...alarm, action: AlarmRequest_AlarmAction.Activate }));
@@ -304,8 +304,8 @@ test('a frozen store refuses changes and expires no lease, also after a restart,
     () => member.put(put('b', '1')),
     () => member.deleteRange(DeleteRangeRequest.fromPartial({ key: bytes('a') })),
     () => member.txn({ compare: [], success: [putOp(put('b', '1'))], failure: [] }),
-    () => member.leaseGrant({ ID: 0n, TTL: 5 }),
-    () => member.leaseRevoke({ ID }),
+    () => member.leases.grant({ ID: 0n, TTL: 5 }),
+    () => member.leases.revoke({ ID }),
   ];
   for (const change of changes)
     await expect(clock.until(Promise.resolve(change()))).rejects.toThrow(STORE_FROZEN);
@@ -321,11 +321,11 @@ test('a frozen store refuses changes and expires no lease, also after a restart,
 
 test('a frozen store renews a lease whose owner has missed its TTL', async () => {
   const { clock, member } = await started();
-  const { ID } = await clock.until(member.leaseGrant({ ID: 0n, TTL: 5 }));
+  const { ID } = await clock.until(member.leases.grant({ ID: 0n, TTL: 5 }));
   const alarm = { memberID: 0n, alarm: FROZEN_ALARM, action: AlarmRequest_AlarmAction.Activate };
   await clock.until(member.alarm(alarm));
   const { appliedIndex } = member.status();
   await clock.advance(20_000);
-  expect(await clock.until(member.leaseKeepAlive(ID))).toBe(5);
+  expect(await clock.until(member.leases.keepAlive(ID))).toBe(5);
   expect(member.status().appliedIndex).toBe(appliedIndex);
 });

@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assert } from '../../../../src/lib/assert.ts';
 import { runToCompletion, SliceBudget } from '../../../../src/lib/sliced.ts';
+import type { ChangeCursor } from '../../../../src/proto/generated/history.ts';
 import {
-  type ChangePosition,
   type ChangesQuery,
   hasVersions,
   readChanges,
@@ -21,7 +21,7 @@ const ORIGIN: Origin = {
   isInternal: false,
 };
 
-function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly before?: ChangePosition }) {
+function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly before?: ChangeCursor }) {
   const before = { revision: store.revision + 1, sub: 0 };
   const host = { rows: store.tables, compacted: store.compactedRevision };
   return runToCompletion(readChanges(host, { before, ...query }, new SliceBudget(10)));
@@ -30,7 +30,7 @@ function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly bef
 /** All pages, of this many changes each. */
 function changes(store: Store, key: string, end = '', limit = 0): StoredChange[] {
   const all: StoredChange[] = [];
-  for (let before: ChangePosition | undefined; ;) {
+  for (let before: ChangeCursor | undefined; ;) {
     const { changes: some, next } = page(store, { key, end, limit, ...(before && { before }) });
     all.push(...some);
     if (next === undefined) return all;

@@ -17,7 +17,7 @@
  */
 import type { Worker } from 'node:worker_threads';
 import { type ByteString, ConfetdError, messageOf } from '../../../../lib/index.ts';
-import { type Disk, writeFile } from '../../../../lib/io/index.ts';
+import { type Disk, fileSize, writeFile } from '../../../../lib/io/index.ts';
 import {
   type Backend,
   type BackendCopy,
@@ -300,15 +300,8 @@ async function* receive(
 
 async function openCopy(disk: Disk, directory: string): Promise<BackendCopy> {
   const path = `${directory}/${DATABASE_FILE}`;
-  const file = await disk.open(path, 'read');
-  let bytes: number;
-  try {
-    bytes = await file.size();
-  } finally {
-    await file.close();
-  }
   return {
-    bytes,
+    bytes: await fileSize(disk, path),
     directory,
     chunks: () => disk.stream(path),
     close: async (pause) => {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { MemberChange_Kind as Kind } from '../../../../../src/proto/generated/member.ts';
 import { ConfChangeType } from '../../../../../src/proto/generated/raft.ts';
+import { toConfChange } from '../../../../../src/store/cluster/member-change.ts';
 import { getMember, isRemoved, listMembers, type Member } from '../../../../../src/store/cluster/members.ts';
 import { applyMemberChange } from '../../../../../src/store/member/apply/membership.ts';
-import { toConfChange } from '../../../../../src/store/member/log/entry-codec.ts';
 import { entry, openStore } from '../../mvcc/harness.ts';
 
 const member = (id: bigint, more: Partial<Member> = {}): Member => ({

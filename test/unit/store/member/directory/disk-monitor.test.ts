@@ -9,10 +9,10 @@ test('logs the directory whose disk is full, and when it has space again', () =>
   const log: Log = { ...silentLog, error: record, info: record };
   const monitor = new DiskMonitor('/data', log);
   monitor.onWalFull(true, '/ssd/wal');
-  monitor.onStateFull(true);
+  monitor.setFull('state', true);
   monitor.onWalFull(false, '/ssd/wal');
   expect(monitor.isFull).toBe(true);
-  monitor.onStateFull(false);
+  monitor.setFull('state', false);
   expect(monitor.isFull).toBe(false);
   expect(lines).toEqual([
     [{ directory: '/ssd/wal' }, `${DISK_FULL} for the next WAL segment`],

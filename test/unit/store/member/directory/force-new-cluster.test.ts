@@ -7,10 +7,10 @@ import {
   type Entry,
   EntryType,
 } from '../../../../../src/proto/generated/raft.ts';
+import { toConfChange } from '../../../../../src/store/cluster/member-change.ts';
 import { listMembers, type Member } from '../../../../../src/store/cluster/members.ts';
 import { applyMemberChange } from '../../../../../src/store/member/apply/membership.ts';
 import { forceNewCluster } from '../../../../../src/store/member/directory/force-new-cluster.ts';
-import { toConfChange } from '../../../../../src/store/member/log/entry-codec.ts';
 import type { Store } from '../../../../../src/store/mvcc/store.ts';
 import { nextConfState } from '../../../../../src/store/raft/confchange.ts';
 import { MEMBER_REMOVED } from '../../../../support/messages.ts';

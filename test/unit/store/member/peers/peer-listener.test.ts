@@ -11,7 +11,7 @@ test('a single-member cluster without a peer listener restarts, and rejects `mem
   const { clock, host } = await started(1, NO_LISTENER);
   host.crashProcess();
   const member = await clock.until(host.start(NO_LISTENER));
-  await expect(clock.until(member.memberAdd(LEARNER))).rejects.toThrow('set --listen-peer-urls');
+  await expect(clock.until(member.membership.add(LEARNER))).rejects.toThrow('set --listen-peer-urls');
 });
 
 test('the first start of a cluster needs a peer listener, and leaves no member behind', async () => {
@@ -31,7 +31,7 @@ test('the first start of a cluster needs a peer listener, and leaves no member b
 
 test('a member with peers needs a listener, also if only its log knows of them', async () => {
   const { clock, host, member } = await started();
-  await clock.until(member.memberAdd(LEARNER));
+  await clock.until(member.membership.add(LEARNER));
   host.crashProcess();
   await expect(clock.until(host.start(NO_LISTENER))).rejects.toThrow('this member belongs to a larger one');
   await clock.until(host.start({ ...NO_LISTENER, forceNewCluster: true }));

@@ -28,7 +28,7 @@ test('v2 and v3 share their keys, but v3 sees no lease behind a TTL', async () =
   expect(showEvent(created)).toBe('set /a/b=1 2/2 +100s @2');
   const { kvs } = await clock.until(member.range(RangeRequest.fromPartial({ key: bytes('/a/b') })));
   expect(kvs).toMatchObject([{ value: bytes('1'), lease: 0n, createRevision: 2 }]);
-  expect((await clock.until(member.leaseLeases())).leases).toEqual([]);
+  expect((await clock.until(member.leases.list())).leases).toEqual([]);
 
   await clock.until(member.put(PutRequest.fromPartial({ key: bytes('/a/b'), value: bytes('2') })));
   const read = await clock.until(member.v2.get({ path: '/a/b', recursive: false, quorum: true }));
@@ -150,12 +150,12 @@ test("clients can't use the lease behind a TTL", async () => {
   const member = await clock.until(new SimHost(clock, 1).start());
   await clock.until(member.v2.change(set('/a', { ttl: 100 })));
   const ID = ttlLease(2);
-  await expect(clock.until(member.leaseRevoke({ ID }))).rejects.toThrow('lease not found');
-  await expect(clock.until(member.leaseGrant({ ID: ttlLease(99), TTL: 60 }))).rejects.toThrow(
+  await expect(clock.until(member.leases.revoke({ ID }))).rejects.toThrow('lease not found');
+  await expect(clock.until(member.leases.grant({ ID: ttlLease(99), TTL: 60 }))).rejects.toThrow(
     'already exists',
   );
   const put = PutRequest.fromPartial({ key: bytes('/b'), lease: ID });
   await expect(clock.until(member.put(put))).rejects.toThrow('lease not found');
-  expect(await clock.until(member.leaseKeepAlive(ID))).toBe(0);
-  expect((await clock.until(member.leaseTimeToLive({ ID, keys: true }))).TTL).toBe(-1);
+  expect(await clock.until(member.leases.keepAlive(ID))).toBe(0);
+  expect((await clock.until(member.leases.timeToLive({ ID, keys: true }))).TTL).toBe(-1);
 });

@@ -9,7 +9,7 @@ const TTL = 10;
 /** A single-member cluster with a leased key and a key with a v2 TTL, neither of which is renewed. */
 async function withLeases() {
   const { clock, host, member } = await started();
-  const { ID } = await clock.until(member.leaseGrant({ ID: 0n, TTL }));
+  const { ID } = await clock.until(member.leases.grant({ ID: 0n, TTL }));
   await clock.until(member.put(put('/v3', 'up', ID)));
   const ttl = { seconds: TTL, expiresAtMs: clock.wallMs() + TTL * 1_000 };
   await clock.until(member.v2.change(V2Request.fromPartial({ path: bytes('/v2'), value: bytes('up'), ttl })));
@@ -47,7 +47,7 @@ test('a renewal that is handled before the first timer after a suspension succee
   const { clock, host, member, ID } = await withLeases();
   host.process.pause();
   await clock.advance(50);
-  const renewed = new Promise((resolve) => host.process.enter(() => resolve(member.leaseKeepAlive(ID))));
+  const renewed = new Promise((resolve) => host.process.enter(() => resolve(member.leases.keepAlive(ID))));
   await clock.advance(60_000);
   host.process.resume();
   expect(await clock.until(renewed)).toBe(TTL);
@@ -70,7 +70,7 @@ test('after a stall, the client of a lease that had almost expired has time to r
   await clock.advance(9_000);
   await suspend(5_000);
   await clock.advance(2_500);
-  expect(await clock.until(member.leaseKeepAlive(ID))).toBe(TTL);
+  expect(await clock.until(member.leases.keepAlive(ID))).toBe(TTL);
 });
 
 test.each([200, 2_000, 20_000])(
@@ -104,14 +104,14 @@ test('the time without a quorum does not count, also if it is too short for an e
   const leader = world.leader?.member;
   if (leader === undefined) throw new Error('there is no leader');
   const followers = machines.filter((machine) => machine !== world.leader);
-  const { ID, header } = await clock.until(leader.leaseGrant({ ID: 0n, TTL }));
+  const { ID, header } = await clock.until(leader.leases.grant({ ID: 0n, TTL }));
   for (let second = 0; second < TTL + 2; second++) {
     for (const { process } of followers) process?.pause();
     await clock.advance(800);
     for (const { process } of followers) process?.resume();
     await clock.advance(200);
   }
-  const left = await clock.until(leader.leaseTimeToLive({ ID, keys: false }));
+  const left = await clock.until(leader.leases.timeToLive({ ID, keys: false }));
   expect(left.header?.raftTerm).toBe(header?.raftTerm);
   expect(left.TTL).toBeGreaterThan(0);
   expect(left.TTL).toBeLessThan(TTL - 2);

@@ -48,7 +48,7 @@ test('a process that was suspended during a write is not stalled', () => {
 
 test('a full disk is a stall only once entries wait for it', () => {
   const { loop, diskMonitor, pass } = setUp();
-  diskMonitor.onStateFull(true);
+  diskMonitor.setFull('state', true);
   expect(pass(60_000)).toBeUndefined();
   loop.diskWait = { part: 'state' };
   expect(pass(1_200)).toContain('the disk of /data is full');
@@ -56,7 +56,7 @@ test('a full disk is a stall only once entries wait for it', () => {
 
 test('a snapshot that does not fit is a stall until the member advances', () => {
   const { loop, diskMonitor, pass } = setUp();
-  diskMonitor.onSnapshotFull(true);
+  diskMonitor.setFull('snapshot', true);
   expect(pass(100)).toContain('the disk of /data is full');
   loop.appliedIndex++;
   expect(pass(100)).toBeUndefined();
