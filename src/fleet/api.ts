@@ -1,5 +1,13 @@
 import type { Client } from '../client/index.ts';
-import { type ByteString, codeOf, prefixEnd, toBytes, utf8ToByteString } from '../lib/index.ts';
+import {
+  type ByteString,
+  ConfetdError,
+  codeOf,
+  lacksPermission,
+  prefixEnd,
+  toBytes,
+  utf8ToByteString,
+} from '../lib/index.ts';
 import { byteText } from '../lib/text/index.ts';
 import { Event_EventType, type KeyValue } from '../proto/generated/etcd_kv.ts';
 import type {
@@ -61,8 +69,13 @@ export function withPrefix(prefix: string): ByteRange {
   return { key: toBytes(key), rangeEnd: toBytes(prefixEnd(key)) };
 }
 
-export function singleKey(key: string): ByteRange {
+export function singleKey(key: string | Buffer): ByteRange {
   return { key: Buffer.from(key), rangeEnd: Buffer.alloc(0) };
+}
+
+export function headerOf({ header }: { readonly header: ResponseHeader | undefined }): ResponseHeader {
+  if (header === undefined) throw new ConfetdError('unknown', 'the server sent no header');
+  return header;
 }
 
 /** A remote cluster as the fleet's store. */
@@ -114,4 +127,15 @@ export function clientApi(client: Client): FleetApi {
 /** Whether the request got no response, as opposed to an error such as "permission denied". */
 export function isUnreachable(error: unknown): boolean {
   return ['unavailable', 'deadline_exceeded', 'cancelled'].includes(codeOf(error) ?? '');
+}
+
+/** Whether the store has permitted a request. Rejects with any other error. */
+export async function isPermitted(request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request;
+    return true;
+  } catch (error) {
+    if (lacksPermission(error)) return false;
+    throw error;
+  }
 }

@@ -1,11 +1,11 @@
 // What users other than hosts need of the fleet's keys. Roles are created from these lists, and checked against them.
 
-import { lacksPermission, RESERVED_DIRECTORY } from '../lib/index.ts';
-import { bytesOf } from '../lib/text/index.ts';
-import { putOp, rangeOp } from '../proto/index.ts';
-import { type FleetApi, withPrefix } from './api.ts';
+import { RESERVED_DIRECTORY } from '../lib/index.ts';
+import { rangeOp } from '../proto/index.ts';
+import { type FleetApi, isPermitted, withPrefix } from './api.ts';
 import { HOST_LIST_PREFIXES, listSyncKey } from './keys.ts';
 import { privateKey } from './records/private-texts.ts';
+import { put } from './records/single-key.ts';
 import { ANSWERS_PREFIX, requestPrefix, scopeOfPath, scopePrefix } from './requests/keys.ts';
 
 /** Prefixes of keys, by the access to them. */
@@ -52,13 +52,7 @@ export async function hasPermissions(
 ): Promise<boolean> {
   const failure = [
     ...[...read, ...readwrite].map((prefix) => rangeOp(withPrefix(prefix))),
-    ...readwrite.map((prefix) => putOp({ key: bytesOf(prefix) })),
+    ...readwrite.map((prefix) => put({ key: prefix, value: '' })),
   ];
-  try {
-    await api.txn({ compare: [], success: [], failure });
-    return true;
-  } catch (error) {
-    if (lacksPermission(error)) return false;
-    throw error;
-  }
+  return await isPermitted(api.txn({ compare: [], success: [], failure }));
 }

@@ -13,7 +13,7 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../proto/generated/etcd_rpc.ts';
-import { deleteOp, modifiedAt, putOp, rangeOp } from '../proto/index.ts';
+import { modifiedAt, rangeOp } from '../proto/index.ts';
 import { REASONS } from '../render/index.ts';
 import { type Entry, type FleetApi, isUnreachable, withPrefix } from './api.ts';
 import { ALIVE_PREFIX, CLAIM_ID_PREFIX } from './keys.ts';
@@ -21,7 +21,7 @@ import { grantAnonymous, OnDemandLease } from './leases/lease.ts';
 import type { ProcessLeases } from './leases/process-leases.ts';
 import { hasPermissions } from './permissions.ts';
 import { NOTES, privateKey } from './records/private-texts.ts';
-import { readKey } from './records/single-key.ts';
+import { put, readKey, remove } from './records/single-key.ts';
 import { summarizeDrain } from './requests/drain-summary.ts';
 import { ANSWERS_PREFIX, FULL_ANSWERS_PREFIX } from './requests/keys.ts';
 import type { FleetAnswer } from './requests/records.ts';
@@ -109,10 +109,7 @@ class PrivateWriter {
     if (place === 'record') return [put(record)];
     const { value, texts } = split(record, NOTES[place]);
     if (place !== 'private') return [put({ ...record, value })];
-    const lease = await this.#leaseMutex.run(async () => {
-      await this.#lease.renew();
-      return await this.#lease.acquire();
-    });
+    const lease = await this.#leaseMutex.run(() => this.#lease.renewOrAcquire());
     // The record of a halt has no lease, because it outlives the host that has failed.
     const own = { key: privateKey(record.key), value: JSON.stringify(texts), lease: record.lease && lease };
     return [put({ ...record, value }), put(own)];
@@ -141,7 +138,7 @@ class PrivateWriter {
     const isInUse = isOwn || stored?.value.includes(NOTES.private) === true;
     const place = isInUse ? await this.#placeFor(key) : undefined;
     if (place !== 'private' && this.#withTexts.has(key)) {
-      const success = [deleteOp({ key: bytesOf(privateKey(key)) })];
+      const success = [remove(privateKey(key))];
       const deletion = await api.txn({ compare, success, failure: [] }).catch((error: unknown) => {
         if (!lacksPermission(error)) throw error;
       });
@@ -169,10 +166,6 @@ async function runsOlderRelease(api: FleetApi): Promise<boolean> {
   const failure = [rangeOp({ ...alive, countOnly: true })];
   const { responses } = await api.txn({ compare: [areAllNewer], success: [], failure });
   return responses.some(({ response }) => response?.$case === 'responseRange' && response.value.count > 0);
-}
-
-function put({ key, value, lease }: Pick<Entry, 'key' | 'value' | 'lease'>): RequestOp {
-  return putOp({ key: bytesOf(key), value: bytesOf(value), lease });
 }
 
 /** Takes the texts that may quote something out of a record. */

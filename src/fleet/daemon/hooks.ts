@@ -1,6 +1,6 @@
 import type { SourcePosition } from '../../backends/index.ts';
 import { ConfetdError, lacksPermission, messageOf } from '../../lib/index.ts';
-import { type Clock, type Log, withTimeout } from '../../lib/io/index.ts';
+import { withTimeout } from '../../lib/io/index.ts';
 import type {
   AttemptCount,
   HookCoordinator,
@@ -12,24 +12,16 @@ import type {
 } from '../../render/hooks/index.ts';
 import { StoreHookCoordinator } from '../hooks/coordinator.ts';
 import { PERMISSION_HINT } from '../keys.ts';
-import type { FleetStore } from './store.ts';
-
-export interface FleetHooksOptions {
-  /** Returns the name under which this host reports. */
-  readonly name: () => string;
-  readonly store: Pick<FleetStore, 'open' | 'members' | 'unsupportedBackend'>;
-  readonly clock: Clock;
-  readonly log: Log;
-}
+import type { CoordinationOptions } from './store.ts';
 
 const OPEN_TIMEOUT_MS = 1_000;
 
 /** Coordinates this host's hooks with `once = "cluster"`. The store is opened when the first of them starts. */
 export class FleetHooks implements HookCoordinator {
-  readonly #options: FleetHooksOptions;
+  readonly #options: CoordinationOptions;
   #coordinator: StoreHookCoordinator | undefined;
 
-  constructor(options: FleetHooksOptions) {
+  constructor(options: CoordinationOptions) {
     this.#options = options;
   }
 

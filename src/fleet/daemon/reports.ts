@@ -1,10 +1,10 @@
-import { type Log, unlessAborted } from '../../lib/io/index.ts';
+import type { Log } from '../../lib/io/index.ts';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
 import type { BriefStatus } from '../../proto/index.ts';
 import { withPrefix } from '../api.ts';
 import { HostReporter, type HostReporterDeps, type HostReporterOptions } from '../hosts/reporter.ts';
 import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX } from '../keys.ts';
-import { type FollowDeps, follow } from '../records/follow.ts';
+import { type FollowDeps, type FollowListener, follow } from '../records/follow.ts';
 import type { FleetStore, LocalMember } from './store.ts';
 
 export interface FleetReportsOptions
@@ -93,7 +93,6 @@ export class FleetReports {
 /** Resolves when the cluster has another member, when it lists a host, or when the signal aborts. */
 async function awaitOtherHosts(member: LocalMember, deps: FollowDeps, signal: AbortSignal): Promise<void> {
   const found = new AbortController();
-  const hasFound = new Promise((resolve) => found.signal.addEventListener('abort', resolve));
   // A member that is shutting down rejects these calls.
   const endIfAbove = (limit: number, count: Promise<number>): void =>
     void count.then(
@@ -111,13 +110,7 @@ async function awaitOtherHosts(member: LocalMember, deps: FollowDeps, signal: Ab
       member.range(records).then(({ count }) => count),
     );
   }
-  void follow(
-    withPrefix(ALIVE_PREFIX),
-    { update: ({ size }) => size > 0 && found.abort() },
-    deps,
-    found.signal,
-  );
-  await unlessAborted(hasFound, signal);
-  found.abort();
+  const update: FollowListener['update'] = ({ size }) => size > 0 && found.abort();
+  await follow(withPrefix(ALIVE_PREFIX), { update }, deps, AbortSignal.any([signal, found.signal]));
   unsubscribe();
 }

@@ -1,16 +1,8 @@
 import { hostname } from 'node:os';
-import { type Clock, type Log, withTimeout } from '../../lib/io/index.ts';
+import { withTimeout } from '../../lib/io/index.ts';
 import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.ts';
 import { SlotCoordinator } from '../rollout/slot-coordinator.ts';
-import type { FleetStore } from './store.ts';
-
-export interface FleetSlotsOptions {
-  /** Returns the name under which this host reports, or its {@link fleetHostName} if it doesn't report. */
-  readonly name: () => string;
-  readonly store: FleetStore;
-  readonly clock: Clock;
-  readonly log: Log;
-}
+import type { CoordinationOptions } from './store.ts';
 
 const RETRY_MS = 1_000;
 
@@ -24,12 +16,12 @@ export function fleetHostName(name: string): string {
  * have at a time. The store is opened when a file with a rollout is first rendered.
  */
 export class FleetSlots implements RolloutSlots {
-  readonly #options: FleetSlotsOptions;
+  readonly #options: CoordinationOptions;
   #opening: Promise<SlotCoordinator | undefined> | undefined;
   #coordinator: SlotCoordinator | undefined;
   #listener: (rollout: string) => void = () => {};
 
-  constructor(options: FleetSlotsOptions) {
+  constructor(options: CoordinationOptions) {
     this.#options = options;
   }
 

@@ -38,6 +38,13 @@ export interface FleetStoreOptions {
   readonly log: Log;
 }
 
+/** What a host coordinates its hooks and its rollouts with. */
+export interface CoordinationOptions extends Pick<FleetStoreOptions, 'clock' | 'log'> {
+  /** Returns the name under which this host reports, or its `fleetHostName` if it doesn't report. */
+  readonly name: () => string;
+  readonly store: Pick<FleetStore, 'open' | 'members' | 'unsupportedBackend'>;
+}
+
 /** The store in which a daemon keeps its reports, hook locks and rollout slots. It is opened on first use. */
 export class FleetStore {
   readonly #options: FleetStoreOptions;

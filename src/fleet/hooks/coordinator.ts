@@ -4,7 +4,6 @@ import { ConfetdError, predecessorKey, storeOrigin } from '../../lib/index.ts';
 import { type Log, withTimeout } from '../../lib/io/index.ts';
 import { printable } from '../../lib/text/index.ts';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
-import { modifiedAt, putOp } from '../../proto/index.ts';
 import {
   type AttemptCount,
   AttemptCountSchema,
@@ -20,6 +19,8 @@ import { HOOK_ATTEMPTS_PREFIX, HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '
 import type { QueueDeps, Slot } from '../queue/queue.ts';
 import { follow } from '../records/follow.ts';
 import { IgnoredRecord, parseRecord } from '../records/parse.ts';
+import { readRange } from '../records/ranges.ts';
+import { compareAndSwap, put, readKey } from '../records/single-key.ts';
 import { HostsWait, type HostsWaitDeps } from './hosts-wait.ts';
 import { awaitLock, keepLock, LOCK_TTL_SECONDS } from './lock.ts';
 import { isAfter, type PositionRecord, parsePosition } from './position.ts';
@@ -68,19 +69,14 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   async advance(id: string, position: SourcePosition): Promise<void> {
     const { origin, revision } = position;
-    const key = Buffer.from(HOOK_POSITIONS_PREFIX + id);
+    const key = HOOK_POSITIONS_PREFIX + id;
     for (let attempt = 0; attempt < MAX_ADVANCE_ATTEMPTS; attempt++) {
       const { record, modRevision } = await this.#read(id);
       if (record?.origin === origin && record.revision >= revision) return;
       const host = this.#claims.get(id)?.slot === undefined ? (record?.host ?? '') : this.#hostName();
       const startedAt = record === undefined ? revision : record.origin === origin ? record.startedAt : 0;
       const value = JSON.stringify({ origin, revision, startedAt, host } satisfies PositionRecord);
-      const { succeeded } = await this.#deps.api.txn({
-        compare: [modifiedAt(key, modRevision)],
-        success: [putOp({ key, value: Buffer.from(value) })],
-        failure: [],
-      });
-      if (succeeded) return;
+      if (await compareAndSwap(this.#deps.api, { key, value }, modRevision)) return;
     }
     throw new ConfetdError('unavailable', `other hosts keep changing ${HOOK_POSITIONS_PREFIX}${id}`);
   }
@@ -92,21 +88,16 @@ export class StoreHookCoordinator implements HookCoordinator {
   }
 
   async attempts(id: string): Promise<AttemptCount | undefined> {
-    const { kvs } = await this.#deps.api.range(
-      RangeRequest.fromPartial(singleKey(HOOK_ATTEMPTS_PREFIX + id)),
-    );
-    const [record] = kvs.map((kv) => parseRecord(AttemptCountSchema, toEntry(kv)));
+    const [entry] = await readRange(this.#deps.api, singleKey(HOOK_ATTEMPTS_PREFIX + id));
+    const record = entry && parseRecord(AttemptCountSchema, entry);
     if (!(record instanceof IgnoredRecord)) return record;
     this.#warn(record);
     return undefined;
   }
 
   async saveAttempts(id: string, count: AttemptCount): Promise<void> {
-    const put = putOp({
-      key: Buffer.from(HOOK_ATTEMPTS_PREFIX + id),
-      value: Buffer.from(JSON.stringify(count)),
-    });
-    await this.#deps.api.txn({ compare: [], success: [put], failure: [] });
+    const success = [put({ key: HOOK_ATTEMPTS_PREFIX + id, value: JSON.stringify(count) })];
+    await this.#deps.api.txn({ compare: [], success, failure: [] });
   }
 
   async lock(id: string, { after, ...request }: LockRequest): Promise<HookLock> {
@@ -216,8 +207,7 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   /** Whether this store is the successor of the store `origin`, whose revisions then remain valid for hooks. */
   async #wasMovedHere(origin: string): Promise<boolean> {
-    const { kvs } = await this.#deps.api.range(RangeRequest.fromPartial(singleKey(predecessorKey(origin))));
-    return kvs.length > 0;
+    return (await readKey(this.#deps.api, predecessorKey(origin))) !== undefined;
   }
 
   #warn({ message }: IgnoredRecord): void {

@@ -4,9 +4,9 @@ import { cleanKey } from '../../backends/index.ts';
 import { keysMeantForUnloadable } from '../../grading/index.ts';
 import { type Backoff, backoffMs, defer, isBug, messageOf } from '../../lib/index.ts';
 import { type Log, logUnexpected, sleep, type Timer } from '../../lib/io/index.ts';
-import { bytesOf, printableLine, truncated } from '../../lib/text/index.ts';
+import { printableLine, truncated } from '../../lib/text/index.ts';
 import type { Member } from '../../proto/generated/etcd_rpc.ts';
-import { fitsInWait, putOp } from '../../proto/index.ts';
+import { fitsInWait } from '../../proto/index.ts';
 import type { AwaitedHosts, HookCoordinator, HostsQuestion, HostsVerdict } from '../../render/hooks/index.ts';
 import { type Entry, isUnreachable, singleKey } from '../api.ts';
 import type { Host } from '../hosts/list.ts';
@@ -14,7 +14,8 @@ import { isHostOf, removedMembers } from '../hosts/members.ts';
 import { readFleet } from '../hosts/read.ts';
 import { HOOK_AWAITED_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.ts';
 import { follow } from '../records/follow.ts';
-import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.ts';
+import { IgnoredRecord, parseLeased } from '../records/parse.ts';
+import { put } from '../records/single-key.ts';
 import { type AskDeps, askHosts, type Replies } from '../requests/ask.ts';
 import { type FleetAnswer, type FleetRequest, possibleReadsOf, unreadByAll } from '../requests/records.ts';
 import { type PositionRecord, parsePosition } from './position.ts';
@@ -40,12 +41,6 @@ const AwaitedSchema = v.object({
   count: v.number(),
   isStuck: v.boolean(),
 });
-
-function parseAwaited(entry: Entry): AwaitedHosts | IgnoredRecord {
-  return entry.lease === 0n
-    ? new IgnoredRecord(entry.key, NO_LEASE_REASON)
-    : parseRecord(AwaitedSchema, entry);
-}
 
 export interface HostsWaitDeps extends AskDeps {
   readonly coordinator: Pick<HookCoordinator, 'position' | 'advance' | 'lock' | 'unlock'> & {
@@ -81,6 +76,7 @@ export class HostsWait {
     this.#follow(HOOK_POSITIONS_PREFIX, parsePosition, (position) => {
       this.#position = position;
     });
+    const parseAwaited = (entry: Entry) => parseLeased(AwaitedSchema, entry);
     this.#follow(HOOK_AWAITED_PREFIX, parseAwaited, (awaited) => {
       this.#awaited = awaited;
     });
@@ -205,7 +201,7 @@ export class HostsWait {
     signal: AbortSignal,
   ): Promise<void> {
     const { api, clock } = this.#deps;
-    const key = bytesOf(HOOK_AWAITED_PREFIX + this.#id);
+    const key = HOOK_AWAITED_PREFIX + this.#id;
     let published = '';
     for (await sleep(clock, PUBLISH_MS, signal); !signal.aborted; await sleep(clock, PUBLISH_MS, signal)) {
       const { silent = [], pending } = latest() ?? {};
@@ -218,11 +214,7 @@ export class HostsWait {
       try {
         if ((await this.#removed(offline)).length > 0) return;
         if (value !== published)
-          await api.txn({
-            compare: [],
-            success: [putOp({ key, value: bytesOf(value), lease })],
-            failure: [],
-          });
+          await api.txn({ compare: [], success: [put({ key, value, lease })], failure: [] });
         published = value;
       } catch (error) {
         // The next iteration tries again. If the store stays unavailable, the lock ends.

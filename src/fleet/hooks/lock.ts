@@ -82,12 +82,8 @@ async function awaitRelease(
   let newHolder: string | undefined;
   let abandoned: Timer | undefined;
   const remove = ({ modRevision }: Entry): void => {
-    const request = {
-      compare: [modifiedAt(range.key, modRevision)],
-      success: [deleteOp(range)],
-      failure: [],
-    };
-    deps.api.txn(request).catch(onError);
+    const compare = [modifiedAt(range.key, modRevision)];
+    deps.api.txn({ compare, success: [deleteOp(range)], failure: [] }).catch(onError);
   };
   const update = (entries: ReadonlyMap<string, Entry>, changes: readonly KeyChange[] | undefined): void => {
     // Any change of the key ends the present holder's turn, even if the next one has taken it at once.
@@ -99,11 +95,7 @@ async function awaitRelease(
     if (!isHeld || newHolder !== undefined) done.abort();
     else abandoned ??= deps.clock.schedule(limitMs + LOCK_TTL_SECONDS * 1_000, () => remove(entry));
   };
-  const stop = (): void => done.abort();
-  if (signal.aborted) stop();
-  signal.addEventListener('abort', stop);
-  await follow(range, { update, interrupted: onError }, deps, done.signal);
-  signal.removeEventListener('abort', stop);
+  await follow(range, { update, interrupted: onError }, deps, AbortSignal.any([signal, done.signal]));
   abandoned?.cancel();
   return newHolder;
 }

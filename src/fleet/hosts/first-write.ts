@@ -5,8 +5,9 @@
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.ts';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
 import type { BriefStatus } from '../../proto/index.ts';
-import { type FleetApi, isUnreachable, singleKey, toEntry, withPrefix } from '../api.ts';
+import { type FleetApi, isUnreachable, singleKey, withPrefix } from '../api.ts';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.ts';
+import { readRange } from '../records/ranges.ts';
 import { isAheadOfStore } from './entries.ts';
 import { listHosts } from './list.ts';
 import type { NameClaim } from './name-claim.ts';
@@ -53,8 +54,7 @@ export async function awaitFirstWrite(
  * is restarted while others run, and one that is alone find neither. One whose name is taken must not stay invisible.
  */
 async function looksRestored(claim: NameClaim, api: FirstWriteDeps['api']): Promise<boolean> {
-  const read = async (prefix: string) =>
-    (await api.range(RangeRequest.fromPartial(singleKey(prefix + claim.name)))).kvs.map(toEntry);
+  const read = (prefix: string) => readRange(api, singleKey(prefix + claim.name));
   const count = async (prefix: string) =>
     (await api.range(RangeRequest.fromPartial({ ...withPrefix(prefix), countOnly: true }))).count;
   const [own] = listHosts(await read(HOSTS_PREFIX)).hosts;

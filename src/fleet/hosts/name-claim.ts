@@ -1,13 +1,13 @@
 import { type Backoff, backoffMs } from '../../lib/index.ts';
 import { type Clock, type Log, type Random, sleep } from '../../lib/io/index.ts';
 import { bytesOf } from '../../lib/text/index.ts';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
-import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
-import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.ts';
+import { modifiedAt } from '../../proto/index.ts';
+import { type Entry, type FleetApi, isUnreachable, withPrefix } from '../api.ts';
 import { ALIVE_PREFIX, CLAIM_ID_PREFIX, hostKeys } from '../keys.ts';
 import { OnDemandLease } from '../leases/lease.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
-import { compareAndSwap, readKey } from '../records/single-key.ts';
+import { readRange } from '../records/ranges.ts';
+import { compareAndSwap, put, readKey, remove } from '../records/single-key.ts';
 
 export interface NameClaimDeps {
   readonly api: FleetApi;
@@ -125,8 +125,8 @@ export class NameClaim {
   async #chooseSuffix(): Promise<Holder> {
     const { api, clock } = this.#deps;
     const prefix = `${this.wanted}~`;
-    const { kvs } = await api.range(RangeRequest.fromPartial(withPrefix(ALIVE_PREFIX + prefix)));
-    const holders = new Map(kvs.map(toEntry).map((entry) => [entry.key.slice(ALIVE_PREFIX.length), entry]));
+    const entries = await readRange(api, withPrefix(ALIVE_PREFIX + prefix));
+    const holders = new Map(entries.map((entry) => [entry.key.slice(ALIVE_PREFIX.length), entry]));
     let number = 2;
     while (!this.isFree(holders.get(prefix + number))) number++;
     if (this.#name === this.wanted) this.#returnUntilMs = clock.monotonicMs() + RETURN_WINDOW_MS;
@@ -151,10 +151,7 @@ export class NameClaim {
     if (!this.isFree(holder)) return;
     const { succeeded } = await api.txn({
       compare: [modifiedAt(bytesOf(key), holder?.modRevision ?? 0)],
-      success: [
-        putOp({ key: bytesOf(key), value: bytesOf(this.id), lease: this.#lease.id }),
-        ...hostKeys(this.#name).map((other) => deleteOp({ key: bytesOf(other) })),
-      ],
+      success: [put({ key, value: this.id, lease: this.#lease.id }), ...hostKeys(this.#name).map(remove)],
       failure: [],
     });
     if (!succeeded) return;

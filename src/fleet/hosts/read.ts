@@ -1,10 +1,10 @@
 // How commands read the records of hosts. The page does the same through the JSON gateway.
 
-import { codeOf } from '../../lib/index.ts';
+import { undefinedFor } from '../../lib/index.ts';
 import { bytesOf } from '../../lib/text/index.ts';
-import { rangeOp } from '../../proto/index.ts';
-import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.ts';
+import { type Entry, type FleetApi, withPrefix } from '../api.ts';
 import { HOST_LIST_PREFIXES } from '../keys.ts';
+import { readRanges } from '../records/ranges.ts';
 import type { HostDetails } from './details.ts';
 import { type HostList, listHosts } from './list.ts';
 import { ALL_RESOURCES, type HostResources } from './resources.ts';
@@ -21,8 +21,8 @@ export interface Fleet extends HostList {
 
 /** Reads every host's summary, which is about 200 bytes. */
 export async function readFleet(api: Api): Promise<Fleet> {
-  const { entries, revision } = await readRanges(api, HOST_LIST_PREFIXES.map(withPrefix));
-  return { ...listHosts(entries), revision };
+  const { ranges, header } = await readRanges(api, HOST_LIST_PREFIXES.map(withPrefix));
+  return { ...listHosts(ranges.flat()), revision: header?.revision ?? 0 };
 }
 
 /** The fleet of a single member without other hosts, which returns its records instead of storing them. */
@@ -57,26 +57,12 @@ export function readResources(
 function keysOf(api: Api, { revision, unstored }: Omit<Fleet, 'ignored'>): ReadKeys {
   return async (keys) => {
     if (unstored !== undefined) return unstored.filter(({ key }) => keys.includes(key));
-    const requests = keys.map((key) => ({ key: bytesOf(key), revision }));
+    const readAt = (revision: number) => {
+      const requests = keys.map((key) => ({ key: bytesOf(key), revision }));
+      return readRanges(api, requests);
+    };
     // The revision may have been compacted meanwhile. A newer record is recognized by its hash.
-    const { entries } = await readRanges(api, requests).catch((error: unknown) => {
-      if (codeOf(error) !== 'out_of_range') throw error;
-      return readRanges(
-        api,
-        requests.map(({ key }) => ({ key })),
-      );
-    });
-    return entries;
+    const { ranges } = (await readAt(revision).catch(undefinedFor('out_of_range'))) ?? (await readAt(0));
+    return ranges.flat();
   };
-}
-
-async function readRanges(
-  api: Api,
-  requests: readonly Parameters<typeof rangeOp>[0][],
-): Promise<{ readonly entries: readonly Entry[]; readonly revision: number }> {
-  const { header, responses } = await api.txn({ compare: [], success: requests.map(rangeOp), failure: [] });
-  const kvs = responses.flatMap(({ response }) =>
-    response?.$case === 'responseRange' ? response.value.kvs : [],
-  );
-  return { entries: kvs.map(toEntry), revision: header?.revision ?? 0 };
 }

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { DETAILS_PREFIX, RESOURCES_PREFIX } from '../keys.ts';
-import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.ts';
+import { IgnoredRecord, parseLeased } from '../records/parse.ts';
 import { type ReadKeys, withPrivateTexts } from '../records/private-texts.ts';
 import { type HostDetails, HostDetailsSchema, NO_DETAILS } from './details.ts';
 import type { Host } from './list.ts';
@@ -23,7 +23,7 @@ const MAX_BATCH = 64;
  * the hosts that have it, and only once.
  */
 export class SharedRecords<Value> {
-  readonly #hashOf: (host: Host) => string | undefined;
+  readonly #kind: 'details' | 'resources';
   readonly #prefix: string;
   readonly #schema: v.GenericSchema<unknown, Value & { readonly hash: string }>;
   readonly #none: Value | undefined;
@@ -31,31 +31,21 @@ export class SharedRecords<Value> {
 
   static details(): SharedRecords<HostDetails> {
     const schema = v.object({ ...HostDetailsSchema.entries, hash: v.string() });
-    return new SharedRecords<HostDetails>(
-      ({ summary }) => summary?.details,
-      DETAILS_PREFIX,
-      schema,
-      NO_DETAILS,
-    );
+    return new SharedRecords<HostDetails>('details', DETAILS_PREFIX, schema, NO_DETAILS);
   }
 
   static resources(): SharedRecords<HostResources> {
     const schema = v.object({ ...HostResourcesSchema.entries, hash: v.string() });
-    return new SharedRecords<HostResources>(
-      ({ summary }) => summary?.resources,
-      RESOURCES_PREFIX,
-      schema,
-      undefined,
-    );
+    return new SharedRecords<HostResources>('resources', RESOURCES_PREFIX, schema, undefined);
   }
 
   private constructor(
-    hashOf: (host: Host) => string | undefined,
+    kind: 'details' | 'resources',
     prefix: string,
     schema: v.GenericSchema<unknown, Value & { readonly hash: string }>,
     none: Value | undefined,
   ) {
-    this.#hashOf = hashOf;
+    this.#kind = kind;
     this.#prefix = prefix;
     this.#schema = schema;
     this.#none = none;
@@ -63,7 +53,7 @@ export class SharedRecords<Value> {
 
   /** Undefined if the host's record hasn't been read, is ignored, or has changed since its summary was read. */
   of(host: Host): Value | undefined {
-    const hash = this.#hashOf(host);
+    const hash = host.summary?.[this.#kind];
     if (hash === '') return this.#none;
     const value = hash === undefined ? undefined : this.#byHash.get(hash)?.value;
     return value instanceof IgnoredRecord ? undefined : value;
@@ -77,7 +67,7 @@ export class SharedRecords<Value> {
   async load(hosts: readonly Host[], read: ReadKeys, limit: ReadLimit): Promise<this> {
     const keys = new Map<string, string>();
     for (const host of hosts) {
-      const hash = this.#hashOf(host);
+      const hash = host.summary?.[this.#kind];
       if (hash && !keys.has(hash) && keys.size < limit.records) keys.set(hash, this.#prefix + host.name);
     }
     this.#byHash = new Map([...this.#byHash].filter(([hash]) => keys.has(hash)));
@@ -90,10 +80,7 @@ export class SharedRecords<Value> {
     ) {
       const hashes = new Map(missing.splice(0, size).map(([hash, key]) => [key, hash]));
       for (const entry of await withPrivateTexts(await read([...hashes.keys()]), read)) {
-        const value =
-          entry.lease === 0n
-            ? new IgnoredRecord(entry.key, NO_LEASE_REASON)
-            : parseRecord(this.#schema, entry);
+        const value = parseLeased(this.#schema, entry);
         const hash = value instanceof IgnoredRecord ? (hashes.get(entry.key) ?? '') : value.hash;
         this.#byHash.set(hash, { value, bytes: entry.value.length });
         bytes += entry.value.length;

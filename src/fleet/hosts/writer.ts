@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { codeOf } from '../../lib/index.ts';
 import { bytesOf } from '../../lib/text/index.ts';
-import { Compare, Compare_CompareTarget, type RequestOp } from '../../proto/generated/etcd_rpc.ts';
-import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
+import type { Compare, RequestOp } from '../../proto/generated/etcd_rpc.ts';
+import { modifiedAt } from '../../proto/index.ts';
 import { type FleetApi, singleKey } from '../api.ts';
 import {
   ALIVE_PREFIX,
@@ -15,8 +15,8 @@ import {
 } from '../keys.ts';
 import { grantAnonymous, OnDemandLease } from '../leases/lease.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
-import { hasLease, notPutAfter } from '../records/compares.ts';
-import { readKey } from '../records/single-key.ts';
+import { hasLease, hasValue, notPutAfter } from '../records/compares.ts';
+import { put, readKey, remove } from '../records/single-key.ts';
 import { widenSubtrees } from './bounds.ts';
 import { detailsFingerprint, NO_DETAILS, storedDetails } from './details.ts';
 import type { Host } from './list.ts';
@@ -75,11 +75,11 @@ export class RecordWriter {
     const summary = summaryOf(report, source);
     if (written !== undefined && encode(written.summary) === encode(summary)) return true;
     const lease = await this.#lease.acquire();
-    const operations = [put(HOSTS_PREFIX + name, encode(summary), lease)];
+    const operations = [put({ key: HOSTS_PREFIX + name, value: encode(summary), lease })];
     for (const [kind, prefix] of SHARED_RECORDS) {
       if (summary[kind] === written?.summary[kind]) continue;
-      const value = encodeShared(kind, summary, report);
-      operations.push(summary[kind] === '' ? remove(prefix + name) : put(prefix + name, value, lease));
+      const record = { key: prefix + name, value: encodeShared(kind, summary, report), lease };
+      operations.push(summary[kind] === '' ? remove(record.key) : put(record));
     }
     const { former, unclaimed } = await this.#findFormerNames(
       written === undefined ? source.member : undefined,
@@ -88,7 +88,7 @@ export class RecordWriter {
     if (written === undefined) operations.push(remove(STOPPED_PREFIX + name));
     const hasManagedFiles = summary.files > 0 || former.some(({ isRequired }) => isRequired);
     if (source.member !== undefined && hasManagedFiles && !written?.summary.files)
-      operations.push(put(MEMBERS_PREFIX + name, source.member, 0n));
+      operations.push(put({ key: MEMBERS_PREFIX + name, value: source.member }));
     const compares =
       written === undefined ? unclaimed : [modifiedAt(bytesOf(HOSTS_PREFIX + name), written.modRevision)];
     const modRevision = await this.#commit(name, compares, operations);
@@ -113,12 +113,10 @@ export class RecordWriter {
     const { name, summary } = this.#written;
     const served = subtrees.length === 0 ? undefined : widenSubtrees(MAX_SERVED_LENGTH, subtrees);
     const last = encode({ ...summary, stopped: true, served });
-    const operations = [
-      put(HOSTS_PREFIX + name, last, await this.#lease.acquire()),
-      remove(ALIVE_PREFIX + name),
-    ];
+    const lease = await this.#lease.acquire();
+    const operations = [put({ key: HOSTS_PREFIX + name, value: last, lease }), remove(ALIVE_PREFIX + name)];
     if (served !== undefined && summary.member !== undefined)
-      operations.push(put(STOPPED_PREFIX + name, last, 0n));
+      operations.push(put({ key: STOPPED_PREFIX + name, value: last }));
     await this.#commit(name, [], operations);
   }
 
@@ -161,11 +159,7 @@ export class RecordWriter {
   /** Returns the revision, or undefined if a comparison has failed or the lease is gone. */
   async #commit(name: string, compares: Compare[], success: RequestOp[]): Promise<number | undefined> {
     const { api, claim } = this.#deps;
-    const hasName = Compare.fromPartial({
-      key: bytesOf(ALIVE_PREFIX + name),
-      target: Compare_CompareTarget.Value,
-      targetUnion: { $case: 'value', value: bytesOf(claim.id) },
-    });
+    const hasName = hasValue(bytesOf(ALIVE_PREFIX + name), bytesOf(claim.id));
     try {
       const { succeeded, header } = await api.txn({ compare: [hasName, ...compares], success, failure: [] });
       return succeeded ? header?.revision : undefined;
@@ -209,14 +203,6 @@ function summaryOf(report: HostReport, source: Source): HostSummary {
 function encodeShared(kind: 'details' | 'resources', summary: HostSummary, report: HostReport): string {
   const record = kind === 'details' ? storedDetails(report.details) : report.resources;
   return JSON.stringify({ hash: summary[kind], ...record });
-}
-
-function put(key: string, value: string, lease: bigint): RequestOp {
-  return putOp({ key: bytesOf(key), value: bytesOf(value), lease });
-}
-
-function remove(key: string): RequestOp {
-  return deleteOp({ key: bytesOf(key) });
 }
 
 function hash(text: string): string {

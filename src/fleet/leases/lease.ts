@@ -93,6 +93,12 @@ export class OnDemandLease {
     return this.#id !== undefined;
   }
 
+  /** Returns the ID of a lease that has just been renewed or granted. */
+  async renewOrAcquire(): Promise<bigint> {
+    await this.renew();
+    return await this.acquire();
+  }
+
   /**
    * Deletes the lease's keys, and returns the revision; 0 without a lease. The ID is kept, so that a write that is still
    * under way fails instead of getting a new lease.

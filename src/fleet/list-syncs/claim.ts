@@ -1,13 +1,12 @@
-import { codeOf } from '../../lib/index.ts';
-import { bytesOf, byteText, truncated } from '../../lib/text/index.ts';
+import { undefinedFor } from '../../lib/index.ts';
+import { byteText, truncated } from '../../lib/text/index.ts';
 import { type Compare, RangeRequest } from '../../proto/generated/etcd_rpc.ts';
-import { putOp } from '../../proto/index.ts';
 import { type FleetApi, singleKey, withPrefix } from '../api.ts';
 import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.ts';
 import { OnDemandLease } from '../leases/lease.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
 import { hasLease, notPutAfter } from '../records/compares.ts';
-import { readKey } from '../records/single-key.ts';
+import { put, readKey } from '../records/single-key.ts';
 
 /** A list sync on another host takes over this long after the holder has died. */
 export const CLAIM_TTL_MS = 10_000;
@@ -54,7 +53,7 @@ export class PrefixClaim {
       const lease = await this.#lease.acquire();
       const { succeeded } = await api.txn({
         compare: [notPutAfter(ALL_CLAIMS, header?.revision ?? 0)],
-        success: [putOp({ key: bytesOf(this.#key), value: bytesOf(this.#account), lease })],
+        success: [put({ key: this.#key, value: this.#account, lease })],
         failure: [],
       });
       if (succeeded) return undefined;
@@ -63,9 +62,7 @@ export class PrefixClaim {
   }
 
   async release(): Promise<void> {
-    await this.#lease.revoke().catch((error: unknown) => {
-      if (codeOf(error) !== 'not_found') throw error;
-    });
+    await this.#lease.revoke().catch(undefinedFor('not_found'));
     this.#lease.forget();
   }
 }

@@ -6,12 +6,12 @@
 // - `process-ID` exists while a list sync runs, and says why it doesn't keep the list current.
 
 import * as v from 'valibot';
-import { bytesOf, printableLine, truncated } from '../../lib/text/index.ts';
-import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
-import { deleteOp } from '../../proto/index.ts';
-import { type Entry, type FleetApi, toEntry, withPrefix } from '../api.ts';
+import { printableLine, truncated } from '../../lib/text/index.ts';
+import { type Entry, type FleetApi, withPrefix } from '../api.ts';
 import { LIST_SYNCS_PREFIX, listSyncKey } from '../keys.ts';
 import { AuthorSchema, IgnoredRecord, parseRecord } from '../records/parse.ts';
+import { readRange } from '../records/ranges.ts';
+import { remove } from '../records/single-key.ts';
 
 export const STALE_AFTER_MS = 30_000;
 export const MAX_PROBLEM_LENGTH = 300;
@@ -77,11 +77,8 @@ export function listFollowed(entries: Iterable<Entry>): readonly FollowedPrefix[
 }
 
 /** The keys of the list syncs of a prefix, and of the prefixes below it. */
-export async function readListSyncKeys(
-  api: Pick<FleetApi, 'range'>,
-  prefix = '/',
-): Promise<readonly Entry[]> {
-  return (await api.range(RangeRequest.fromPartial(withPrefix(listSyncKey(prefix))))).kvs.map(toEntry);
+export function readListSyncKeys(api: Pick<FleetApi, 'range'>, prefix = '/'): Promise<readonly Entry[]> {
+  return readRange(api, withPrefix(listSyncKey(prefix)));
 }
 
 /** Undefined if exactly this prefix isn't followed. */
@@ -95,6 +92,6 @@ export async function readFollowed(
 
 /** Records that a prefix needs no list sync. A list sync that still runs writes the records again. */
 export async function forgetFollowed(api: Pick<FleetApi, 'txn'>, prefix: string): Promise<void> {
-  const success = [FOLLOWED, CURRENT].map((name) => deleteOp({ key: bytesOf(listSyncKey(prefix) + name) }));
+  const success = [FOLLOWED, CURRENT].map((name) => remove(listSyncKey(prefix) + name));
   await api.txn({ compare: [], success, failure: [] });
 }

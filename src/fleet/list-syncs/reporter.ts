@@ -1,11 +1,11 @@
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.ts';
-import { bytesOf, truncated, withoutVolatile } from '../../lib/text/index.ts';
-import { putOp } from '../../proto/index.ts';
+import { truncated, withoutVolatile } from '../../lib/text/index.ts';
 import type { Entry, FleetApi } from '../api.ts';
 import { listSyncKey } from '../keys.ts';
 import { grantAnonymous, OnDemandLease } from '../leases/lease.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
 import { isWithheld } from '../records/private-texts.ts';
+import { put } from '../records/single-key.ts';
 import { CLAIM_TTL_MS } from './claim.ts';
 import {
   CURRENT,
@@ -105,7 +105,7 @@ export class ListSyncReporter {
     const problem = this.#deps.problem();
     this.#wasWorking = problem === undefined;
 
-    const lease = await renewed(this.#processLease);
+    const lease = await this.#processLease.renewOrAcquire();
     const own: ListSyncProcess = { by, problem: problem && truncated(problem, MAX_PROBLEM_LENGTH) };
     const process = { key: directory + PROCESS + lease.toString(16), value: JSON.stringify(own), lease };
     const wanted = [process];
@@ -116,20 +116,13 @@ export class ListSyncReporter {
     // Only a new prefix gets time for its first list, so a list sync that keeps crashing hides nothing.
     if (problem === undefined || !stored.has(directory + FOLLOWED))
       wanted.push(
-        { key: directory + CURRENT, value: '', lease: await renewed(this.#currentLease) },
+        { key: directory + CURRENT, value: '', lease: await this.#currentLease.renewOrAcquire() },
         { key: directory + FOLLOWED, value: JSON.stringify(this.#listSync), lease: keyLease },
       );
-    const success = wanted
-      .filter((record) => !isEquivalent(record, stored.get(record.key)))
-      .map((record) => putOp({ ...record, key: bytesOf(record.key), value: bytesOf(record.value) }));
+    const success = wanted.filter((record) => !isEquivalent(record, stored.get(record.key))).map(put);
     if (success.length > 0) await api.txn({ compare: [], success, failure: [] });
     this.#published = process.value;
   }
-}
-
-async function renewed(lease: OnDemandLease): Promise<bigint> {
-  await lease.renew();
-  return await lease.acquire();
 }
 
 function isEquivalent({ value, lease }: Pick<Entry, 'value' | 'lease'>, stored: Entry | undefined): boolean {

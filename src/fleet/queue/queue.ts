@@ -3,7 +3,7 @@ import { sleep } from '../../lib/io/index.ts';
 import type { KeyValue } from '../../proto/generated/etcd_kv.ts';
 import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.ts';
 import { deleteOp, putOp, rangeOp } from '../../proto/index.ts';
-import { type ByteRange, singleKey, toEntry } from '../api.ts';
+import { type ByteRange, headerOf, singleKey, toEntry } from '../api.ts';
 import { grantNamed } from '../leases/lease.ts';
 import { hasLease, notPutAfter } from '../records/compares.ts';
 import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.ts';
@@ -116,7 +116,7 @@ class QueueEntry {
     this.#hasFailed = false;
     const delayMs = this.#notBeforeMs - clock.monotonicMs();
     if (predecessor?.lease === 0n) await this.#deleteUnleased(this.#ahead);
-    else if (predecessor !== undefined) await this.#changed(onlyKey(predecessor.key), header, lease.ended);
+    else if (predecessor !== undefined) await this.#changed(singleKey(predecessor.key), header, lease.ended);
     else if (delayMs > 0) await sleep(clock, delayMs, this.#signal);
     else if (this.#isWanted) {
       const range = slotsOf(prefix);
@@ -136,7 +136,7 @@ class QueueEntry {
     this.#lease = lease;
     this.#isPutUnanswered = true;
     const response = await this.#deps.api.txn({
-      compare: [hasLease(onlyKey(this.#key), lease.id)],
+      compare: [hasLease(singleKey(this.#key), lease.id)],
       success: [read],
       failure: [read, putOp({ key: this.#key, value: Buffer.from(this.#request.value), lease: lease.id })],
     });
@@ -166,7 +166,7 @@ class QueueEntry {
           notPutAfter(singleKey(key), 0),
         ],
         success: [
-          deleteOp(onlyKey(this.#key)),
+          deleteOp(singleKey(this.#key)),
           putOp({ key: Buffer.from(key), value: Buffer.from(value), lease }),
         ],
         failure: [],
@@ -226,7 +226,7 @@ class QueueEntry {
     const request = RangeRequest.fromPartial({ ...range, limit: MAX_DELETIONS });
     const kvs = known ?? (await api.range(request)).kvs;
     const unleased = kvs.filter(({ lease }) => lease === 0n).slice(0, MAX_DELETIONS);
-    const keys = unleased.map(({ key }) => onlyKey(key));
+    const keys = unleased.map(({ key }) => singleKey(key));
     const compare = keys.map((key) => hasLease(key, 0n));
     const { succeeded } = await api.txn({ compare, success: keys.map(deleteOp), failure: [] });
     if (!succeeded) return;
@@ -239,16 +239,7 @@ class QueueEntry {
     if (lease === undefined || session.closed.aborted) return;
     if (this.#isPutUnanswered) lease.end();
     await api
-      .txn({ compare: [], success: [deleteOp(onlyKey(this.#key))], failure: [] })
+      .txn({ compare: [], success: [deleteOp(singleKey(this.#key))], failure: [] })
       .catch(() => lease.end());
   }
-}
-
-function onlyKey(key: Buffer): ByteRange {
-  return { key, rangeEnd: Buffer.alloc(0) };
-}
-
-function headerOf({ header }: { readonly header: ResponseHeader | undefined }): ResponseHeader {
-  if (header === undefined) throw new ConfetdError('unknown', 'the server sent no header');
-  return header;
 }

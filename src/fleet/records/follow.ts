@@ -8,7 +8,7 @@ import {
   unlessAborted,
 } from '../../lib/io/index.ts';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.ts';
-import { type ByteRange, type Entry, type FleetApi, type KeyChange, toEntry } from '../api.ts';
+import { type ByteRange, type Entry, type FleetApi, headerOf, type KeyChange, toEntry } from '../api.ts';
 
 export interface FollowDeps {
   readonly api: Pick<FleetApi, 'range' | 'watch'>;
@@ -66,9 +66,8 @@ async function listAndWatch(
 ): Promise<void> {
   const response = await unlessAborted(api.range(RangeRequest.fromPartial({ ...range, keysOnly })), signal);
   if (response === undefined || signal.aborted) return;
-  const { header, kvs } = response;
-  if (header === undefined) throw new ConfetdError('unknown', 'the server sent no header');
-  const entries = new Map(kvs.map(toEntry).map((entry) => [entry.key, entry]));
+  const header = headerOf(response);
+  const entries = new Map(response.kvs.map(toEntry).map((entry) => [entry.key, entry]));
   listener.update(entries, undefined);
   if (signal.aborted) return;
   let watch: { close(): void } | undefined;

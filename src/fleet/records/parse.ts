@@ -61,6 +61,14 @@ export function parseRecord<Schema extends v.GenericSchema<unknown, object>>(
   return record;
 }
 
+/** Like {@link parseRecord}, for a key that its writer gives a lease. */
+export function parseLeased<Schema extends v.GenericSchema<unknown, object>>(
+  schema: Schema,
+  entry: RecordEntry & Pick<Entry, 'lease'>,
+): v.InferOutput<Schema> | IgnoredRecord {
+  return entry.lease === 0n ? new IgnoredRecord(entry.key, NO_LEASE_REASON) : parseRecord(schema, entry);
+}
+
 function parse(schema: v.GenericSchema<unknown, object>, { key, value, modRevision }: RecordEntry): object {
   const parsed = v.safeParse(schema, parseJson(value), { abortEarly: true });
   if (!parsed.success) return new IgnoredRecord(key, 'it is malformed, or of another version of confetd');

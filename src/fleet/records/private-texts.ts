@@ -4,8 +4,8 @@
 
 import { lacksPermission, messageOf, PRIVATE_DIRECTORY, RESERVED_DIRECTORY } from '../../lib/index.ts';
 import { bytesOf, parseJson } from '../../lib/text/index.ts';
-import { rangeOp } from '../../proto/index.ts';
 import { type Entry, type FleetApi, toEntry } from '../api.ts';
+import { readRanges } from './ranges.ts';
 
 /** Readers find the places of the texts by this note, so its wording is part of the format. */
 const PRIVATE_NOTE =
@@ -62,11 +62,8 @@ function join<One extends RecordEntry>(entry: One, stored: RecordEntry | undefin
 /** A store whose reads and watches return records with their private texts. */
 export function readingPrivateTexts(api: FleetApi): Pick<FleetApi, 'range' | 'watch'> {
   const read: ReadKeys = async (keys) => {
-    const success = keys.map((key) => rangeOp({ key: bytesOf(key) }));
-    const { responses } = await api.txn({ compare: [], success, failure: [] });
-    return responses.flatMap(({ response }) =>
-      response?.$case === 'responseRange' ? response.value.kvs.map(toEntry) : [],
-    );
+    const requests = keys.map((key) => ({ key: bytesOf(key) }));
+    return (await readRanges(api, requests)).ranges.flat();
   };
   return {
     async range(request) {

@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, codeOf, lacksPermission, messageOf } from '../../lib/index.ts';
+import { type Backoff, backoffMs, lacksPermission, messageOf, undefinedFor } from '../../lib/index.ts';
 import { type Clock, type Random, withTimeout } from '../../lib/io/index.ts';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.ts';
 import type { KeyValue } from '../../proto/generated/etcd_kv.ts';
@@ -174,12 +174,8 @@ export class Registration {
 
   async #remove(): Promise<number> {
     if (this.#lease.id !== undefined) {
-      try {
-        const revision = await this.#lease.revoke();
-        if (this.#mayExist) this.#removalRevision = revision;
-      } catch (error) {
-        if (codeOf(error) !== 'not_found') throw error;
-      }
+      const revision = await this.#lease.revoke().catch(undefinedFor('not_found'));
+      if (revision !== undefined && this.#mayExist) this.#removalRevision = revision;
       this.#lease.forget();
     }
     if (this.#healthError !== '') this.#setUnhealthy();

@@ -1,8 +1,16 @@
-import { ConfetdError, codeOf, defer, lacksPermission } from '../../lib/index.ts';
+import { ConfetdError, defer, undefinedFor } from '../../lib/index.ts';
 import { type Clock, type Random, sleep } from '../../lib/io/index.ts';
 import { bytesOf, printableLine } from '../../lib/text/index.ts';
-import { deleteOp, modifiedAt, putOp } from '../../proto/index.ts';
-import { type ByteRange, type Entry, type FleetApi, isUnreachable, singleKey, withPrefix } from '../api.ts';
+import { deleteOp, modifiedAt } from '../../proto/index.ts';
+import {
+  type ByteRange,
+  type Entry,
+  type FleetApi,
+  isPermitted,
+  isUnreachable,
+  singleKey,
+  withPrefix,
+} from '../api.ts';
 import { hostMatcher, nameMatcher } from '../hosts/host-pattern.ts';
 import { type Host, listHosts, type StartingHost, startingHost } from '../hosts/list.ts';
 import { describeMismatch } from '../hosts/protocol.ts';
@@ -10,7 +18,7 @@ import { ALIVE_PREFIX, HOSTS_PREFIX, MEMBERS_PREFIX, STOPPED_PREFIX } from '../k
 import { type FollowDeps, follow } from '../records/follow.ts';
 import { IgnoredRecord, parseRecord } from '../records/parse.ts';
 import { readingPrivateTexts } from '../records/private-texts.ts';
-import { readKey } from '../records/single-key.ts';
+import { put, readKey } from '../records/single-key.ts';
 import { awaitsAllMembers, type Counting, type Uncounted, whyUncounted } from './counted.ts';
 import { answerPrefix, drainSummaryPrefix, FULL_ANSWERS_PREFIX, SHARED_SCOPE, scopePrefix } from './keys.ts';
 import {
@@ -143,17 +151,15 @@ async function openRequest<Kind extends RequestKind>(
   { timeoutMs, scopes = [] }: AskOptions<Kind>,
   api: FleetApi,
 ): Promise<OpenRequest> {
-  const isSummarized = kind === 'drain' && !(await mayReadFullAnswers(api));
+  const isSummarized = kind === 'drain' && !(await isPermitted(readKey(api, FULL_ANSWERS_PREFIX)));
   const ttl = Math.min(Math.ceil(timeoutMs / 1_000) + LEASE_MARGIN_SECONDS, MAX_LEASE_SECONDS);
-  await api.leaseGrant({ ID: lease, TTL: ttl }).catch((error: unknown) => {
-    // The lease exists already.
-    if (codeOf(error) !== 'failed_precondition') throw error;
-  });
+  // The lease may exist already.
+  await api.leaseGrant({ ID: lease, TTL: ttl }).catch(undefinedFor('failed_precondition'));
   const scope = scopeForKey(scopes, 'change' in request ? request.change?.keys[0] : undefined);
   const key = scopePrefix(kind, scope ?? SHARED_SCOPE) + lease.toString(16);
   const { succeeded, header } = await api.txn({
     compare: [modifiedAt(bytesOf(key), 0)],
-    success: [putOp({ key: bytesOf(key), value: bytesOf(JSON.stringify(request)), lease })],
+    success: [put({ key, value: JSON.stringify(request), lease })],
     failure: [],
   });
   const revision = (succeeded ? header?.revision : (await readKey(api, key))?.modRevision) ?? 0;
@@ -163,16 +169,6 @@ async function openRequest<Kind extends RequestKind>(
 
 function randomLease(random: Random): bigint {
   return (BigInt(random.uint32() >>> 1) << 32n) | BigInt(random.uint32()) | 1n;
-}
-
-async function mayReadFullAnswers(api: FleetApi): Promise<boolean> {
-  try {
-    await readKey(api, FULL_ANSWERS_PREFIX);
-    return true;
-  } catch (error) {
-    if (lacksPermission(error)) return false;
-    throw error;
-  }
 }
 
 /** Deletes a request. Returns whether it still existed, or undefined if the store doesn't say. */

@@ -1,14 +1,14 @@
 import { type Backoff, backoffMs, messageOf } from '../../lib/index.ts';
 import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../lib/io/index.ts';
 import { bytesOf, printableLine, truncated, truncatedList } from '../../lib/text/index.ts';
-import { modifiedAt, putOp } from '../../proto/index.ts';
+import { modifiedAt } from '../../proto/index.ts';
 import { type Entry, type FleetApi, isUnreachable, toEntry, withPrefix } from '../api.ts';
 import { hostMatcher } from '../hosts/host-pattern.ts';
 import { ALIVE_PREFIX } from '../keys.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
 import { type FollowListener, follow } from '../records/follow.ts';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.ts';
-import { readKey } from '../records/single-key.ts';
+import { put, readKey } from '../records/single-key.ts';
 import { summarizeDrain } from './drain-summary.ts';
 import { answerPrefix, drainSummaryPrefix, REQUESTS_PREFIX, requestPrefix, scopePrefixOf } from './keys.ts';
 import {
@@ -262,8 +262,7 @@ export class Responder {
     return {
       kind,
       hosts: request.hosts,
-      handle: (signal: AbortSignal, progress: (answer: object) => Promise<void>) =>
-        handler(request, entry.modRevision, signal, progress),
+      handle: (signal, progress) => handler(request, entry.modRevision, signal, progress),
     };
   }
 
@@ -278,11 +277,11 @@ export class Responder {
     const alive = await readKey(this.#deps.api, ALIVE_PREFIX + host);
     const ownsName = alive === undefined ? host === soleName?.() : leases.holder(alive.lease) === undefined;
     if (!ownsName) return false;
-    const put = (prefix: string, value: object) =>
-      putOp({ key: bytesOf(prefix + host), value: bytesOf(JSON.stringify(value)), lease });
-    const success = [put(answerPrefix(modRevision), answer)];
+    const putIn = (prefix: string, value: object) =>
+      put({ key: prefix + host, value: JSON.stringify(value), lease });
+    const success = [putIn(answerPrefix(modRevision), answer)];
     if (kind === 'drain')
-      success.push(put(drainSummaryPrefix(modRevision), summarizeDrain(answer as FleetAnswer<'drain'>)));
+      success.push(putIn(drainSummaryPrefix(modRevision), summarizeDrain(answer as FleetAnswer<'drain'>)));
     const { succeeded } = await api.txn({
       compare: [
         modifiedAt(bytesOf(key), modRevision),

@@ -80,7 +80,8 @@ export function decide(situation: Situation): RolloutDecision {
 
 /** The host that has to pass a template or a definition of the request before any other may use it. */
 function rejecterOf({ request: { templates, definitions }, self, record }: Situation): Tester | undefined {
-  const testers = record.rejected.filter(({ digests }) => overlaps([...templates, ...definitions], digests));
+  const own = new Set([...templates, ...definitions]);
+  const testers = record.rejected.filter(({ digests }) => digests.some((digest) => own.has(digest)));
   return testers.find((tester) => self === undefined || !isSameTester(tester, self)) ?? testers[0];
 }
 
@@ -206,9 +207,4 @@ function recordAtBegin(
     phase: { state: 'testing' },
     hasHostLeft: undefined,
   };
-}
-
-function overlaps(some: readonly string[], others: readonly string[]): boolean {
-  const known = new Set(others);
-  return some.some((one) => known.has(one));
 }

@@ -4,7 +4,7 @@ import type { Entry } from '../api.ts';
 import {
   AuthorSchema,
   IgnoredRecord,
-  NO_LEASE_REASON,
+  parseLeased,
   parseRecord,
   RevisionSchema,
   TimeSchema,
@@ -139,9 +139,7 @@ export function inCluster(record: RolloutRecord, cluster: string): RolloutRecord
 }
 
 export function parseCandidate(entry: Omit<Entry, 'createRevision'>): Candidate | IgnoredRecord {
-  return entry.lease === 0n
-    ? new IgnoredRecord(entry.key, NO_LEASE_REASON)
-    : parseRecord(CandidateSchema, entry);
+  return parseLeased(CandidateSchema, entry);
 }
 
 /** Whether a host has only templates and definitions of `known`, so that what holds for those holds for it too. */
@@ -150,8 +148,7 @@ export function isCovered({ templates, definitions }: Digests, known: Digests): 
 }
 
 export function isSubset(some: readonly string[], all: readonly string[]): boolean {
-  const known = new Set(all);
-  return some.every((one) => known.has(one));
+  return new Set(some).isSubsetOf(new Set(all));
 }
 
 export function isSameTester(one: Tester, other: Tester): boolean {

@@ -77,17 +77,14 @@ export class SlotCoordinator implements RolloutSlots {
   }
 
   #participant({ rollout, service }: RolloutMember): Participant {
-    const id = `${rollout}/${service}`;
-    const known = this.#participants.get(id);
-    if (known !== undefined) return known;
-    const store = new RolloutStore(rollout, this.#deps);
-    const writer = new ReportWriter(store, this.#name, this.#deps);
-    const admission = new Admission(store, this.#deps, {
-      available: () => this.#onAvailable(rollout),
-      began: (change) => writer.onBegan(change),
+    return this.#participants.getOrInsertComputed(`${rollout}/${service}`, () => {
+      const store = new RolloutStore(rollout, this.#deps);
+      const writer = new ReportWriter(store, this.#name, this.#deps);
+      const admission = new Admission(store, this.#deps, {
+        available: () => this.#onAvailable(rollout),
+        began: (change) => writer.onBegan(change),
+      });
+      return { rollout, admission, writer };
     });
-    const participant = { rollout, admission, writer };
-    this.#participants.set(id, participant);
-    return participant;
   }
 }

@@ -1,14 +1,15 @@
-import { ConfetdError } from '../../lib/index.ts';
 import type { Log } from '../../lib/io/index.ts';
 import type { Compare, RequestOp } from '../../proto/generated/etcd_rpc.ts';
-import { modifiedAt, putOp, rangeOp } from '../../proto/index.ts';
-import { singleKey, toEntry } from '../api.ts';
+import { modifiedAt } from '../../proto/index.ts';
+import { headerOf, singleKey } from '../api.ts';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.ts';
 import type { ProcessLeases } from '../leases/process-leases.ts';
 import { slotsOf, waitingOf } from '../queue/keys.ts';
 import type { QueueDeps, Slot } from '../queue/queue.ts';
 import { hasLease, notPutAfter } from '../records/compares.ts';
 import { IgnoredRecord } from '../records/parse.ts';
+import { readRanges } from '../records/ranges.ts';
+import { put } from '../records/single-key.ts';
 import type { Halt } from './list.ts';
 import {
   blankRecord,
@@ -58,17 +59,14 @@ export class RolloutStore {
 
   async read(host: string): Promise<RolloutView> {
     const { api, leases } = this.#deps;
-    const ranges = [
+    const response = await readRanges(api, [
       singleKey(this.key),
       slotsOf(this.queue),
       { ...waitingOf(this.queue), limit: 1 },
       singleKey(ALIVE_PREFIX + host),
-    ];
-    const { header, responses } = await api.txn({ compare: [], success: ranges.map(rangeOp), failure: [] });
-    if (header === undefined) throw new ConfetdError('unknown', 'the server sent no header');
-    const [[entry] = [], slots = [], waiting = [], alive = []] = responses.map(({ response }) =>
-      response?.$case === 'responseRange' ? response.value.kvs.map(toEntry) : [],
-    );
+    ]);
+    const header = headerOf(response);
+    const [[entry] = [], slots = [], waiting = [], alive = []] = response.ranges;
     const cluster = header.clusterId.toString(16);
     const record = entry && this.#unlessIgnored(parseRollout(entry));
     return {
@@ -88,10 +86,9 @@ export class RolloutStore {
   /** What has become of the host at which the rollout is halted. */
   async readFailedHost({ host, hadReport }: Halt): Promise<FailedHostState> {
     if (!hadReport) return 'unknown';
-    const success = [ALIVE_PREFIX, HOSTS_PREFIX].map((prefix) => rangeOp(singleKey(prefix + host)));
-    const { responses } = await this.#deps.api.txn({ compare: [], success, failure: [] });
-    const [isAlive, hasReport] = responses.map(
-      ({ response }) => response?.$case === 'responseRange' && response.value.kvs.length > 0,
+    const keys = [ALIVE_PREFIX, HOSTS_PREFIX].map((prefix) => singleKey(prefix + host));
+    const [isAlive, hasReport] = (await readRanges(this.#deps.api, keys)).ranges.map(
+      ({ length }) => length > 0,
     );
     return isAlive ? 'running' : hasReport ? 'unknown' : 'gone';
   }
@@ -108,13 +105,11 @@ export class RolloutStore {
     { key, lease }: Slot,
     holder: Candidate,
   ): Promise<boolean> {
-    const slot = singleKey(key);
-    const compare = [hasLease(slot, lease)];
+    const compare = [hasLease(singleKey(key), lease)];
     // Another holder may just have begun the previous change, which doesn't write the record.
     if (record !== undefined && record.revision !== view.record.revision)
       compare.push(notPutAfter(slotsOf(this.queue), view.storeRevision));
-    const put = putOp({ key: slot.key, value: Buffer.from(JSON.stringify(holder)), lease });
-    return this.#commit(view, record, compare, [put]);
+    return this.#commit(view, record, compare, [put({ key, value: JSON.stringify(holder), lease })]);
   }
 
   warn({ key, message }: Pick<IgnoredRecord, 'key' | 'message'>): void {
@@ -134,10 +129,9 @@ export class RolloutStore {
     compare: readonly Compare[],
     others: readonly RequestOp[],
   ): Promise<boolean> {
-    const key = Buffer.from(this.key);
-    const puts = record === undefined ? [] : [putOp({ key, value: Buffer.from(JSON.stringify(record)) })];
+    const puts = record === undefined ? [] : [put({ key: this.key, value: JSON.stringify(record) })];
     const request = {
-      compare: [modifiedAt(key, modRevision), ...compare],
+      compare: [modifiedAt(Buffer.from(this.key), modRevision), ...compare],
       success: [...puts, ...others],
       failure: [],
     };

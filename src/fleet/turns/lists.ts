@@ -2,12 +2,12 @@
 
 import { ConfetdError, codeOf } from '../../lib/index.ts';
 import type { Clock } from '../../lib/io/index.ts';
-import { Compare_CompareTarget } from '../../proto/generated/etcd_rpc.ts';
-import { modifiedAt, putOp, rangeOp, TURN_TTL_MS } from '../../proto/index.ts';
+import { putOp, rangeOp, TURN_TTL_MS } from '../../proto/index.ts';
 import { type Entry, toEntry, withPrefix } from '../api.ts';
 import { TURNS_PREFIX } from '../keys.ts';
 import { renewLease } from '../leases/lease.ts';
 import type { SessionDeps } from '../queue/session.ts';
+import { hasValue } from '../records/compares.ts';
 import { follow } from '../records/follow.ts';
 
 /** The changes that have their turn or wait for it, the earliest first. */
@@ -42,9 +42,8 @@ export function storedTurns(deps: SessionDeps): TurnList {
         if (!(await renew(id))) throw new ConfetdError('unavailable', 'confetd: the turn has just expired');
       });
       const [key, value] = [Buffer.from(TURNS_PREFIX + id.toString(16)), Buffer.from(services)];
-      const targetUnion = { $case: 'value', value } as const;
       const { responses } = await api.txn({
-        compare: [{ ...modifiedAt(key, 0), target: Compare_CompareTarget.Value, targetUnion }],
+        compare: [hasValue(key, value)],
         success: [rangeOp(all)],
         failure: [putOp({ key, value, lease: id }), rangeOp(all)],
       });

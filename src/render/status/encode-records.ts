@@ -1,7 +1,6 @@
 import { describeExit } from '../../lib/subprocess/index.ts';
 import * as api from '../../proto/generated/render.ts';
-import type { ServiceStep } from '../../services/index.ts';
-import type { HistoryEntry, Trigger } from '../desired/index.ts';
+import type { HistoryEntry } from '../desired/index.ts';
 import {
   type CommandRecord,
   type ServiceAnswer,
@@ -26,7 +25,10 @@ export function encodeCommand(record: CommandRecord): api.CommandStatus {
 export function encodeService({ name, at, revision, restored, ...latest }: ServiceRecord): api.ServiceStatus {
   const encode = (answer: ServiceAnswer): api.ServiceStatus => {
     const { status, reason, output } = withProbeWarning(answer, answer.probeDoubt?.text);
-    const steps = answer.steps.map(({ type, ...step }) => ({ ...step, kind: STEPS[type] }));
+    const steps = answer.steps.map(({ type, ...step }) => ({
+      ...step,
+      kind: api.ServiceStep_Kind[upperCase(type)],
+    }));
     return { name, at, revision, result: RESULTS[status], reason, output, steps, restored: undefined };
   };
   return { ...encode(latest), restored: restored && encode(restored) };
@@ -38,7 +40,7 @@ export function encodeHistoryEntry(
 ): api.RenderReconcile {
   return {
     ...entry,
-    startedBy: TRIGGERS[trigger],
+    startedBy: api.RenderReconcile_Trigger[upperCase(trigger)],
     state: encodeState(stateOf(reason)),
     problem: reason && encodeReason(reason, { dest }),
   };
@@ -52,26 +54,7 @@ const RESULTS: Readonly<Record<ServiceAnswer['status'], api.ServiceStatus_Result
   unverified: api.ServiceStatus_Result.UNVERIFIED,
 };
 
-const STEPS: Readonly<Record<ServiceStep['type'], api.ServiceStep_Kind>> = {
-  update: api.ServiceStep_Kind.UPDATE,
-  reload: api.ServiceStep_Kind.RELOAD,
-  start: api.ServiceStep_Kind.START,
-  proof: api.ServiceStep_Kind.PROOF,
-  compare: api.ServiceStep_Kind.COMPARE,
-  probe: api.ServiceStep_Kind.PROBE,
-  health: api.ServiceStep_Kind.HEALTH,
-};
-
-const TRIGGERS: Readonly<Record<Trigger, api.RenderReconcile_Trigger>> = {
-  change: api.RenderReconcile_Trigger.CHANGE,
-  start: api.RenderReconcile_Trigger.START,
-  keys: api.RenderReconcile_Trigger.KEYS,
-  configuration: api.RenderReconcile_Trigger.CONFIGURATION,
-  retry: api.RenderReconcile_Trigger.RETRY,
-  resync: api.RenderReconcile_Trigger.RESYNC,
-  pause: api.RenderReconcile_Trigger.PAUSE,
-  resume: api.RenderReconcile_Trigger.RESUME,
-  accept: api.RenderReconcile_Trigger.ACCEPT,
-  group: api.RenderReconcile_Trigger.GROUP,
-  lookup: api.RenderReconcile_Trigger.LOOKUP,
-};
+/** The name that a value has in an enum of render.proto. */
+function upperCase<Name extends string>(name: Name): Uppercase<Name> {
+  return name.toUpperCase() as Uppercase<Name>;
+}

@@ -213,14 +213,13 @@ function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
   switch (state.is) {
     case 'Idle':
       return undefined;
-    case 'Starting':
-      return { code: 'HookWaiting' };
     case 'Running':
       return { code: 'HookRunning' };
     case 'RunningElsewhere':
       return { code: 'HookRunning', host: state.host };
+    case 'Starting':
     case 'Disconnected':
-      // The status of the source has the error, which not every user may see.
+      // The status of the source has the error of an outage, which not every user may see.
       return { code: 'HookWaiting' };
     case 'Uncoordinated':
       return { code: state.isPermanent ? 'ConfigInvalid' : 'HookWaiting', detail: state.error };

@@ -295,8 +295,7 @@ export class Reporter implements ReconcileListener {
   }
 
   onRechecked(file: ManagedFile): void {
-    if (file.notInEffect === undefined) return;
-    // An earlier process has left the file in this state.
+    // An earlier process may have left the file not in effect.
     if (!this.#reportedNotInEffect.has(file)) this.#reportNotInEffect(file);
   }
 
@@ -441,14 +440,11 @@ export class Reporter implements ReconcileListener {
       failure === undefined && group.managedFiles.get(one)?.isExcluded === true;
     const used = dests.filter((one) => result.notInEffect?.has(one) !== true && !isExcluded(one));
     if (used.length === 0 && dests.length > 0) return;
-    if (failure !== undefined && policy.logsLikeConfd)
-      log.error({ command, dests }, this.#explain(failure, file ?? { dest }));
-    else if (failure !== undefined) {
+    if (failure !== undefined) {
+      const message = this.#explain(failure, file ?? { dest });
       const level = isKnown ? 'debug' : failure.code === 'ReloadInterrupted' ? 'warn' : 'error';
-      log[level](
-        { command, dests, ms, retryInMs: rounded(retryInMs) },
-        this.#explain(failure, file ?? { dest }),
-      );
+      if (policy.logsLikeConfd) log.error({ command, dests }, message);
+      else log[level]({ command, dests, ms, retryInMs: rounded(retryInMs) }, message);
     } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
     else if (warning === undefined)
       log[success]({ service: command, dests: used, ms }, `${command} ${describeLoad(command)}: ${outcome}`);

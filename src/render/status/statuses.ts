@@ -2,8 +2,8 @@ import { maskCredentials } from '../../lib/credentials/index.ts';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.ts';
 import { type BriefStatus, type FileSelection, MAX_LISTED_PENDING } from '../../proto/index.ts';
 import type { Loader, ManagedFile } from '../desired/index.ts';
-import { type ConfigFailure, configFailureOfFile, heldBack, toldBy } from './config-failure.ts';
-import { MAX_SKIPPED, type StatusDeps, situationOfFile } from './deps.ts';
+import { configFailureOfFile, heldBack, toldBy } from './config-failure.ts';
+import { MAX_SKIPPED, type StatusDeps } from './deps.ts';
 import { lastAppliedRevision, needsAttention, newsOf, statusOf } from './file-status.ts';
 
 /** Enough to tell the versions of one template apart. */
@@ -130,7 +130,7 @@ export class Statuses {
         ? this.#abridge(selected, held)
         : { listed: selected, unlistedPending: 0 };
     return {
-      resources: listed.map((file) => this.#statusOf(file, held.get(file.dest))),
+      resources: listed.map((file) => statusOf(file, held.get(file.dest), this.#deps)),
       ...(unlistedPending > 0 && { unlistedPending }),
       ...feed.state.fields,
       configErrors: errors
@@ -161,21 +161,7 @@ export class Statuses {
   }
 
   ofFile(file: ManagedFile): ResourceStatus {
-    return this.#statusOf(file, configFailureOfFile(file.definition, this.#deps.loader.errors));
-  }
-
-  #statusOf(file: ManagedFile, configFailure: ConfigFailure | undefined): ResourceStatus {
-    const { clock, controller, mirror, sensitivity } = this.#deps;
-    const input = {
-      assessment: controller.assess(file),
-      isReloadDue: controller.scheduleOf(file).dueReload !== undefined,
-      retryAtMs: controller.retryAtMs(file),
-      revision: mirror.revision,
-      configFailure,
-      sensitive: sensitivity.isSensitive(file.resource),
-      situation: situationOfFile(file.dest, this.#deps),
-    };
-    return statusOf(file, input, clock);
+    return statusOf(file, configFailureOfFile(file.definition, this.#deps.loader.errors), this.#deps);
   }
 
   /** The most recently written keys that are skipped, and the matches that a `for_each` skips. */

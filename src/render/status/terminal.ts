@@ -28,26 +28,21 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
     const event = printableData(unfiltered);
     switch (event.type) {
       case 'written': {
-        if (event.createdLines !== undefined) {
-          const { createdLines: count } = event;
-          const word = event.drift ? c.yellow('repaired') : c.green('created');
-          line(
-            short(event.dest),
-            word,
-            `${count} ${count === 1 ? 'line' : 'lines'}${describePrivacy(event.privateMode)}${describeService(event.service)}`,
-          );
-          return;
-        }
-        const isTimed = event.service === undefined && event.latencyMs !== undefined;
-        const took = isTimed ? duration(event.latencyMs) : '';
-        const word = event.drift ? c.yellow('repaired') : c.green('written');
+        const { createdLines, latencyMs, service } = event;
+        const isNew = createdLines !== undefined;
+        const word = event.drift ? c.yellow('repaired') : c.green(isNew ? 'created' : 'written');
+        const what = isNew
+          ? `${createdLines} ${createdLines === 1 ? 'line' : 'lines'}`
+          : `rev ${event.revision}`;
+        const isTimed = !isNew && service === undefined && latencyMs !== undefined;
+        const took = isTimed ? c.dim(duration(latencyMs)) : '';
         line(
           short(event.dest),
           word,
-          `rev ${event.revision}${describePrivacy(event.privateMode)}${describeService(event.service)}`,
-          took === '' ? '' : c.dim(took),
+          what + describePrivacy(event.privateMode) + describeService(service),
+          took,
         );
-        if (event.diff === undefined || event.diff === '') return;
+        if (isNew || event.diff === undefined || event.diff === '') return;
         if (event.causeCount > 0)
           line(c.bold(`  ${truncatedList(event.causes, event.causes.length, event.causeCount)}`));
         write(indented(colored(withoutHeader(event.diff), c)));
