@@ -1,7 +1,7 @@
 // Finds out which of the serving host's files a change has altered. The `keys` of a resource only say what its
 // template may read, so the host has to render the files before and after the change.
 
-import type { ByteString } from '../lib/index.ts';
+import { type ByteString, Mutex } from '../lib/index.ts';
 import { PreviewedFile_Effect as Effect } from '../proto/generated/render.ts';
 import { fetchPreview } from './api/render.ts';
 
@@ -9,7 +9,7 @@ const MAX_CACHED = 200;
 
 const cache = new Map<string, readonly string[]>();
 /** A host runs one preview or check at a time. With one request at a time, a user's own never waits long. */
-let lastRequest: Promise<unknown> = Promise.resolve();
+const requests = new Mutex();
 
 /** Resolves with the paths of the files; with undefined if the host can't tell, or if the signal aborts first. */
 export function fetchChangedFiles(
@@ -18,7 +18,7 @@ export function fetchChangedFiles(
   signal: AbortSignal,
 ): Promise<readonly string[] | undefined> {
   const id = JSON.stringify([revision, keys]);
-  const request = lastRequest.then(async () => {
+  return requests.run(async () => {
     if (cache.has(id) || signal.aborted) return cache.get(id);
     const writes = keys.map((key) => ({ key, value: undefined }));
     const { files, more, hidden } = await fetchPreview(writes, revision);
@@ -30,6 +30,4 @@ export function fetchChangedFiles(
     cache.set(id, dests);
     return dests;
   });
-  lastRequest = request.catch(() => {});
-  return request;
 }

@@ -15,7 +15,7 @@ import {
 } from '../fleet/index.ts';
 import { type ByteString, type KeyRange, PRIVATE_DIRECTORY, prefixEnd } from '../lib/index.ts';
 import { decodeUtf8, encodeUtf8 } from './api/bytes.ts';
-import { GRPC_CODE, RpcError } from './api/gateway.ts';
+import { hasCode } from './api/gateway.ts';
 import { type KeyValue, rangeRequest, readRanges, txn } from './api/kv.ts';
 
 /** What the page knows of the keys below `/_confetd/`. */
@@ -83,8 +83,7 @@ export class FleetRecords {
 const readKeys: ReadKeys = async (keys) => {
   const ranges = await readRanges(keys.map((key) => ({ key: encodeUtf8(key), end: '' }))).catch(
     (error: unknown) => {
-      const isDenied = error instanceof RpcError && error.code === GRPC_CODE.permissionDenied;
-      if (isDenied && keys[0]?.startsWith(PRIVATE_DIRECTORY)) return [];
+      if (hasCode(error, 'permission_denied') && keys[0]?.startsWith(PRIVATE_DIRECTORY)) return [];
       throw error;
     },
   );

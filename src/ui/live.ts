@@ -1,12 +1,12 @@
 import { batch, effect } from '@preact/signals';
-import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '../lib/index.ts';
+import { type Backoff, backoffMs, RESERVED, withoutReserved } from '../lib/index.ts';
 import type { ClusterViewResponse } from '../proto/generated/cluster_view.ts';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.ts';
 import type { RenderStatusResponse } from '../proto/generated/render.ts';
 import type { ClusterView } from '../proto/index.ts';
-import type { Access } from './api/access.ts';
+import { type Access, readsAll } from './api/access.ts';
 import { decode } from './api/decode.ts';
-import { call, GRPC_CODE, isUnanswered, RpcError, serverTime, toNumber } from './api/gateway.ts';
+import { call, hasCode, isUnanswered, RpcError, serverTime, toNumber } from './api/gateway.ts';
 import { fetchRenderStatus, withOwnStates } from './api/render.ts';
 import { fetchSession } from './api/session.ts';
 import { type KeyEvent, watch } from './api/watch.ts';
@@ -201,7 +201,7 @@ class LiveConnection {
 
   /** Reads the records of the fleet, and returns the revision from which the watch continues. */
   async #load(access: Access): Promise<number> {
-    return seesFleet(access) ? await this.#records.load() : (await fetchMemberStatus()).revision;
+    return readsAll(access, RESERVED) ? await this.#records.load() : (await fetchMemberStatus()).revision;
   }
 
   async #publishRecords(): Promise<void> {
@@ -246,7 +246,7 @@ class LiveConnection {
   async #watch(access: Access, revision: number, signal: AbortSignal): Promise<void> {
     const ranges = [
       ...access.readable.flatMap(withoutReserved),
-      ...(seesFleet(access) ? WATCHED_RANGES : []),
+      ...(readsAll(access, RESERVED) ? WATCHED_RANGES : []),
     ];
     // A user without read permissions has nothing to watch.
     if (ranges.length === 0) await new Promise(() => {});
@@ -289,8 +289,7 @@ class LiveConnection {
       call<MemberListResponse>('/cluster/member/list'),
       fetchRenderStatus().catch((error: unknown) => {
         // A member with --no-render doesn't have this path, and --proxy-restrict-render may deny it.
-        const code = error instanceof RpcError ? error.code : undefined;
-        if (code === GRPC_CODE.notFound || code === GRPC_CODE.permissionDenied) return undefined;
+        if (hasCode(error, 'not_found', 'permission_denied')) return undefined;
         throw error;
       }),
       eventCount > 0 ? recent.read(eventCount) : undefined,
@@ -321,10 +320,6 @@ class LiveConnection {
       now.value = serverTime();
     });
   }
-}
-
-function seesFleet({ readable }: Access): boolean {
-  return readable.some((range) => isInRange(RESERVED, range));
 }
 
 /** A member's status includes its own entries. For a proxy, a member's report has all but those about the cluster. */

@@ -1,14 +1,15 @@
 import { computed, signal } from '@preact/signals';
 import { cleanKey, containsSubtree, inSubtrees } from '../backends/index.ts';
 import { sensitiveSubtrees } from '../fleet/index.ts';
-import { type ByteString, isInRange, RESERVED, TEMPLATES_DIRECTORY } from '../lib/index.ts';
+import { type ByteString, RESERVED, TEMPLATES_DIRECTORY } from '../lib/index.ts';
 import { isSecretName, isSecretValue } from '../lib/text/index.ts';
+import { readsAll } from './api/access.ts';
 import { decodeUtf8 } from './api/bytes.ts';
 import { cluster, fleet, localStatus, session } from './state.ts';
 
 /** The key paths that any host's sensitive files or hooks (those that may contain secrets) may read. */
 const sensitive = computed((): readonly string[] => {
-  const canReadReports = session.value?.access.readable.some((range) => isInRange(RESERVED, range)) === true;
+  const canReadReports = readsAll(session.value?.access, RESERVED);
   // Without their reports, any key may be sensitive for the other members.
   if (!canReadReports && (cluster.value?.members.length ?? 0) > 1) return [''];
   const reported = sensitiveSubtrees(fleet.value.hosts);

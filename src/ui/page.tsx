@@ -1,8 +1,8 @@
-import { computed, effect } from '@preact/signals';
+import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { route } from './route.ts';
 import { isSigningOut } from './sign-out.ts';
-import { cluster, connection, heading, hosts, session } from './state.ts';
+import { cluster, connection, heading, hosts, needsSignIn, session } from './state.ts';
 import { ClusterPage } from './views/cluster/cluster.tsx';
 import { ErrorBoundary } from './views/error-boundary.tsx';
 import { Header, StatusLine } from './views/header.tsx';
@@ -15,8 +15,6 @@ import { MessageWarning } from './views/keys/message.tsx';
 import { PendingTransaction } from './views/keys/transaction.tsx';
 import { UndoDialog } from './views/keys/undo.tsx';
 import { AccessDenied, SignedOut, SignIn } from './views/sign-in.tsx';
-
-const needsSignIn = computed(() => session.value?.isAuthEnabled === true && session.value.user === undefined);
 
 function Page() {
   if (isSigningOut.value) return <SignedOut />;

@@ -1,7 +1,7 @@
 // Writes the user's edits, and finds out what has become of a write that got no response.
 
 import { signal } from '@preact/signals';
-import { GRPC_CODE, isUnanswered, RpcError } from './api/gateway.ts';
+import { isUnanswered, RpcError } from './api/gateway.ts';
 import { compareAndSwap, type KeyValue, type KeyWrite, readVersions } from './api/kv.ts';
 import { fetchChangesSince } from './recent-changes.ts';
 import { cluster } from './state.ts';
@@ -81,7 +81,7 @@ async function wereReplaced(writes: readonly KeyWrite[], since: number): Promise
   if (first === undefined) return false;
   const after = Math.max(since, first.base?.modRevision ?? 0);
   const history = await fetchChangesSince([{ key: first.key, end: '' }], after);
-  if (history === undefined) throw new RpcError(GRPC_CODE.notFound, 'the history is incomplete');
+  if (history === undefined) throw new RpcError('not_found', 'the history is incomplete');
   const revision = history.changes.findLast(({ value }) => value === first.value)?.revision;
   const keys = writes.map(({ key }) => key);
   return revision !== undefined && areStored(writes, await readVersions(keys, revision));

@@ -41,6 +41,10 @@ export interface ConnectionStatus {
 
 export const connection = signal<ConnectionStatus>({ state: 'connecting', since: 0, retryAt: 0 });
 export const session = signal<Session | undefined>(undefined);
+/** Whether authentication is on, and nobody is signed in. */
+export const needsSignIn = computed(
+  () => session.value?.isAuthEnabled === true && session.value.user === undefined,
+);
 /** Which members the serving one reaches; undefined for a single member, and for etcd. */
 export const clusterView = signal<ClusterView | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);

@@ -2,7 +2,7 @@
 
 import { type Signal, signal } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
-import { session } from './state.ts';
+import { needsSignIn } from './state.ts';
 
 /** Marks its place in the page as having typed text, for as long as it is rendered. */
 export function TypedText() {
@@ -56,9 +56,7 @@ export function useDraft<Value>(id: string, initial: Value): Signal<Value> {
   useLayoutEffect(() => {
     suspended.delete(id);
     return () => {
-      const current = session.peek();
-      const hasExpired = current?.isAuthEnabled && current.user === undefined;
-      if (hasExpired && draft.peek() !== initial) suspended.set(id, draft);
+      if (needsSignIn.peek() && draft.peek() !== initial) suspended.set(id, draft);
     };
   }, [id]);
   return draft;

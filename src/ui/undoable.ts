@@ -2,7 +2,7 @@
 
 import { type ByteString, prefixEnd } from '../lib/index.ts';
 import { displayLine } from './api/bytes.ts';
-import { GRPC_CODE, RpcError } from './api/gateway.ts';
+import { RpcError } from './api/gateway.ts';
 import type { HistoryChange } from './api/history.ts';
 import { type KeyValue, readVersions } from './api/kv.ts';
 import { findEndedLeases } from './api/leases.ts';
@@ -110,5 +110,5 @@ function checkSize(changes: readonly HistoryChange[]): void {
 }
 
 function refusal(message: string): RpcError {
-  return new RpcError(GRPC_CODE.cancelled, message);
+  return new RpcError('cancelled', message);
 }

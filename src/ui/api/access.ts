@@ -18,8 +18,13 @@ export interface Access {
 }
 
 /** The page writes a key only if that hasn't changed, and the comparison needs permission to read it. */
-export function mayEdit(access: Access | undefined, key: ByteString): boolean {
-  return access?.allows('write', key) === true && access.allows('read', key);
+export function mayEdit(access: Access | undefined, key: ByteString, end?: ByteString): boolean {
+  return access?.allows('write', key, end) === true && access.allows('read', key, end);
+}
+
+/** Whether one of the readable ranges contains all these keys. */
+export function readsAll(access: Access | undefined, keys: KeyRange): boolean {
+  return access?.readable.some((range) => isInRange(keys, range)) === true;
 }
 
 export const FULL_ACCESS: Access = { allows: () => true, canWrite: true, readable: [ALL_KEYS] };

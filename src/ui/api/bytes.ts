@@ -1,4 +1,4 @@
-import type { ByteString } from '../../lib/index.ts';
+import { attempt, type ByteString } from '../../lib/index.ts';
 
 /** The gateway's JSON encodes bytes in base64. As in the daemon, a ByteString has one character for each byte. */
 export const fromBase64 = (text = ''): ByteString => atob(text);
@@ -17,11 +17,7 @@ export function encodeUtf8(text: string): ByteString {
 
 /** Decodes UTF-8; undefined if the bytes aren't valid. */
 export function decodeUtf8(bytes: ByteString): string | undefined {
-  try {
-    return utf8.decode(toUint8Array(bytes));
-  } catch {
-    return undefined;
-  }
+  return attempt(() => utf8.decode(toUint8Array(bytes)));
 }
 
 /** Returns a test of whether bytes contain a text, ignoring case and the form of accented letters. */

@@ -26,7 +26,7 @@ import type {
 import { STATES, stateText } from '../../proto/index.ts';
 import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.ts';
 import { decode } from './decode.ts';
-import { call, GRPC_CODE, RpcError } from './gateway.ts';
+import { call, RpcError } from './gateway.ts';
 import { readRanges, txn } from './kv.ts';
 import { fetchRenderStatus } from './render.ts';
 import { pageAuthor } from './session.ts';
@@ -120,7 +120,7 @@ async function ask(
 ): Promise<readonly HostAnswer[]> {
   const asked = known.filter(({ name }) => questions.some(({ hosts }) => hosts.includes(name)));
   const mismatch = describeMismatch(asked, `this page's confetd ${version}`.trimEnd());
-  if (mismatch !== undefined) throw new RpcError(GRPC_CODE.cancelled, mismatch);
+  if (mismatch !== undefined) throw new RpcError('cancelled', mismatch);
   const { ID: lease = '0' } = await call<LeaseGrantResponse>('/lease/grant', { TTL: LEASE_SECONDS });
   const deadlineMs = performance.now() + TIMEOUT_MS;
   const requests: OpenRequest[] = [];

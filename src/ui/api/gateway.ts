@@ -1,30 +1,21 @@
-import { USER_HEADER } from '../../lib/index.ts';
+import { codeOfStatus, type ErrorCode, USER_HEADER } from '../../lib/index.ts';
 
-/** The gRPC status codes that the page handles specially. */
-export const GRPC_CODE = {
-  cancelled: 1,
-  deadlineExceeded: 4,
-  notFound: 5,
-  permissionDenied: 7,
-  unavailable: 14,
-} as const;
-
-/** A request that was rejected or got no response. `code` is a gRPC status code. */
+/** A request that was rejected or got no response. */
 export class RpcError extends Error {
-  readonly code: number;
+  readonly code: ErrorCode;
 
-  constructor(code: number, message: string) {
+  constructor(code: ErrorCode, message: string) {
     super(message);
     this.code = code;
   }
 }
 
+export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean {
+  return error instanceof RpcError && codes.includes(error.code);
+}
+
 export function isUnanswered(error: unknown): boolean {
-  const { cancelled, deadlineExceeded, unavailable } = GRPC_CODE;
-  return (
-    error instanceof RpcError &&
-    [cancelled, deadlineExceeded, unavailable].some((code) => code === error.code)
-  );
+  return hasCode(error, 'cancelled', 'deadline_exceeded', 'unavailable');
 }
 
 const TIMEOUT_MS = 10_000;
@@ -68,7 +59,7 @@ export async function post(
       signal,
     });
   } catch {
-    throw new RpcError(GRPC_CODE.unavailable, 'the host is not responding');
+    throw new RpcError('unavailable', 'the host is not responding');
   }
   const date = Date.parse(response.headers.get('date') ?? '');
   // The Date header has a resolution of one second, so smaller differences are ignored.
@@ -76,7 +67,8 @@ export async function post(
   if (response.ok) return response;
   const error = (await response.json().catch(() => ({}))) as { code?: number; message?: string };
   // A member that reports an older version of etcd responds to an unknown path with plain text.
-  const code = error.code ?? (response.status === 404 ? GRPC_CODE.notFound : GRPC_CODE.unavailable);
+  const fallback = response.status === 404 ? 'not_found' : 'unavailable';
+  const code = error.code === undefined ? fallback : codeOfStatus(error.code);
   throw new RpcError(code, error.message ?? `HTTP status ${response.status}`);
 }
 
@@ -121,7 +113,7 @@ export async function call<Response>(
   try {
     return (await response.json()) as GatewayJson<Response>;
   } catch {
-    throw new RpcError(GRPC_CODE.unavailable, 'the response is incomplete');
+    throw new RpcError('unavailable', 'the response is incomplete');
   }
 }
 

@@ -46,13 +46,7 @@ export async function fetchHistory(
     since = 0,
   }: { cursor?: object | undefined; revision?: number; since?: number } = {},
 ): Promise<HistoryPage> {
-  const request = {
-    ...rangeRequest(range),
-    limit,
-    revision,
-    since,
-    ...(cursor === undefined ? {} : { next: cursor }),
-  };
+  const request = { ...rangeRequest(range), limit, revision, since, next: cursor };
   const response = await call<ChangesResponse>('/history/changes', request);
   return {
     changes: (response.changes ?? []).map(toChange),

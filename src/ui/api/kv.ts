@@ -54,15 +54,7 @@ export async function readVersions(
 }
 
 /** Runs a transaction. `ranges` has one result for each operation of the branch that ran; those of writes are empty. */
-export async function txn(
-  request: object,
-  message = '',
-): Promise<{
-  readonly succeeded: boolean;
-  readonly ranges: readonly RangeResult[];
-  readonly revision: number;
-  readonly isMessageKept: boolean;
-}> {
+export async function txn(request: object, message = '') {
   const {
     header,
     succeeded = false,

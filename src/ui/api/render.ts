@@ -11,7 +11,7 @@ import {
 import { type State, stateName, TURN_SECRET_BYTES, Turn, type TurnCall } from '../../proto/index.ts';
 import { toBase64 } from './bytes.ts';
 import { decode } from './decode.ts';
-import { call, type GatewayJson, GRPC_CODE, isUnanswered, RpcError, toEnum } from './gateway.ts';
+import { call, type GatewayJson, hasCode, isUnanswered, RpcError, toEnum } from './gateway.ts';
 import type { KeyWrite } from './kv.ts';
 
 /** The status of the renderer on the host that serves this page. */
@@ -71,9 +71,9 @@ export async function fetchPreview(writes: ProposedWrites, revision = 0): Promis
   try {
     return await predict('/render/preview', writes, { revision }, PREVIEW_TIMEOUT_MS);
   } catch (error) {
-    if (!(error instanceof RpcError) || error.code !== GRPC_CODE.notFound) throw error;
+    if (!hasCode(error, 'not_found')) throw error;
     throw new RpcError(
-      error.code,
+      'not_found',
       'This member has no templates to preview, because it runs with --no-render.',
     );
   }

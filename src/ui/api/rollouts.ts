@@ -7,7 +7,7 @@ import {
 } from '../../fleet/index.ts';
 import type { RangeResponse } from '../../proto/generated/etcd_rpc.ts';
 import { decodeUtf8, encodeUtf8, fromBase64, toBase64 } from './bytes.ts';
-import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './gateway.ts';
+import { call, RpcError, serverTime, toNumber } from './gateway.ts';
 import { compareAndSwap } from './kv.ts';
 import { pageAuthor } from './session.ts';
 
@@ -26,5 +26,5 @@ export async function sendRolloutAction(rollout: Rollout, action: RolloutAction)
   const value = encodeUtf8(JSON.stringify(afterAction(stored, action, store, origin)));
   const base = modRevision === 0 ? undefined : { modRevision };
   if ((await compareAndSwap([{ key, value, base }])).current !== undefined)
-    throw new RpcError(GRPC_CODE.cancelled, 'the rollout has just changed: try again');
+    throw new RpcError('cancelled', 'the rollout has just changed: try again');
 }

@@ -15,7 +15,7 @@ import {
   READ_ONLY_ACCESS,
 } from './access.ts';
 import { fromBase64 } from './bytes.ts';
-import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setUser } from './gateway.ts';
+import { call, type GatewayJson, hasCode, RpcError, setAnonymousHeaders, setUser } from './gateway.ts';
 import { readRange } from './kv.ts';
 import { pageTokenHeader, verifyPageToken } from './page-token.ts';
 
@@ -92,11 +92,11 @@ export async function fetchSession(): Promise<Session> {
   try {
     status = await call<StatusResponse>('/maintenance/status');
   } catch (error) {
-    if (!(error instanceof RpcError) || error.code === GRPC_CODE.unavailable) throw error;
+    if (!(error instanceof RpcError) || error.code === 'unavailable') throw error;
     forgetToken();
     const signedOut = { isAuthEnabled: true, user: undefined, access: accessFromPermissions([]) };
     // A missing or expired token has other codes.
-    if (error.code === GRPC_CODE.permissionDenied) return { ...signedOut, deniedError: error };
+    if (error.code === 'permission_denied') return { ...signedOut, deniedError: error };
     return { ...signedOut, isExpired: stored !== undefined };
   }
   if (status.leader === undefined) return await sessionWithoutQuorum(user);
@@ -109,7 +109,7 @@ export async function fetchSession(): Promise<Session> {
     return { isAuthEnabled: false, user: undefined, access: READ_ONLY_ACCESS, readOnlyReason };
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
-    if (error.code === GRPC_CODE.permissionDenied)
+    if (error.code === 'permission_denied')
       return { isAuthEnabled: true, user: user ?? '', access: await fetchAccess(user) };
     return await sessionWithoutQuorum(user);
   }
@@ -125,7 +125,7 @@ async function sessionWithoutQuorum(user: string | undefined): Promise<Session> 
     await readRange(ALL_KEYS, 1, true);
     return { isAuthEnabled: user !== undefined, user, access: READ_ONLY_ACCESS, readOnlyReason };
   } catch (error) {
-    if (!(error instanceof RpcError) || error.code !== GRPC_CODE.permissionDenied) throw error;
+    if (!hasCode(error, 'permission_denied')) throw error;
     return { isAuthEnabled: true, user: user ?? '', access: accessFromPermissions([]), readOnlyReason };
   }
 }

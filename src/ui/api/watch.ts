@@ -1,7 +1,7 @@
-import type { ByteString, KeyRange } from '../../lib/index.ts';
+import { type ByteString, codeOfStatus, type KeyRange } from '../../lib/index.ts';
 import type { WatchResponse } from '../../proto/generated/etcd_rpc.ts';
 import { fromBase64, toBase64 } from './bytes.ts';
-import { type GatewayJson, GRPC_CODE, post, RpcError } from './gateway.ts';
+import { type GatewayJson, post, RpcError } from './gateway.ts';
 import { type KeyValue, toKeyValue } from './kv.ts';
 
 export interface KeyEvent {
@@ -39,9 +39,9 @@ export async function* watch(
   if (response.body === null) return;
   for await (const line of readLines(response.body)) {
     const { result, error } = JSON.parse(line) as StreamMessage;
-    if (error !== undefined) throw new RpcError(error.grpc_code, error.message);
+    if (error !== undefined) throw new RpcError(codeOfStatus(error.grpc_code), error.message);
     if (result?.canceled)
-      throw new RpcError(GRPC_CODE.cancelled, result.cancel_reason ?? 'the revision has been compacted');
+      throw new RpcError('cancelled', result.cancel_reason ?? 'the revision has been compacted');
     const { events = [] } = result ?? {};
     yield events.map(({ type, kv }) => ({
       key: fromBase64(kv?.key),
@@ -57,7 +57,7 @@ async function* readLines(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Asyn
   try {
     for (;;) {
       const { done, value } = await reader.read();
-      if (done) throw new RpcError(GRPC_CODE.unavailable, 'the connection was closed');
+      if (done) throw new RpcError('unavailable', 'the connection was closed');
       const lines = value.split('\n');
       parts.push(lines[0] ?? '');
       for (const next of lines.slice(1)) {
@@ -66,6 +66,6 @@ async function* readLines(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Asyn
       }
     }
   } catch (error) {
-    throw error instanceof RpcError ? error : new RpcError(GRPC_CODE.unavailable, 'the connection was lost');
+    throw error instanceof RpcError ? error : new RpcError('unavailable', 'the connection was lost');
   }
 }

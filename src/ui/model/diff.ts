@@ -35,20 +35,15 @@ export function findUnchangedParts(lines: readonly DiffLine[]): ReadonlyMap<numb
 
 const WORD = /\w/;
 
-/** Shortens the common prefix and suffix to word boundaries, because whole changed words are easier to read. */
+/** The common prefix and suffix end at word boundaries, because whole changed words are easier to read. */
 function commonWordAffixes(a: string, b: string): CommonAffixes {
-  let [start, end] = commonAffixes(a, b);
-  while (start > 0 && WORD.test(a[start - 1] ?? '')) start--;
-  while (end > 0 && WORD.test(a.at(-end) ?? '')) end--;
-  return [start, end];
-}
-
-function commonAffixes(a: string, b: string): CommonAffixes {
   const shorter = Math.min(a.length, b.length);
   let start = 0;
   while (start < shorter && a[start] === b[start]) start++;
   let end = 0;
   while (end < shorter - start && a.at(-1 - end) === b.at(-1 - end)) end++;
+  while (start > 0 && WORD.test(a[start - 1] ?? '')) start--;
+  while (end > 0 && WORD.test(a.at(-end) ?? '')) end--;
   return [start, end];
 }
 

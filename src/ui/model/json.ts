@@ -1,3 +1,5 @@
+import { attempt } from '../../lib/index.ts';
+
 /** Deeper documents aren't formatted, because their indentation grows with the square of the depth. */
 const MAX_DEPTH = 32;
 
@@ -5,13 +7,7 @@ const TOKEN = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g;
 
 /** Whether a text is a JSON object or array. Numbers and other scalars are more likely meant as plain text. */
 export function isJsonDocument(text: string): boolean {
-  if (!/^\s*[{[]/.test(text)) return false;
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return /^\s*[{[]/.test(text) && attempt((): unknown => JSON.parse(text)) !== undefined;
 }
 
 /**

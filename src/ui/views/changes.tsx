@@ -31,7 +31,6 @@ export function Changes({ list }: { readonly list: readonly HistoryChange[] }) {
     count.value += ROWS_PER_PAGE;
     return hasMore || hadMore;
   };
-  const newest = new Map(list.toReversed().map((change) => [change.key, change]));
   return (
     <section aria-labelledby="changes">
       <div class="section-header">
@@ -41,9 +40,8 @@ export function Changes({ list }: { readonly list: readonly HistoryChange[] }) {
         list={transactions.slice(0, count.value)}
         showsKeys
         // An expired registration can't be reverted: its service either registers again or is gone.
-        action={(changes) =>
-          changes.some((change) => newest.get(change.key) === change) &&
-          changes[0].kind !== 'lease ended' && <UndoButton changes={changes} />
+        action={(changes, isReplaced) =>
+          !isReplaced && changes[0].kind !== 'lease ended' && <UndoButton changes={changes} />
         }
       />
       <LoadOlderButton load={showMore} />
@@ -76,7 +74,7 @@ interface ChangeTableProps {
   /** False if all changes are of the same key. */
   readonly showsKeys?: boolean;
   /** Renders the controls at the end of a transaction's row. */
-  readonly action: (changes: Transaction) => ComponentChildren;
+  readonly action: (changes: Transaction, isReplaced: boolean) => ComponentChildren;
 }
 
 /** Changes with their times, authors and messages. */
@@ -105,24 +103,22 @@ export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProp
             changes={changes}
             isReplaced={changes.every((change) => newest.get(change.key) !== change)}
             showsKeys={showsKeys}
-          >
-            {action(changes)}
-          </ChangeRow>
+            action={action}
+          />
         ))}
       </tbody>
     </table>
   );
 }
 
-interface ChangeRowProps {
+interface ChangeRowProps extends Pick<ChangeTableProps, 'action'> {
   readonly changes: Transaction;
   readonly showsKeys: boolean;
   /** Whether all its keys have changed again. Reports don't say whether such a change ever reached a file. */
   readonly isReplaced: boolean;
-  readonly children: ComponentChildren;
 }
 
-function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps) {
+function ChangeRow({ changes, showsKeys, isReplaced, action }: ChangeRowProps) {
   const isOpen = useSignal(false);
   const listsKeys = useSignal(false);
   const [{ revision, kind, at, author, message }] = changes;
@@ -168,7 +164,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
         )}
         <td>
           {hasDiff && <Toggle isOpen={isOpen}>Diff</Toggle>}
-          {children}
+          {action(changes, isReplaced)}
         </td>
       </tr>
       {listsKeys.value && (

@@ -11,6 +11,13 @@ export function ErrorAlert({ text }: { readonly text: string }) {
   );
 }
 
+/** Returns a handler that sets a signal. */
+export function setTo<Value>(target: Signal<Value>, value: NoInfer<Value>): () => void {
+  return () => {
+    target.value = value;
+  };
+}
+
 interface ToggleProps {
   readonly isOpen: Signal<boolean>;
   readonly class?: string;
@@ -24,9 +31,7 @@ export function Toggle({ isOpen, class: className = 'text', children }: TogglePr
       type="button"
       class={className}
       aria-expanded={isOpen.value}
-      onClick={() => {
-        isOpen.value = !isOpen.value;
-      }}
+      onClick={setTo(isOpen, !isOpen.value)}
     >
       {children}
     </button>

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import type { ByteString } from '../../lib/index.ts';
 import { displayLine } from '../api/bytes.ts';
 import { isMasked, overlapsSensitive, setMasked } from '../masking.ts';
+import { setTo } from './controls.tsx';
 
 /** Every value has the same mask, so that it doesn't reveal the value's length. */
 export const MASK = '••••••';
@@ -70,12 +71,7 @@ export function MaskedDiff({ subtrees = [], label = 'Show diff', children }: Mas
   if (isRevealed.value || !overlapsSensitive(subtrees)) return <>{children}</>;
   return (
     <p class="row">
-      <button
-        type="button"
-        onClick={() => {
-          isRevealed.value = true;
-        }}
-      >
+      <button type="button" onClick={setTo(isRevealed, true)}>
         {label}
       </button>
       <span class="muted">It may contain values that a sensitive file uses too.</span>

@@ -5,7 +5,7 @@ import { serverTime } from '../../api/gateway.ts';
 import { fetchLeases, type Lease, type LeaseList, MAX_SEARCHED_KEYS } from '../../api/leases.ts';
 import { clampToDirectory } from '../../key-tree.ts';
 import { session } from '../../state.ts';
-import { ErrorAlert, Search } from '../controls.tsx';
+import { ErrorAlert, Search, setTo } from '../controls.tsx';
 import { useAsync } from '../hooks.ts';
 import { KeyLink } from '../key-link.tsx';
 import { Records } from '../records.tsx';
@@ -36,13 +36,7 @@ export function Leases() {
             as of <Time at={value.at} />
           </small>
         )}
-        <button
-          type="button"
-          class="text"
-          onClick={() => {
-            refreshCount.value++;
-          }}
-        >
+        <button type="button" class="text" onClick={setTo(refreshCount, refreshCount.value + 1)}>
           Refresh
         </button>
         <Search label="Prefix of the keys" text={prefix} />

@@ -15,6 +15,7 @@ import { baseName, capitalize } from '../../model/text.ts';
 import { linkTo } from '../../route.ts';
 import { changes, hosts, isServingHost, localStatus, now } from '../../state.ts';
 import { BadgeIcon, StatusBadge } from '../badge.tsx';
+import { setTo } from '../controls.tsx';
 import { HiddenFiles } from '../hidden.tsx';
 import { useAsync } from '../hooks.ts';
 import { CausingChange } from './cause.tsx';
@@ -190,9 +191,6 @@ function LocalFile({ view, file }: { readonly view: HostView; readonly file: Res
   const polledAt = stateName(status) === 'paused' ? now.value : 0;
   const inputs = [newest, hasApplied, stateKey, swaps, drifts, heldRenders, polledAt, refreshCount.value];
   const { value: details, error } = useAsync(() => fetchFileWithTexts(dest), inputs);
-  const refresh = () => {
-    refreshCount.value++;
-  };
   return (
     <div class="columns">
       <div>
@@ -200,7 +198,7 @@ function LocalFile({ view, file }: { readonly view: HostView; readonly file: Res
         {error !== '' && (
           <p class="alert" role="alert">
             The details couldn't be loaded: {error}{' '}
-            <button type="button" class="text" onClick={refresh}>
+            <button type="button" class="text" onClick={setTo(refreshCount, refreshCount.value + 1)}>
               Reload
             </button>
           </p>

@@ -1,5 +1,6 @@
 import { describeTotals, type HostState, hostState } from '../../../fleet/index.ts';
-import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.ts';
+import { ALL_KEYS, type KeyRange, RESERVED } from '../../../lib/index.ts';
+import { readsAll } from '../../api/access.ts';
 import { describeHidden, type HostView, hostBadge, isOffline } from '../../model/host.ts';
 import { formatList } from '../../model/text.ts';
 import {
@@ -31,8 +32,7 @@ export function OverviewPage() {
   const { value: views } = hosts;
   const hasFiles = views.some(({ host }) => (host.summary?.files ?? 0) > 0);
   const hasHooks = views.some(({ host }) => (host.summary?.hooks ?? 0) > 0);
-  const canRead = (keys: KeyRange) =>
-    session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
+  const canRead = (keys: KeyRange) => readsAll(session.value?.access, keys);
   const { hosts: reporting, ignored } = fleet.value;
   const stopped = views.filter(({ host }) => host.presence === 'stopped').map(({ host }) => host.name);
   const { problems, warnings } = findings.value;

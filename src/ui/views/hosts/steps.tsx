@@ -11,6 +11,7 @@ import {
 import { referenceStep } from '../../../grading/index.ts';
 import { prefixEnd } from '../../../lib/index.ts';
 import { commandLine } from '../../../proto/index.ts';
+import { mayEdit } from '../../api/access.ts';
 import { displayOutput, encodeUtf8 } from '../../api/bytes.ts';
 import { controlHosts, controlServingHost, type HostControl } from '../../api/controls.ts';
 import { fetchFileDetails } from '../../api/render.ts';
@@ -29,7 +30,7 @@ import {
   rolloutList,
   session,
 } from '../../state.ts';
-import { ErrorAlert } from '../controls.tsx';
+import { ErrorAlert, setTo } from '../controls.tsx';
 import { useAction, useAsync } from '../hooks.ts';
 import { Modal } from '../keys/modal.tsx';
 import { RollbackButton } from '../keys/undo.tsx';
@@ -124,9 +125,7 @@ function commandLines(steps: StepGroup): readonly string[] {
 /** Whether the user may read and write a key, or all keys of a directory, which ends with a slash. */
 function mayChange(path: string): boolean {
   const key = encodeUtf8(path);
-  const end = path.endsWith('/') ? prefixEnd(key) : '';
-  const { access } = session.value ?? {};
-  return access?.allows('read', key, end) === true && access.allows('write', key, end);
+  return mayEdit(session.value?.access, key, path.endsWith('/') ? prefixEnd(key) : '');
 }
 
 /** The serving host says what the user may control there. */
@@ -197,12 +196,7 @@ function StepButton({ label, steps, asksFirst, perform, children }: StepButtonPr
   const isAsking = useSignal(false);
   const { isBusy, error, run } = useAction(perform);
   const lines = commandLines(steps);
-  const ask = () => {
-    isAsking.value = true;
-  };
-  const close = () => {
-    isAsking.value = false;
-  };
+  const close = setTo(isAsking, false);
   const start = () => {
     close();
     run();
@@ -214,7 +208,7 @@ function StepButton({ label, steps, asksFirst, perform, children }: StepButtonPr
         data-overrides={asksFirst ? undefined : true}
         title={displayOutput(lines.join('\n'))}
         disabled={isBusy || connection.value.state !== 'live'}
-        onClick={asksFirst ? ask : start}
+        onClick={asksFirst ? setTo(isAsking, true) : start}
       >
         {asksFirst ? `${label}…` : label}
       </button>

@@ -11,6 +11,7 @@ import { MAX_TXN_KEYS } from '../../model/transactions.ts';
 import { addPendingEdit, type Edit, pendingEditOf, pendingEdits } from '../../pending-edits.ts';
 import { isSaving } from '../../saving.ts';
 import { CancelButton, TypedText, useDraft } from '../../typed-text.tsx';
+import { setTo } from '../controls.tsx';
 import { Diff } from '../diff.tsx';
 import { MaskedValue, ShortValue } from '../masked.tsx';
 import { needsDiff } from '../value-change.tsx';
@@ -148,14 +149,7 @@ function JsonTools({ text: draft, stored = '' }: JsonToolsProps) {
   if (formatted === withLineEnding(text, '\n')) return null;
   return (
     <p class="value">
-      <button
-        type="button"
-        class="text"
-        disabled={isSaving.value}
-        onClick={() => {
-          draft.value = formatted;
-        }}
-      >
+      <button type="button" class="text" disabled={isSaving.value} onClick={setTo(draft, formatted)}>
         Format JSON
       </button>
     </p>

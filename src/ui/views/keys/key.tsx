@@ -17,7 +17,7 @@ import { changes, hosts, saves, session } from '../../state.ts';
 import { useDraft } from '../../typed-text.tsx';
 import { loadLease } from '../../undoable.ts';
 import { ChangeTable, LoadOlderButton } from '../changes.tsx';
-import { ErrorAlert } from '../controls.tsx';
+import { ErrorAlert, setTo } from '../controls.tsx';
 import { useAction, useAsync } from '../hooks.ts';
 import { MaskedValue, ShortValue } from '../masked.tsx';
 import { ReadOnlyHelp } from '../read-only.tsx';
@@ -78,13 +78,7 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
         <Skipped name={name} />
         {error !== '' && <p class="failed">{error}</p>}
         {openEdit.value !== undefined ? (
-          <KeyEditor
-            name={name}
-            {...openEdit.value}
-            close={() => {
-              openEdit.value = undefined;
-            }}
-          />
+          <KeyEditor name={name} {...openEdit.value} close={setTo(openEdit, undefined)} />
         ) : !isLoaded ? (
           error === '' && <p class="value muted">Loading …</p>
         ) : (
@@ -219,13 +213,7 @@ function StoredValue({ value }: { readonly value: ByteString }) {
       {formatted !== value && (
         <p class="value muted">
           {isRaw.value ? 'As stored. ' : 'Formatted for reading. '}
-          <button
-            type="button"
-            class="text"
-            onClick={() => {
-              isRaw.value = !isRaw.value;
-            }}
-          >
+          <button type="button" class="text" onClick={setTo(isRaw, !isRaw.value)}>
             {isRaw.value ? 'Show formatted' : 'Show as stored'}
           </button>
         </p>

@@ -14,7 +14,7 @@ import { isMasked } from '../../masking.ts';
 import { linkTo, selectedKey } from '../../route.ts';
 import { changes, saves, session } from '../../state.ts';
 import { useDraft } from '../../typed-text.tsx';
-import { Search } from '../controls.tsx';
+import { Search, setTo } from '../controls.tsx';
 import { useAsync } from '../hooks.ts';
 import { MASK } from '../masked.tsx';
 import { ReadOnlyHelp } from '../read-only.tsx';
@@ -36,12 +36,7 @@ export function KeysPage() {
         <div class="key-tools">
           <Search label="Find a key or value" text={search} />
           {canWrite && (
-            <button
-              type="button"
-              onClick={() => {
-                isCreating.value = true;
-              }}
-            >
+            <button type="button" onClick={setTo(isCreating, true)}>
               New key
             </button>
           )}
@@ -62,13 +57,7 @@ export function KeysPage() {
         )}
       </section>
       {/* Outside the sections, because a narrow window hides one of them. */}
-      {isCreating.value && (
-        <NewKeyDialog
-          close={() => {
-            isCreating.value = false;
-          }}
-        />
-      )}
+      {isCreating.value && <NewKeyDialog close={setTo(isCreating, false)} />}
       <section>
         {selected === undefined ? (
           <p class="muted">Select a key to see its value and its history.</p>
@@ -106,9 +95,6 @@ function DirectoryListing({ directory, range, start }: DirectoryListingProps) {
   );
   if (listing === undefined && error === '') return <p class="muted">Loading …</p>;
   const { entries = [], next } = listing ?? {};
-  const showNextPage = () => {
-    showsNextPage.value = true;
-  };
   return (
     <>
       {error !== '' ? (
@@ -134,7 +120,7 @@ function DirectoryListing({ directory, range, start }: DirectoryListingProps) {
         <DirectoryListing directory={directory} range={range} start={next} />
       )}
       {!showsNextPage.value && next !== undefined && error === '' && (
-        <button type="button" class="text" onClick={showNextPage}>
+        <button type="button" class="text" onClick={setTo(showsNextPage, true)}>
           More keys
         </button>
       )}

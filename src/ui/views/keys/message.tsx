@@ -5,6 +5,7 @@ import { useId } from 'preact/hooks';
 import { changeMessageProblem, MESSAGE_NOT_KEPT } from '../../../lib/index.ts';
 import { capitalize } from '../../model/text.ts';
 import { isSaving, type Outcome } from '../../saving.ts';
+import { setTo } from '../controls.tsx';
 
 export function MessageField({ message }: { readonly message: Signal<string> }) {
   const id = useId();
@@ -53,12 +54,7 @@ export function MessageWarning() {
   return (
     <p class="row message-warning" role="alert">
       <span class="warning">{warning.value}</span>
-      <button
-        type="button"
-        onClick={() => {
-          warning.value = '';
-        }}
-      >
+      <button type="button" onClick={setTo(warning, '')}>
         Dismiss
       </button>
     </p>

@@ -6,7 +6,7 @@ import { DISCARDED_TEXT } from '../../../lib/text/index.ts';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import type { Turn } from '../../../proto/index.ts';
 import { mayEdit } from '../../api/access.ts';
-import { GRPC_CODE, RpcError } from '../../api/gateway.ts';
+import { hasCode, RpcError } from '../../api/gateway.ts';
 import type { KeyWrite } from '../../api/kv.ts';
 import { fetchCheck, fetchPreview, refusalsOf, turnFor } from '../../api/render.ts';
 import { type Edit, rebase } from '../../pending-edits.ts';
@@ -89,7 +89,7 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
       if (!closed.signal.aborted) isSaving.value = isUnknown.value = false;
     });
     if (outcome?.type === 'lost')
-      throw new RpcError(GRPC_CODE.unavailable, 'not saved: the request was lost, and nothing has changed');
+      throw new RpcError('unavailable', 'not saved: the request was lost, and nothing has changed');
     if (outcome === undefined) return;
     if (outcome.type === 'conflict') return onConflict(rebase(writes, outcome.current));
     saves.value++;
@@ -199,7 +199,7 @@ async function checkWrites(writes: readonly KeyWrite[], reveal: boolean, turn?: 
       throw new Error('Its turn has expired: run the checks, and save again.');
     return { type: 'finished', response };
   } catch (error) {
-    if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return { type: 'no renderer' };
+    if (hasCode(error, 'not_found')) return { type: 'no renderer' };
     return { type: 'error', message: errorMessage(error) };
   }
 }

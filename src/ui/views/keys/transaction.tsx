@@ -9,6 +9,7 @@ import {
 } from '../../pending-edits.ts';
 import { isSaving } from '../../saving.ts';
 import { session } from '../../state.ts';
+import { setTo } from '../controls.tsx';
 import { ValueChange, ValueDiff } from '../value-change.tsx';
 import { KeyEditor } from './editor.tsx';
 import { LeaseChange } from './lease-change.tsx';
@@ -24,25 +25,16 @@ export function PendingTransaction() {
 
 function PendingBar({ count }: { readonly count: number }) {
   const isOpen = useSignal(false);
-  const close = () => {
-    isOpen.value = false;
-  };
   return (
     <section class="row pending-edits" aria-label="Transaction">
       <b role="status">{count === 1 ? '1 unsaved change' : `${count} unsaved changes`}</b>
       {pendingEdits.value.some(({ hasConflict }) => hasConflict) && (
         <span class="failed">Someone else has changed a key in the meantime.</span>
       )}
-      <button
-        type="button"
-        class="primary"
-        onClick={() => {
-          isOpen.value = true;
-        }}
-      >
+      <button type="button" class="primary" onClick={setTo(isOpen, true)}>
         Review…
       </button>
-      {isOpen.value && <Review close={close} />}
+      {isOpen.value && <Review close={setTo(isOpen, false)} />}
     </section>
   );
 }
@@ -55,13 +47,7 @@ function Review({ close }: { readonly close: () => void }) {
       <Modal title="Save as one transaction?" close={close}>
         <ul class="list key-list">
           {edits.map((edit) => (
-            <ReviewedEdit
-              key={edit.key}
-              edit={edit}
-              correct={() => {
-                corrected.value = edit;
-              }}
-            />
+            <ReviewedEdit key={edit.key} edit={edit} correct={setTo(corrected, edit)} />
           ))}
         </ul>
         {edits.map(({ key, value, base }) => (
@@ -81,12 +67,7 @@ function Review({ close }: { readonly close: () => void }) {
         />
       </Modal>
       {corrected.value !== undefined && (
-        <Correction
-          edit={corrected.value}
-          close={() => {
-            corrected.value = undefined;
-          }}
-        />
+        <Correction edit={corrected.value} close={setTo(corrected, undefined)} />
       )}
     </>
   );

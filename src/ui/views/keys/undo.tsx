@@ -8,6 +8,7 @@ import type { Edit } from '../../pending-edits.ts';
 import { connection, session } from '../../state.ts';
 import { CancelButton, TypedText, useDraft } from '../../typed-text.tsx';
 import { loadRollback, loadUndo, type Undoable } from '../../undoable.ts';
+import { setTo } from '../controls.tsx';
 import { useAsync } from '../hooks.ts';
 import { ShortValue } from '../masked.tsx';
 import { Time } from '../time.tsx';
@@ -34,9 +35,7 @@ export function UndoButton({ changes }: { readonly changes: Transaction }) {
       type="button"
       class="text"
       disabled={connection.value.state !== 'live'}
-      onClick={() => {
-        target.value = { revision };
-      }}
+      onClick={setTo(target, { revision })}
     >
       Undo…
     </button>
@@ -53,9 +52,7 @@ export function RollbackButton({
     <button
       type="button"
       disabled={connection.value.state !== 'live'}
-      onClick={() => {
-        target.value = { keys, revision };
-      }}
+      onClick={setTo(target, { keys, revision })}
     >
       Roll back {formatList(keys.map((key) => displayLine(key)))}
       {namesRevision && ` to revision ${revision.toLocaleString('en')}`}…
@@ -74,9 +71,7 @@ function TargetDialog({ revision, keys }: UndoTarget) {
     [],
   );
   const at = undoable?.changes[0]?.at;
-  const close = () => {
-    target.value = undefined;
-  };
+  const close = setTo(target, undefined);
   return (
     <Modal
       close={close}
