@@ -179,6 +179,24 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined).each([
     expect(await get('/route/active')).toBe('a');
   });
 
+  test('says that nothing was saved if its turn expires during the checks', async () => {
+    await set('/app/slow', 'old');
+    await using opened = await open();
+    const { page } = opened;
+    await edit(page, '/app/slow', 'new');
+    // The turn is granted, but not renewed. The checks last until the third attempt to renew it.
+    const expired = Promise.withResolvers<void>();
+    let requests = 0;
+    await page.route('**/v3/render/turn', async (route) => {
+      await route.fulfill({ json: { is_held: ++requests === 1 } });
+      if (requests > 3) expired.resolve();
+    });
+    await page.route('**/v3/render/check', (route) => expired.promise.then(() => route.continue()));
+    await button(page, 'Save').click();
+    await page.getByText('Nothing was checked or saved. Its turn has expired').waitFor();
+    expect(await get('/app/slow')).toBe('old');
+  });
+
   test('finds out that a write without a response was saved, even if the key has changed again', async () => {
     await set('/app/lost', 'old');
     await using opened = await open();

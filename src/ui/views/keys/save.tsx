@@ -1,7 +1,7 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { changeMessageProblem } from '../../../lib/index.ts';
+import { changeMessageProblem, messageOf } from '../../../lib/index.ts';
 import { DISCARDED_TEXT } from '../../../lib/text/index.ts';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.ts';
 import type { Turn } from '../../../proto/index.ts';
@@ -196,11 +196,12 @@ async function checkWrites(writes: readonly KeyWrite[], reveal: boolean, turn?: 
     await turn?.take(performance.now() + TURN_TIMEOUT_MS);
     const response = await fetchCheck(writes, reveal, turn !== undefined);
     if ((await turn?.lasts()) === false)
-      throw new Error('Its turn has expired: run the checks, and save again.');
+      throw new Error('its turn has expired: run the checks, and save again');
     return { type: 'finished', response };
   } catch (error) {
     if (hasCode(error, 'not_found')) return { type: 'no renderer' };
-    return { type: 'error', message: errorMessage(error) };
+    // A turn that times out or expires isn't a failed request, but the user has to learn of it in the same way.
+    return { type: 'error', message: errorMessage(new RpcError('cancelled', messageOf(error))) };
   }
 }
 
