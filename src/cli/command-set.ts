@@ -174,10 +174,8 @@ export function hasCommandOrGroup({ commands }: CommandSet, name: string): boole
 
 /** Lists the commands with their summaries, one per line, optionally only those of one group. */
 export function summaryLines({ commands }: CommandSet, group?: string): string {
-  const names = Object.entries(commands).filter(
-    ([name]) => group === undefined || name.startsWith(`${group} `),
-  );
-  return formatRows(summaryRows(Object.fromEntries(names)));
+  const rows = summaryRows(commands);
+  return formatRows(rows.filter(([name]) => group === undefined || name.startsWith(`${group} `)));
 }
 
 export function summaryRows(commands: CommandSet['commands']): readonly UsageRow[] {

@@ -2,22 +2,19 @@ import { formatDuration } from '../../lib/index.ts';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.ts';
 import type { Member, ResponseHeader } from '../../proto/generated/etcd_rpc.ts';
 import { alarmName } from '../../proto/index.ts';
-import { hexId } from './columns.ts';
+import { hexId, hexLease } from './columns.ts';
 import { type EndpointStatus, formatTxnResponse, type Printer, unsupported } from './printer.ts';
 import { asLines, goQuote } from './text.ts';
 
 type Value = string | number | bigint | boolean;
-
-/** In hex, lease IDs are padded with zeros to this width. */
-const LEASE_DIGITS = 16;
 
 /**
  * One field per line, such as `"Revision" : 8`. Bytes and names are quoted as in Go. With `hex`, IDs are hexadecimal,
  * but keys and values are not.
  */
 export function fieldsPrinter(hex: boolean): Printer {
-  const id = (name: string, value: bigint, digits = 0): string =>
-    fieldLine(name, hex ? hexId(value).padStart(digits, '0') : value);
+  const id = (name: string, value: bigint, inHex = hexId): string =>
+    fieldLine(name, hex ? inHex(value) : value);
   const printer: Printer = {
     put: ({ header, prevKv }) => formatHeader(header) + formatKeyValue('Prev', prevKv),
     get: ({ header, kvs, more, count }) =>
@@ -44,17 +41,17 @@ export function fieldsPrinter(hex: boolean): Printer {
         )
         .join(''),
     leaseGrant: ({ header, ID, TTL }) =>
-      formatHeader(header) + id('ID', ID, LEASE_DIGITS) + fieldLine('TTL', TTL),
+      formatHeader(header) + id('ID', ID, hexLease) + fieldLine('TTL', TTL),
     leaseTimeToLive: ({ header, ID, TTL, grantedTTL, keys }) =>
       formatHeader(header) +
-      id('ID', ID, LEASE_DIGITS) +
+      id('ID', ID, hexLease) +
       fieldLine('TTL', TTL) +
       fieldLine('GrantedTTL', grantedTTL) +
       keys.map((key) => fieldLine('Key', goQuote(key))).join(''),
     leaseKeepAlive: ({ header, ID, TTL }) =>
-      formatHeader(header) + id('ID', ID, LEASE_DIGITS) + fieldLine('TTL', TTL),
+      formatHeader(header) + id('ID', ID, hexLease) + fieldLine('TTL', TTL),
     leases: ({ header, leases }) =>
-      formatHeader(header) + leases.map(({ ID }) => id('ID', ID, LEASE_DIGITS)).join(''),
+      formatHeader(header) + leases.map(({ ID }) => id('ID', ID, hexLease)).join(''),
     memberList: ({ header, members }) => formatHeader(header) + asLines(members.map(member)),
     memberAdd: unsupported('fields'),
     memberChange: unsupported('fields'),
@@ -137,7 +134,7 @@ export function fieldsPrinter(hex: boolean): Printer {
       fieldLine(`${prefix}ModRevision`, kv.modRevision) +
       fieldLine(`${prefix}Version`, kv.version) +
       fieldLine(`${prefix}Value`, goQuote(kv.value)) +
-      id(`${prefix}Lease`, kv.lease, LEASE_DIGITS)
+      id(`${prefix}Lease`, kv.lease, hexLease)
     );
   }
 

@@ -74,13 +74,6 @@ export interface Printer {
   message(message: Message): Output;
 }
 
-/** Options of the `simple` format. */
-export interface SimpleOptions {
-  readonly hex: boolean;
-  /** Set by `get --print-value-only`. */
-  readonly valueOnly: boolean;
-}
-
 /** Formats the response to one operation of a transaction; returns undefined for an unknown operation. */
 export function formatTxnResponse(
   printer: Pick<Printer, 'put' | 'get' | 'del' | 'txn'>,

@@ -12,15 +12,15 @@ import {
   STATUS_COLUMNS,
   tableRows,
 } from './columns.ts';
-import { formatTxnResponse, type Output, type Printer, type SimpleOptions } from './printer.ts';
+import { formatTxnResponse, type Output, type Printer } from './printer.ts';
 import { asLines, goQuote, hexBytes } from './text.ts';
 
 /** The default format: keys and values on lines of their own, for people and shell loops. */
-export function simplePrinter(options: SimpleOptions): Printer {
-  const text = (bytes: Buffer): Output => (options.hex ? hexBytes(bytes) : bytes);
+export function simplePrinter({ hex, valueOnly }: Readonly<Record<'hex' | 'valueOnly', boolean>>): Printer {
+  const text = (bytes: Buffer): Output => (hex ? hexBytes(bytes) : bytes);
   const keyValue = (kv: KeyValue | undefined): Output[] => {
     if (kv === undefined) return ['\n', '\n'];
-    return options.valueOnly ? [text(kv.value), '\n'] : [text(kv.key), '\n', text(kv.value), '\n'];
+    return valueOnly ? [text(kv.value), '\n'] : [text(kv.key), '\n', text(kv.value), '\n'];
   };
 
   const printer: Printer = {

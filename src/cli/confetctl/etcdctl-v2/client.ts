@@ -1,9 +1,7 @@
-import type { TlsOptions } from '../../../client/index.ts';
 import { type Clock, type HttpResponse, retryFor } from '../../../lib/io/index.ts';
-import type { HttpTransport } from '../../../lib/net/index.ts';
 import { goQuote } from '../../output/text.ts';
 import { badArguments, explanationOf, RequestError } from './errors.ts';
-import { createTransport, sendHttp } from './http.ts';
+import type { SendHttp } from './http.ts';
 
 const MAX_REDIRECTS = 10;
 /** The server doesn't accept the host name, and hasn't looked at the request. */
@@ -32,7 +30,7 @@ export interface V2ClientOptions {
   readonly timeoutMs: number;
   /** Timeout for a request to all endpoints together. */
   readonly totalTimeoutMs: number;
-  readonly tls: () => Promise<TlsOptions>;
+  readonly sendHttp: SendHttp;
   /** Whether endpoints without a scheme use TLS. */
   readonly hasCertificates: boolean;
   /** Credentials for basic authentication, as `user:password`. */
@@ -50,14 +48,12 @@ interface V2Endpoint {
 /** A client for etcd's v2 HTTP API. It tries its endpoints in order, starting with the one that responded last. */
 export class V2Client {
   readonly #options: V2ClientOptions;
-  readonly #transport: HttpTransport;
   /** The origins of the endpoints that the user has named. */
   readonly #namedOrigins: readonly string[];
   #endpoints: readonly V2Endpoint[];
 
   constructor(options: V2ClientOptions) {
     this.#options = options;
-    this.#transport = createTransport(options.tls);
     this.#endpoints = options.endpoints.map((text) => parseV2Endpoint(text.trim(), options.hasCertificates));
     this.#namedOrigins = this.#endpoints.map(({ url }) => url.origin);
   }
@@ -77,11 +73,11 @@ export class V2Client {
    * request reports why each endpoint fails.
    */
   async waitForEndpoint(timeoutMs: number): Promise<void> {
-    const { clock, tls, totalTimeoutMs } = this.#options;
+    const { clock, sendHttp, totalTimeoutMs } = this.#options;
     const probeAll = async (remainingMs: number): Promise<void> => {
       const done = new AbortController();
       const timeouts = { total: Math.min(remainingMs, totalTimeoutMs) };
-      const options = { transport: this.#transport, clock, tls, timeouts, signal: done.signal };
+      const options = { timeouts, signal: done.signal };
       const probes = this.#endpoints.map(async (endpoint) => {
         await sendHttp(requestUrl(endpoint.url, { method: 'GET', path: '/version' }), options);
         return endpoint;
@@ -117,13 +113,8 @@ export class V2Client {
 
   /** Reads a URL that isn't part of the API, such as a member's `/health`. */
   async read(url: string): Promise<string> {
-    const { clock, tls, totalTimeoutMs: total } = this.#options;
-    const response = await sendHttp(new URL(url), {
-      transport: this.#transport,
-      clock,
-      tls,
-      timeouts: { total },
-    });
+    const { sendHttp, totalTimeoutMs: total } = this.#options;
+    const response = await sendHttp(new URL(url), { timeouts: { total } });
     return response.text;
   }
 
@@ -133,7 +124,7 @@ export class V2Client {
 
   /** Sends a request to one endpoint and follows its redirects; with a password, only to the named endpoints. */
   async #sendTo(endpoint: V2Endpoint, request: ApiRequest, deadlineMs: number): Promise<HttpResponse> {
-    const { clock, tls, trace, timeoutMs, totalTimeoutMs, credentials } = this.#options;
+    const { clock, sendHttp, trace, timeoutMs, totalTimeoutMs, credentials } = this.#options;
     const { method, signal } = request;
     const { type, body } = requestBody(request);
     const headers = {
@@ -152,16 +143,7 @@ export class V2Client {
         signal === undefined
           ? { total, ...(timeoutMs > 0 ? { headers: timeoutMs } : {}) }
           : { connect: totalTimeoutMs };
-      const response = await sendHttp(url, {
-        method,
-        headers,
-        body,
-        transport: this.#transport,
-        clock,
-        tls,
-        timeouts,
-        signal,
-      });
+      const response = await sendHttp(url, { method, headers, body, timeouts, signal });
       if (response.status >= 500) throw serverError(endpoint, response.status);
       if (response.status === MISDIRECTED) throw new RequestError(explanationOf(response));
       if (response.status < 300 || response.status >= 400) return response;

@@ -12,6 +12,7 @@ import { promptPassword } from '../invocation/password.ts';
 import { V2Client } from './client.ts';
 import { badArguments, EXIT, RequestError } from './errors.ts';
 import type { Globals } from './globals.ts';
+import { httpSender } from './http.ts';
 import type { KeyNode, KeysResponse } from './keys-api.ts';
 import { listMembers } from './members-api.ts';
 
@@ -22,7 +23,6 @@ export class V2Invocation {
   readonly deps: CliDeps;
   /** Reads the next line of standard input. */
   readonly readLine: () => Promise<string>;
-  #credentials: Promise<string | undefined> | undefined;
 
   constructor(args: readonly string[], globals: Globals, deps: CliDeps) {
     this.args = args;
@@ -54,7 +54,7 @@ export class V2Invocation {
   async clientWithoutSync(): Promise<V2Client> {
     const { globals, deps } = this;
     const { 'ca-file': cacert, 'cert-file': cert, 'key-file': key, 'discovery-srv': domain } = globals;
-    this.#credentials ??= this.#readCredentials();
+    const credentials = this.#readCredentials();
     const tlsFlags = { cacert: 'ca-file', cert: 'cert-file', key: 'key-file' };
     const fail = (error: unknown): never => {
       throw failure(messageOf(error));
@@ -66,9 +66,12 @@ export class V2Invocation {
       clock: deps.clock,
       timeoutMs: globals.timeout,
       totalTimeoutMs: globals['total-timeout'],
-      tls: await loadTlsOptions({ cacert, cert, key }, deps, tlsFlags).catch(fail),
+      sendHttp: httpSender(
+        await loadTlsOptions({ cacert, cert, key }, deps, tlsFlags).catch(fail),
+        deps.clock,
+      ),
       hasCertificates: cacert !== '' || cert !== '',
-      credentials: await this.#credentials,
+      credentials: await credentials,
       trace: this.#trace,
     });
     if (dialTimeoutMs > 0) await client.waitForEndpoint(dialTimeoutMs);
@@ -103,13 +106,8 @@ export function keyArgument({ args: [key] }: V2Invocation): string {
 /** Formats a response as etcdctl does with --output. */
 function formatResponse(response: KeysResponse, format: Globals['output']): string {
   const { action, node, prevNode, index } = response;
-  if (format === 'json') {
-    return jsonLine({
-      action,
-      node: nodeJson(node),
-      prevNode: prevNode === undefined ? null : nodeJson(prevNode),
-    });
-  }
+  if (format === 'json')
+    return jsonLine({ action, node: nodeJson(node), prevNode: prevNode ? nodeJson(prevNode) : null });
   const previous = `PrevNode.Value: ${prevNode?.value ?? ''}\n`;
   const value = `${node.value ?? ''}\n`;
   if (format === 'simple') return action === 'delete' ? previous : value;
@@ -117,7 +115,7 @@ function formatResponse(response: KeysResponse, format: Globals['output']): stri
     `Key: ${node.key ?? ''}\n`,
     `Created-Index: ${node.createdIndex ?? 0}\n`,
     `Modified-Index: ${node.modifiedIndex ?? 0}\n`,
-    prevNode === undefined ? '' : previous,
+    prevNode ? previous : '',
     `TTL: ${node.ttl ?? 0}\n`,
     `Index: ${index}\n`,
     action === 'delete' ? '' : `\n${value}`,

@@ -10,27 +10,26 @@ const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 const IDLE_TIMEOUT_MS = 5_000;
 
 /** Timeouts in milliseconds; an omitted one doesn't apply. */
-export interface Timeouts {
+interface Timeouts {
   readonly connect?: number;
   /** Until the headers of the response have arrived. */
   readonly headers?: number;
   readonly total?: number;
 }
 
-export interface SendOptions {
+interface SendOptions {
   /** GET by default. */
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** From {@link createTransport}, with the same `tls`. */
-  readonly transport: HttpTransport;
-  readonly clock: Clock;
-  readonly tls: () => Promise<TlsOptions>;
   readonly timeouts: Timeouts;
   readonly signal?: AbortSignal | undefined;
 }
 
-export function createTransport(tls: () => Promise<TlsOptions>): HttpTransport {
+/** Sends a request and reads its response, of any status. Rejects with a {@link RequestError}. */
+export type SendHttp = (url: URL, options: SendOptions) => Promise<HttpResponse>;
+
+function createTransport(tls: () => Promise<TlsOptions>): HttpTransport {
   return new HttpTransport({
     tls: async () => {
       const options = await tls();
@@ -50,34 +49,37 @@ export function createTransport(tls: () => Promise<TlsOptions>): HttpTransport {
   });
 }
 
-/** Sends a request and reads its response, of any status. Rejects with a {@link RequestError}. */
-export async function sendHttp(url: URL, options: SendOptions): Promise<HttpResponse> {
-  const { method = 'GET', headers = {}, body, transport, clock, tls, timeouts, signal } = options;
-  const deadline = new AbortController();
-  const timer =
-    timeouts.total === undefined ? undefined : clock.schedule(timeouts.total, () => deadline.abort());
-  try {
-    return await transport.roundTrip(
-      { method, url, headers, body, connectTimeoutMs: timeouts.connect, headersTimeoutMs: timeouts.headers },
-      signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]),
-    );
-  } catch (error) {
-    if (signal?.aborted === true) throw new RequestError('interrupted', { isFinal: true });
-    if (deadline.signal.aborted)
-      throw new RequestError('context deadline exceeded', { unreachable: true, isFinal: true });
-    if (error instanceof HttpTimeoutError) {
-      throw error.phase === 'connect'
-        ? new RequestError(`dial tcp ${url.host}: i/o timeout`, { unreachable: true })
-        : new RequestError(`client: endpoint ${url.origin} exceeded header timeout`);
+/** Returns a function whose requests share their connections. */
+export function httpSender(tls: () => Promise<TlsOptions>, clock: Clock): SendHttp {
+  const transport = createTransport(tls);
+  return async (url, { method = 'GET', headers = {}, body, timeouts, signal }) => {
+    const request = { method, url, headers, body };
+    const deadline = new AbortController();
+    const timer =
+      timeouts.total === undefined ? undefined : clock.schedule(timeouts.total, () => deadline.abort());
+    try {
+      return await transport.roundTrip(
+        { ...request, connectTimeoutMs: timeouts.connect, headersTimeoutMs: timeouts.headers },
+        signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]),
+      );
+    } catch (error) {
+      if (signal?.aborted === true) throw new RequestError('interrupted', { isFinal: true });
+      if (deadline.signal.aborted)
+        throw new RequestError('context deadline exceeded', { unreachable: true, isFinal: true });
+      if (error instanceof HttpTimeoutError) {
+        throw error.phase === 'connect'
+          ? new RequestError(`dial tcp ${url.host}: i/o timeout`, { unreachable: true })
+          : new RequestError(`client: endpoint ${url.origin} exceeded header timeout`);
+      }
+      const address = { host: withoutBrackets(url.hostname), port: Number(url.port || 443) };
+      const diagnosis =
+        url.protocol === 'https:' ? await diagnoseTlsFailure(address, await tls(), clock) : undefined;
+      if (diagnosis === undefined) throw requestError(error, url);
+      throw new RequestError(`${url.origin}: ${diagnosis}`, { unreachable: true });
+    } finally {
+      timer?.cancel();
     }
-    const address = { host: withoutBrackets(url.hostname), port: Number(url.port || 443) };
-    const diagnosis =
-      url.protocol === 'https:' ? await diagnoseTlsFailure(address, await tls(), clock) : undefined;
-    if (diagnosis === undefined) throw requestError(error, url);
-    throw new RequestError(`${url.origin}: ${diagnosis}`, { unreachable: true });
-  } finally {
-    timer?.cancel();
-  }
+  };
 }
 
 const GO_ERRNO_MESSAGES: Readonly<Record<string, string>> = {

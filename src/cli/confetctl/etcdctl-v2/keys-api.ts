@@ -30,10 +30,7 @@ const ErrorBody = v.object({
   index: v.optional(v.unknown(), 0),
 });
 
-export interface KeysResponse {
-  readonly action: string;
-  readonly node: KeyNode;
-  readonly prevNode: KeyNode | undefined;
+export interface KeysResponse extends Readonly<v.InferOutput<typeof SuccessBody>> {
   /** The store's index at the time of the response. */
   readonly index: number;
 }
@@ -80,10 +77,7 @@ function decode(response: HttpResponse): KeysResponse {
   const json = parseJson(text);
   if (status === 200 || status === 201) {
     const result = v.safeParse(SuccessBody, json);
-    if (result.success) {
-      const { action, node, prevNode } = result.output;
-      return { action, node, prevNode: prevNode ?? undefined, index: Number(headers['x-etcd-index'] ?? 0) };
-    }
+    if (result.success) return { ...result.output, index: Number(headers['x-etcd-index'] ?? 0) };
   } else {
     const result = v.safeParse(ErrorBody, json);
     if (result.success) {

@@ -14,12 +14,12 @@ import type { Invocation } from '../invocation/command.ts';
 import { type ConnectionContext, daemonConnection } from '../invocation/suggestions.ts';
 import { callRenderer } from './renderer.ts';
 
-/** Works with one host, whose status has just been read. */
-type Task<Value> = (
-  client: Client,
-  status: RenderStatusResponse,
-  connection: ConnectionContext,
-) => Promise<Value>;
+/** A daemon whose status has just been read. */
+export interface AskedDaemon {
+  readonly client: Client;
+  readonly status: RenderStatusResponse;
+  readonly connection: ConnectionContext;
+}
 
 /** `host` is the daemon's name, or '' if the endpoint hasn't told it. */
 export type EndpointResult<Value> = { readonly endpoint: string; readonly host: string } & (
@@ -31,22 +31,22 @@ export type EndpointResult<Value> = { readonly endpoint: string; readonly host: 
 /** Runs a task for all endpoints at the same time. Rejects if none renders files, or if the only one can't be asked. */
 export async function askEndpoints<Value>(
   invocation: Invocation,
-  task: Task<Value>,
+  task: (daemon: AskedDaemon) => Promise<Value>,
 ): Promise<readonly EndpointResult<Value>[]> {
   const endpoints = [...new Set(invocation.globals.endpoints)];
-  const run = (endpoint: string, client: Client, status: RenderStatusResponse) =>
-    task(client, status, daemonConnection(invocation, endpoint, status)).then<
-      EndpointResult<Value>,
-      EndpointResult<Value>
-    >(
-      (value) => ({ endpoint, host: status.host, is: 'done', value }),
-      (error: unknown) => ({
-        endpoint,
-        host: status.host,
-        is: codeOf(error) === 'not_found' ? 'absent' : 'failed',
-        error,
-      }),
-    );
+  const run = async (
+    endpoint: string,
+    client: Client,
+    status: RenderStatusResponse,
+  ): Promise<EndpointResult<Value>> => {
+    const { host } = status;
+    const connection = daemonConnection(invocation, endpoint, status);
+    try {
+      return { endpoint, host, is: 'done', value: await task({ client, status, connection }) };
+    } catch (error) {
+      return { endpoint, host, is: codeOf(error) === 'not_found' ? 'absent' : 'failed', error };
+    }
+  };
   if (endpoints.length <= 1) {
     const client = await invocation.client();
     return [await run(endpoints.join(), client, await callRenderer(client.renderStatus()))];
@@ -80,10 +80,6 @@ export interface Section {
 }
 
 /** Prints a section for each endpoint, under the name of its host. With several endpoints, the JSON is an array. */
-export async function showEndpoints(invocation: Invocation, task: Task<Section>): Promise<void> {
-  await printSections(invocation, await askEndpoints(invocation, task));
-}
-
 export async function printSections(
   invocation: Invocation,
   results: readonly EndpointResult<Section>[],

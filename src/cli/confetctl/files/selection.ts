@@ -19,16 +19,11 @@ export function matchFiles<File extends NamedFile>(
   return filesNamed(files, argument, resolve(argument));
 }
 
-/** Like {@link matchFiles}, but fails with the available files if the argument names none. */
-export function requireFiles<File extends NamedFile>(
-  files: readonly File[],
-  argument: string,
-): readonly File[] {
-  const matches = matchFiles(files, argument);
-  if (matches.length > 0) return matches;
+/** The error for an argument that names none of the files, which it lists. */
+export function noSuchFile(files: readonly NamedFile[], argument: string): Error {
   const hint =
     files.length === 0
       ? ': conf.d declares none'
       : `; there are: ${abbreviateList(files.map(({ dest }) => shortenPath(dest)))}`;
-  throw failure(`no resource has dest ${argument}${hint}`);
+  return failure(`no resource has dest ${argument}${hint}`);
 }

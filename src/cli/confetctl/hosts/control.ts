@@ -68,7 +68,7 @@ export async function sendControl(
 
 async function throughEndpoints(invocation: Invocation, control: Control, local: boolean): Promise<Outcome> {
   let fleetClient: Client | undefined;
-  const results = await askEndpoints(invocation, (client, status) => {
+  const results = await askEndpoints(invocation, ({ client, status }) => {
     if (status.reportedAs !== '') fleetClient ??= client;
     return applyControl(control, status, remoteControls(client));
   });

@@ -3,8 +3,8 @@
 import type { Client } from '../../../client/index.ts';
 import { undefinedFor } from '../../../lib/index.ts';
 import type { RenderHostResponse } from '../../../proto/generated/render.ts';
+import { failure } from '../../exit-error.ts';
 import { badArguments, type Invocation } from '../invocation/command.ts';
-import { ifImplemented } from '../invocation/request.ts';
 
 /** Undefined if the server renders no files, or hides its renderer from this caller. */
 export function hostAt(client: Client): Promise<RenderHostResponse | undefined> {
@@ -22,8 +22,7 @@ export function requireSingleEndpoint({ globals: { endpoints } }: Invocation): v
 /** The host that --local selects. Fails if the endpoint is no host. */
 export async function endpointHost(invocation: Invocation): Promise<RenderHostResponse> {
   requireSingleEndpoint(invocation);
-  return await ifImplemented(
-    (await invocation.client()).renderHost(),
-    'this server renders no files: without --local, the command asks the hosts that do',
-  );
+  const host = await (await invocation.client()).renderHost().catch(undefinedFor('unimplemented'));
+  if (host !== undefined) return host;
+  throw failure('this server renders no files: without --local, the command asks the hosts that do');
 }

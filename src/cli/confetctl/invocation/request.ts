@@ -1,7 +1,5 @@
 import type { Method } from '../../../client/index.ts';
-import { codeOf } from '../../../lib/index.ts';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.ts';
-import { failure } from '../../exit-error.ts';
 import type { Message } from '../../output/printer.ts';
 import type { Invocation } from './command.ts';
 
@@ -22,11 +20,4 @@ export async function printMessage(
 ): Promise<void> {
   const printer = await invocation.printer();
   await invocation.print(printer.message({ ...formats, header }));
-}
-
-/** Awaits a call that not every server implements, and replaces an `unimplemented` error with the explanation. */
-export function ifImplemented<Response>(call: Promise<Response>, explanation: string): Promise<Response> {
-  return call.catch((error: unknown) => {
-    throw codeOf(error) === 'unimplemented' ? failure(explanation) : error;
-  });
 }

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { flag } from '../../../../lib/flags/index.ts';
 import { badArguments, command, type Invocation } from '../../invocation/command.ts';
 import { addHosts, addUser, installedDirectory, renewCertificates } from './directory.ts';
-import type { CertificateHost } from './host.ts';
+import { type CertificateHost, peerUrl } from './host.ts';
 
 const DIR_FLAG = {
   dir: flag.string('directory of the CA and the certificates', { default: 'certs' }),
@@ -42,8 +42,8 @@ export const certsInit = command({
               'Add each new member to the cluster from here:\n',
               `  . ${dir}/admin/env\n`,
               ...added.map(
-                ({ name, peerUrl }) =>
-                  `  ${npx}confetctl member add ${name} --peer-urls=${peerUrl} --auto-promote\n`,
+                (host) =>
+                  `  ${npx}confetctl member add ${host.name} --peer-urls=${peerUrl(host)} --auto-promote\n`,
               ),
               '\n',
             ]

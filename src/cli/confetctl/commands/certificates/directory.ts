@@ -15,7 +15,7 @@ import {
   createDirectory,
   TEMPORARY_MARKER,
 } from './authority.ts';
-import { type CertificateHost, clientUrl, hostConfig, hostProfiles, peerUrl } from './host.ts';
+import { type CertificateHost, clientUrl, hostConfig, hostProfiles } from './host.ts';
 
 const ADMIN = 'admin';
 
@@ -26,7 +26,7 @@ function clientProfiles(directory: string): Readonly<Record<string, CertificateP
 
 interface AddedHosts {
   /** The hosts that had no certificates yet. */
-  readonly added: readonly { readonly name: string; readonly peerUrl: string }[];
+  readonly added: readonly CertificateHost[];
   /** Whether there were hosts before, so that the added ones join an existing cluster. */
   readonly joinsCluster: boolean;
   readonly validToMs: number;
@@ -60,16 +60,11 @@ export async function addHosts(
     // A host that is added later joins the members that exist by then.
     'confetd.yml': hostConfig(host, members, joinsCluster),
   });
-  const result = (authority: CertificateAuthority) => ({
-    added: added.map((host) => ({ name: host.name, peerUrl: peerUrl(host) })),
-    joinsCluster,
-    validToMs: authority.validToMs,
-  });
   const opened = await CertificateAuthority.open(join(directory, 'ca'), nowMs);
   if (opened !== undefined) {
     for (const host of added)
       await createDirectory(join(directory, host.name), await hostFiles(opened, host));
-    return result(opened);
+    return { added, joinsCluster, validToMs: opened.validToMs };
   }
   if (joinsCluster) {
     throw new ConfetdError(
@@ -82,7 +77,7 @@ export async function addHosts(
   for (const host of added) Object.assign(tree, prefixPaths(host.name, await hostFiles(authority, host)));
   Object.assign(tree, prefixPaths(ADMIN, await clientFiles(authority, directory, ADMIN, members)));
   await createDirectory(directory, tree);
-  return result(authority);
+  return { added, joinsCluster, validToMs: authority.validToMs };
 }
 
 /** Creates the certificate of a user, and a file with the variables that confetctl and etcdctl need. */

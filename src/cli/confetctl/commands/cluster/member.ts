@@ -12,7 +12,7 @@ import { failure } from '../../../exit-error.ts';
 import { hexId } from '../../../output/columns.ts';
 import { joinList, parsePeerUrls } from '../../../peer-urls.ts';
 import { readStoredHosts } from '../../hosts/reports.ts';
-import { CONSISTENCY_FLAG, isLinearizable } from '../../invocation/arguments.ts';
+import { CONSISTENCY_FLAG, isLinearizable, onlyArgument } from '../../invocation/arguments.ts';
 import { badArguments, command, type Invocation } from '../../invocation/command.ts';
 import { forgetCommand, storeConnection } from '../../invocation/suggestions.ts';
 import { resolveMemberId } from './member-id.ts';
@@ -165,8 +165,7 @@ async function changeMember<Request extends { readonly ID: bigint }>(
 }
 
 function memberIdArgument(invocation: Invocation): Promise<bigint> {
-  const [text, ...more] = invocation.args;
-  if (text === undefined || more.length > 0) throw badArguments('member ID is not provided');
+  const text = onlyArgument(invocation, 'member ID is not provided');
   return resolveMemberId(invocation, text, (reason) =>
     badArguments(`bad member ID arg (${reason}), expecting ID in Hex`),
   );

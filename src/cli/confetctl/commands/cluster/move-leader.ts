@@ -1,9 +1,5 @@
 import type { Client } from '../../../../client/index.ts';
-import {
-  MaintenanceService,
-  type Member,
-  type StatusResponse,
-} from '../../../../proto/generated/etcd_rpc.ts';
+import { MaintenanceService, type StatusResponse } from '../../../../proto/generated/etcd_rpc.ts';
 import { hexId } from '../../../output/columns.ts';
 import { onlyArgument } from '../../invocation/arguments.ts';
 import { badArguments, command, type Invocation } from '../../invocation/command.ts';
@@ -42,10 +38,7 @@ async function findLeader(invocation: Invocation): Promise<Leader> {
     if (isLeader(status)) return { endpoint, id: status.leader };
     reportedLeaders.add(status.leader);
   }
-  const members = await client.memberList().then(
-    (response) => response.members,
-    (): Member[] => [],
-  );
+  const { members } = await client.memberList().catch(() => ({ members: [] }));
   for (const { ID, clientURLs } of members) {
     if (!reportedLeaders.has(ID)) continue;
     for (const endpoint of clientURLs) {

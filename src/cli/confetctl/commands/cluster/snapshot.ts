@@ -73,7 +73,7 @@ export const snapshotSave = command({
     }
     // A final snapshot has one more revision. Behind a proxy, it may come from a member that isn't frozen yet.
     if (lastRevision !== undefined && (await files.status(path)).revision !== lastRevision + 1)
-      throw new ExitError(EXIT.error, `${path} is not the final snapshot: run this command again`);
+      throw failure(`${path} is not the final snapshot: run this command again`);
     // etcd has sent its version only since 3.6.
     const versionLine = version === '' ? '' : `Server version ${version}\n`;
     if (isStdout) await deps.stderr(`Snapshot saved to standard output\n${versionLine}`);
@@ -91,13 +91,10 @@ async function freeze(client: Client): Promise<number> {
   } catch (error) {
     if (codeOf(error) === 'failed_precondition') return header?.revision ?? 0;
     const advice = 'the store may be frozen: run this command again, or confetctl alarm disarm';
-    throw new ExitError(EXIT.error, `${messageOf(error)}; ${advice}`);
+    throw failure(`${messageOf(error)}; ${advice}`);
   }
   await client.alarm({ ...alarm, action: Action.Deactivate });
-  throw new ExitError(
-    EXIT.error,
-    "only confetd's own store can be frozen: stop all writers, and omit --final",
-  );
+  throw failure("only confetd's own store can be frozen: stop all writers, and omit --final");
 }
 
 export const snapshotStatus = command({

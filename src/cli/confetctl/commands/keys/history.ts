@@ -13,6 +13,7 @@ import { asLines, goQuote, hexBytes } from '../../../output/text.ts';
 import { localTime } from '../../../output/time.ts';
 import { excerpts, quotedIfNeeded } from '../../../output/value-change.ts';
 import { maxDisplayWidth, padToWidth } from '../../../width.ts';
+import { timeJson } from '../../files/json.ts';
 import { keyRange, onlyArgument, utf8 } from '../../invocation/arguments.ts';
 import { badArguments, command } from '../../invocation/command.ts';
 import { parseMoment } from '../../invocation/moment.ts';
@@ -213,10 +214,7 @@ function changesJson(
     more,
     compact_revision: compactRevision,
     unsearched_revision: unsearchedRevision || undefined,
-    begins: beginning && {
-      revision: beginning.oldestRevision,
-      time: beginning.oldestTimeMs === 0 ? null : new Date(beginning.oldestTimeMs).toISOString(),
-    },
+    begins: beginning && { revision: beginning.oldestRevision, time: timeJson(beginning.oldestTimeMs) },
   };
   return jsonLine(json);
 }

@@ -4,6 +4,7 @@ import { paintIndicators } from '../../../output/colors.ts';
 import { chooseIndicators } from '../../../output/layout.ts';
 import { textOrJson } from '../../../output/printer.ts';
 import { abbreviateList } from '../../../progress.ts';
+import type { AskedDaemon } from '../../files/endpoints.ts';
 import { matchFiles } from '../../files/selection.ts';
 import { LOCAL_FLAG } from '../../hosts/scope.ts';
 import { badArguments, command } from '../../invocation/command.ts';
@@ -11,7 +12,7 @@ import { explain, mostSevere } from './explanation/explain.ts';
 import { otherProblems } from './files/other-problems.ts';
 import { responseJson } from './files/status.ts';
 import { statusText } from './files/status-text.ts';
-import { type AskedDaemon, type HostStatus, showOverview } from './hosts/overview.ts';
+import { type HostStatus, showOverview } from './hosts/overview.ts';
 import {
   findProblems,
   type IsShown,

@@ -5,8 +5,8 @@ import type { Clock } from '../../../../../lib/io/index.ts';
 import { type GoJsonObject, printableLine } from '../../../../../lib/text/index.ts';
 import { RenderService, type RenderStatusResponse } from '../../../../../proto/generated/render.ts';
 import { snakeCase } from '../../../../output/json-line.ts';
+import type { AskedDaemon } from '../../../files/endpoints.ts';
 import { sourceLine } from '../files/status-text.ts';
-import type { AskedDaemon } from '../hosts/overview.ts';
 import { fileJson, hookWhyJson } from './json.ts';
 import { fileText, hookText } from './text.ts';
 

@@ -3,7 +3,7 @@
 import type { Client } from '../../../../../client/index.ts';
 import { type Host, type HostProblem, isHostOf, type ReportedProblem } from '../../../../../fleet/index.ts';
 import { fails } from '../../../../../grading/index.ts';
-import { codeOf, groupsOf } from '../../../../../lib/index.ts';
+import { groupsOf, undefinedFor } from '../../../../../lib/index.ts';
 import { type ClusterViewResponse, ClusterViewService } from '../../../../../proto/generated/cluster_view.ts';
 import type { Member } from '../../../../../proto/generated/etcd_rpc.ts';
 import { describeLostMajority, downMembers, type Step } from '../../../../../proto/index.ts';
@@ -42,10 +42,7 @@ export async function readMembers(
 
 /** For a store that responds. Undefined only if it is etcd, so that a failed request can't hide a member that is down. */
 export async function requireMembers(store: Invocation, client: Client): Promise<Members | undefined> {
-  const view = await client.call(ClusterViewService.get, {}, 'read').catch((error: unknown) => {
-    if (codeOf(error) === 'unimplemented') return undefined;
-    throw error;
-  });
+  const view = await client.call(ClusterViewService.get, {}, 'read').catch(undefinedFor('unimplemented'));
   return view && (await completeView(store, client, view));
 }
 

@@ -25,10 +25,9 @@ import {
 } from '../../../../../fleet/index.ts';
 import { codeOf, messageOf } from '../../../../../lib/index.ts';
 import type { ClusterViewResponse } from '../../../../../proto/generated/cluster_view.ts';
-import type { RenderStatusResponse } from '../../../../../proto/generated/render.ts';
 import { downMembers } from '../../../../../proto/index.ts';
 import { failure } from '../../../../exit-error.ts';
-import { askEndpoints, printSections, type Section, showEndpoints } from '../../../files/endpoints.ts';
+import { type AskedDaemon, askEndpoints, printSections, type Section } from '../../../files/endpoints.ts';
 import { NO_HOSTS, printIgnored, readHosts, reportsDenied } from '../../../hosts/reports.ts';
 import { findScope, findStore } from '../../../hosts/scope.ts';
 import type { Invocation } from '../../../invocation/command.ts';
@@ -37,13 +36,6 @@ import { clusterProblemsJson, clusterProblemsText } from './cluster-problems.ts'
 import { endedHalts } from './halts.ts';
 import { type Members, memberProblems, readMembers, readOwnView, requireMembers } from './member-problems.ts';
 import { checkEtcdSpace, STORE_FULL_TEXT, type StoreSpace } from './store-space.ts';
-
-/** The daemon that has answered. */
-export interface AskedDaemon {
-  readonly client: Client;
-  readonly status: RenderStatusResponse;
-  readonly connection: ConnectionContext;
-}
 
 export interface HostStatus extends JoinedHost {
   readonly state: HostState;
@@ -124,8 +116,8 @@ export async function showOverview(
   };
   if (scope.store === undefined) {
     const daemon = scope.daemon ?? invocation;
-    return await showEndpoints(daemon, async (client, status, connection) => {
-      const asked = { client, status, connection };
+    const sections = await askEndpoints(daemon, async (asked) => {
+      const { client, status } = asked;
       if (options.local) return section(asked, { ...NO_REPORTS, ownView: await readOwnView(client) });
       const [reports, members] = await Promise.all([
         readOnlyHost(daemon, asked, options),
@@ -135,8 +127,9 @@ export async function showOverview(
       const space = mayBeEtcd ? await spaceOfOwnStore(daemon).catch(() => reports.space) : reports.space;
       return section(asked, { ...reports, members, space });
     });
+    return await printSections(daemon, sections);
   }
-  const results = scope.daemon === undefined ? [] : await askDaemons(scope.daemon);
+  const results = scope.daemon === undefined ? [] : await askEndpoints(scope.daemon, async (asked) => asked);
   const answer = results.find((result) => result.is === 'done');
   // An endpoint that hangs would use up the short time that the store is given.
   const failed = results.filter(({ is }) => is === 'failed').map(({ endpoint }) => endpoint);
@@ -205,14 +198,6 @@ function overviewOf(
 
 function viewsOf({ members, ownView }: Reports): readonly ClusterViewResponse[] | undefined {
   return members ? [members.view, ...members.others] : ownView;
-}
-
-function askDaemons(daemon: Invocation) {
-  return askEndpoints<AskedDaemon>(daemon, async (client, status, connection) => ({
-    client,
-    status,
-    connection,
-  }));
 }
 
 async function readStore(

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import type { HostProblem } from '../../../../../fleet/index.ts';
 import { failure } from '../../../../exit-error.ts';
-import { matchFiles, requireFiles } from '../../../files/selection.ts';
+import { matchFiles, noSuchFile } from '../../../files/selection.ts';
 import type { HostStatus, Overview } from './overview.ts';
 
 export interface Selection {
@@ -53,7 +53,7 @@ function selectOne(overview: Overview, argument: string): Selection {
   const found = hosts.filter(mayHave);
   if (found.length === 0 && !isHere && isComplete) {
     // With a single host, the error can list the files.
-    if (daemon !== undefined && hosts.length <= 1) requireFiles(daemon.status.resources, argument);
+    if (daemon !== undefined && hosts.length <= 1) throw noSuchFile(daemon.status.resources, argument);
     throw failure(`${argument} is neither a host, nor a file or hook of a host: see confetctl status`);
   }
   const names = new Set([...found.map(({ host }) => host.name), isHere && own]);
