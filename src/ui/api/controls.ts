@@ -27,16 +27,10 @@ import { STATES, stateText } from '../../proto/index.ts';
 import { decodeUtf8, encodeUtf8, toBase64 } from './bytes.ts';
 import { decode } from './decode.ts';
 import { call, RpcError } from './gateway.ts';
+import type { HostControl } from './host-control.ts';
 import { readRanges, txn } from './kv.ts';
 import { fetchRenderStatus } from './render.ts';
 import { pageAuthor } from './session.ts';
-
-/** `confetctl ACTION DEST --hosts HOSTS`. `dest` is undefined for all files and hooks. */
-export interface HostControl {
-  readonly action: Control['action'];
-  readonly dest: string | undefined;
-  readonly hosts: readonly string[];
-}
 
 export interface HostAnswer {
   readonly host: string;

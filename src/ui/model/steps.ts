@@ -4,7 +4,7 @@
 import { listedHosts } from '../../fleet/index.ts';
 import { groupsOf } from '../../lib/index.ts';
 import type { Step } from '../../proto/index.ts';
-import type { HostControl } from '../api/controls.ts';
+import type { HostControl } from '../api/host-control.ts';
 import { countDests } from './problems.ts';
 import { capitalize, formatList, shortPath } from './text.ts';
 
