@@ -89,7 +89,8 @@ function OwnEffect({ keys, revision }: ChangeProps) {
     }),
     ...files.flatMap(({ status }) => {
       const doubt = status?.warnings.find((one) => isUnconfirmed(one) && !one.isExpected);
-      return (isProblem(stateName(status)) ? status?.reason : doubt)?.summary ?? [];
+      const isKept = isProblem(stateName(status)) && isBehind({ status });
+      return (isKept ? status?.reason : doubt)?.summary ?? [];
     }),
   ];
   const where = on([servingHost.value]);

@@ -37,6 +37,7 @@ function createConfdir(): string {
   writeFiles(directory, {
     ...resource('shop', check),
     ...resource('bank', check),
+    'templates/bank.hbs': '{{getv "/bank/first"}} {{getv "/bank/value"}}\n',
     ...resource('news'),
     ...resource('motd', 'on_drift = "report"'),
     ...resource('flags'),
@@ -71,6 +72,7 @@ describe.skipIf(CHROMIUM === undefined || peer('etcd') === undefined)('two hosts
     cluster = await EtcdCluster.start(1);
     for (const line of [
       ...['shop', 'bank', 'news', 'motd', 'flags'].map((name) => `put /${name}/value 1`),
+      'put /bank/first 1',
       ...['user add root:secret', 'user grant-role root root', 'user add shop:secret'],
       ...['role add shop --deploy /shop/', 'user grant-role shop shop', 'auth enable'],
     ]) {
@@ -138,6 +140,9 @@ describe.skipIf(CHROMIUM === undefined || peer('etcd') === undefined)('two hosts
     ]);
     await expectCounts(page);
     await page.getByRole('row', { name: /\/mail\/to.*hook mail#1 has failed/ }).waitFor();
+    // A change that has reached the file is not blamed for the failure of a later one.
+    const applied = page.getByRole('row', { name: /\/bank\/first/ });
+    expect(await applied.getByText(/^bank\.conf on a/).innerText()).toBe('bank.conf on a');
     await page
       .getByRole('article')
       .filter({ hasText: 'mail#1' })
