@@ -19,7 +19,7 @@ import { type CreateDriver, createDriver } from './drivers/select.ts';
 import { ServiceObserver, type Subject } from './observation/observer.ts';
 import { OldWorkers } from './observation/old-workers.ts';
 import { recheck } from './observation/recheck.ts';
-import type { ServiceState } from './observation/state.ts';
+import { mainProcess, type ServiceState } from './observation/state.ts';
 import { UnprovenBackends } from './observation/unproven-backends.ts';
 import { markLogEnd } from './os/log-tail.ts';
 import type { OperatingSystem, ProcessInfo } from './os/operating-system.ts';
@@ -242,7 +242,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       (await this.#inspector.unit(this.#observer.withUnit(spec))) === undefined
         ? await this.#inspect((signal) => this.#observer.find(this.#subject(spec), signal))
         : undefined;
-    const main = lookup?.state === 'running' ? lookup.main : undefined;
+    const main = lookup && mainProcess(lookup);
     const account = user === WORKER_USER ? await this.#driver.workerUser?.(spec) : user;
     return this.#inspector.context(this.#observer.withUnit(spec), account ?? UNIT_USER, main);
   }
@@ -343,9 +343,8 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
   async predict(files: readonly FileChange[]): Promise<Prediction> {
     const deps = { os: this.#os, inspector: this.#inspector };
     const predict = async (signal: AbortSignal) => {
-      const found = (await this.#os.processes.visible()) ? await this.#find(signal) : undefined;
-      if (found === undefined) return undefined;
-      const service = await this.#describe(found, files, undefined, signal);
+      if (!(await this.#os.processes.visible())) return undefined;
+      const service = await this.#describe(await this.#find(signal), files, undefined, signal);
       const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
       const own = (await plan.analysis.conflictsAmong?.(new Set(files.map(({ dest }) => dest)))) ?? [];
       const { warnings } = plan.analysis;
@@ -436,7 +435,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       const [spec, os, replaced] = [await this.#locate(), this.#os, this.#replaced];
       const lookup = await this.#inspect((deadline) => this.#observer.observe(this.#subject(spec), deadline));
       if (lookup?.state !== 'running' && lookup?.state !== 'oneshot') return unchanged;
-      const main = lookup.state === 'running' ? lookup.main : undefined;
+      const main = mainProcess(lookup);
       const mayHaveReloaded = !this.#isRechecked;
       this.#isRechecked = true;
       const service = { spec: this.#observer.withUnit(spec), os, inspector: this.#inspector, main };
@@ -478,8 +477,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
   async #findMain(spec: ServiceSpec, signal: AbortSignal): Promise<ProcessInfo | undefined> {
     // A process that is already known saves a lookup, which could run systemctl.
     const known = await ifAlive(this.#state.lastMain, this.#os.processes);
-    const lookup = known === undefined ? await this.#observer.find(this.#subject(spec), signal) : undefined;
-    return lookup?.state === 'running' ? lookup.main : known;
+    return known ?? mainProcess(await this.#observer.find(this.#subject(spec), signal));
   }
 
   async #find(signal: AbortSignal): Promise<Found> {
@@ -519,7 +517,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
     const logFile = await this.#findLogFile(located, lookup).catch(() => located.logFile);
     const sockets = await findSocketUnits(located, lookup, os, signal);
     const spec = withSocketUnits({ ...this.#observer.withUnit(located), logFile }, sockets);
-    const main = lookup.state === 'running' ? lookup.main : undefined;
+    const main = mainProcess(lookup);
     const isCrashLooping =
       this.#observer.isCrashLooping && main !== undefined && (await canRestart(spec, os, main, signal));
     const swappedAt = files.reduce((last, { earlierSwapAt = 0 }) => Math.max(last, earlierSwapAt), 0);
@@ -555,7 +553,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
     const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
     const { action, analysis } = plan;
     this.#state.wasStopped = staysStopped(action);
-    const main = lookup.state === 'running' ? lookup.main : undefined;
+    const main = mainProcess(lookup);
     // Each of the three queries can fail, as for lack of permission, and must not hide the results of the others.
     const [conflicts, pressure, polls] = await Promise.all([
       findConflicts(spec, lookup, analysis, { os: this.#os, inspector: this.#inspector }),
@@ -635,10 +633,9 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
     this.#reloadWarnings = plan.analysis.reloadWarnings ?? [];
     this.#analysisWarnings = plan.analysis.warnings;
     if (driver.workers !== undefined) {
-      const main = lookup.state === 'running' ? lookup.main : undefined;
       // After a failure or a crash, it isn't known which of the versions the workers have.
       const isReload = plan.action.type === 'reload' && change.purpose === 'change' && !change.isResumed;
-      await this.#drains.accepted.beginChange(change.files, main, driver.workers, isReload);
+      await this.#drains.accepted.beginChange(change.files, mainProcess(lookup), driver.workers, isReload);
     }
     const task = { ...request, spec, lookup, driver, observer: this.#observer, state: this.#state };
     const settle = async () => (await this.#settle({ asksSystemd: true }, signal)).lookup;
@@ -680,7 +677,7 @@ class ManagedService implements Service, ProcessMonitor, ConfigurationInspector,
       // A process that is starting doesn't show yet which files it reads, and may only be a check, such as `nginx -t`.
       const hasSettled = async (): Promise<boolean> => {
         const lookup = await this.#observer.find(this.#subject(located), signal);
-        main = lookup.state === 'running' ? lookup.main : undefined;
+        main = mainProcess(lookup);
         return lookup.state !== 'running' || (await this.#driver.transition?.(lookup)) === undefined;
       };
       if (!(await pollUntil(hasSettled, INSPECT_TIMEOUT_MS, this.#os.clock, signal))) return undefined;

@@ -231,9 +231,8 @@ async function findOrphans({ spec, exitedPid, addresses, os }: StartTask): Promi
   for (const candidate of processesOfService) {
     const isOrphan =
       !pids.has(candidate.parent) && isWorker(spec, await processes.commandLine(candidate.pid));
-    const none = new Set<number>();
-    const opened = isOrphan ? await sockets.openedBy(candidate.pid).catch(() => none) : none;
-    if (candidate.group === exitedPid || blockingListeners.some(({ inode }) => opened.has(inode)))
+    const opened = isOrphan ? await sockets.openedBy(candidate.pid).catch(() => undefined) : undefined;
+    if (candidate.group === exitedPid || blockingListeners.some(({ inode }) => opened?.has(inode)))
       orphans.push(candidate);
   }
   return orphans;

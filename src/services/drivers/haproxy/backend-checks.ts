@@ -12,7 +12,7 @@ import { findDependencies } from './configuration/dependencies.ts';
 import { firstCheckDelays } from './configuration/server-checks.ts';
 import { findSwitchTargets } from './configuration/switch-targets.ts';
 import { CHECK_DELAY_MS, type CheckResult, CheckResults, readDownBackends } from './runtime/check-results.ts';
-import { type Connector, lacksSocket } from './runtime/connection.ts';
+import { type Connector, unlessNoSocket } from './runtime/connection.ts';
 import { loadsState } from './runtime/state-file.ts';
 
 /** A worker that doesn't answer must not keep the reload from replacing it. */
@@ -80,10 +80,7 @@ export async function readBackendResults(
 ): Promise<BackendResults | undefined> {
   const connection = await connector
     .connectToWorker(main, configuration, signal, 'any')
-    .catch((error: unknown) => {
-      if (!lacksSocket(error)) throw error;
-      return undefined;
-    });
+    .catch(unlessNoSocket);
   if (connection === undefined) return undefined;
   const backends = await analyzeBackends(configuration, os);
   const results = new CheckResults(connection.socket, os.clock, signal);

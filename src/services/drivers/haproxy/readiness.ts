@@ -14,7 +14,7 @@ import {
 import { findDirectives } from './configuration/document.ts';
 import { type ConfiguredServer, configuredServers } from './configuration/server-checks.ts';
 import { CHECK_DELAY_MS, type CheckResult, CheckResults } from './runtime/check-results.ts';
-import { type Connector, lacksSocket } from './runtime/connection.ts';
+import { type Connector, unlessNoSocket } from './runtime/connection.ts';
 import { addressOf } from './runtime/listed-servers.ts';
 
 const MAX_WAITS = 256;
@@ -110,10 +110,7 @@ export class ServerReadiness {
 
   /** Resolves with undefined if there is no socket that confetd may use. */
   #connect(main: ProcessInfo, configuration: HaproxyConfiguration, signal: AbortSignal) {
-    return this.#connector.connectToWorker(main, configuration, signal, 'any').catch((error: unknown) => {
-      if (!lacksSocket(error)) throw error;
-      return undefined;
-    });
+    return this.#connector.connectToWorker(main, configuration, signal, 'any').catch(unlessNoSocket);
   }
 
   /** Whether the running process may check servers besides the `known` ones. */

@@ -3,7 +3,7 @@ import { availableParallelism, constants, totalmem, uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { isTrusted } from '../../../lib/fs/index.ts';
-import { systemCode } from '../../../lib/index.ts';
+import { attempt, systemCode } from '../../../lib/index.ts';
 import { isShortage } from '../errors.ts';
 import type { Processes, ProcessInfo, Wait } from '../operating-system.ts';
 import { parseCommandLine, readProcessStart } from './process-start.ts';
@@ -183,15 +183,13 @@ function sinceBootMs(): number {
  * if it is changing: a child that exits while the list is read can hide another one (proc_tid_children(5)).
  */
 function listChildren(pid: number): readonly number[] | undefined {
-  try {
+  return attempt(() => {
     const threads = readdirSync(`/proc/${pid}/task`);
     const readList = (): string =>
       threads.map((thread) => readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8')).join(' ');
     const list = readList();
     return list === readList() ? (list.match(/\d+/g) ?? []).map(Number) : undefined;
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 /**
@@ -216,12 +214,8 @@ function writesTo(link: string, path: string): boolean {
 }
 
 function isSameFile(path: string, otherPath: string): boolean {
-  try {
-    const [a, b] = [statSync(path, { bigint: true }), statSync(otherPath, { bigint: true })];
-    return a.dev === b.dev && a.ino === b.ino;
-  } catch {
-    return false;
-  }
+  const [a, b] = [path, otherPath].map((one) => attempt(() => statSync(one, { bigint: true })));
+  return a !== undefined && a.dev === b?.dev && a.ino === b.ino;
 }
 
 /** Returns the inodes of the sockets that a process has open. */
@@ -292,11 +286,7 @@ export function memoryLimit(cgroups: string, mountPoint = '/sys/fs/cgroup'): num
 
 /** A group without a limit has `max` in its file, or no file. */
 function readLimit(path: string): number {
-  try {
-    return Number(readFileSync(path, 'utf8')) || Number.POSITIVE_INFINITY;
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  return Number(attempt(() => readFileSync(path, 'utf8'))) || Number.POSITIVE_INFINITY;
 }
 
 /** Maps the items and drops undefined results, yielding to the event loop after each batch. */

@@ -137,6 +137,11 @@ export function lacksSocket(error: unknown): boolean {
   return ['ENOENT', 'EACCES', 'ESRCH'].includes(systemCode(error) ?? systemCode(cause) ?? '');
 }
 
+/** Rethrows an error, unless it says that there is no socket that confetd may use. */
+export function unlessNoSocket(error: unknown): undefined {
+  if (!lacksSocket(error)) throw error;
+}
+
 /** Where confetd may find a socket that a process names. One in a container has its own root directory. */
 function pathsOf(path: string, { pid }: ProcessInfo): readonly string[] {
   return path.startsWith('/') ? [`/proc/${pid}/root${path}`, path] : [`/proc/${pid}/cwd/${path}`];
