@@ -196,7 +196,14 @@ export class ConsulStore implements KeyStore {
       );
     }
     if (status !== 200 && status !== 404) throw unexpectedStatus(response);
-    const { pairs, locked } = decodePairs(status === 200 ? parseEntries(response) : []);
+    const listed = status === 200 ? parseBody(KV_ENTRIES, response) : [];
+    if (listed === undefined) throw new Error(`${node} did not return a list of keys: is it consul?`);
+    const entries = listed.filter((entry) => entry !== undefined);
+    const pairs = new Map(
+      entries.map(({ Key, Value = '' }) => [Key, byteText(Buffer.from(Value, 'base64'))]),
+    );
+    const held = entries.filter(({ Session }) => Session !== undefined);
+    const locked = new Set(held.map(({ Key }) => cleanKey(`/${Key}`)));
     return { subtree, index: consulIndex(response), pairs, locked, node, isFiltered: isFiltered(response) };
   }
 
@@ -305,21 +312,4 @@ function isFiltered({ headers }: NodeResponse): boolean {
 
 function unexpectedStatus(response: NodeResponse): Error {
   return new Error(`${response.node} responded with ${describeStatus(response)}`);
-}
-
-type Entry = NonNullable<v.InferOutput<typeof KV_ENTRIES>[number]>;
-
-function parseEntries(response: NodeResponse): readonly Entry[] {
-  const entries = parseBody(KV_ENTRIES, response);
-  if (entries === undefined) throw new Error(`${response.node} did not return a list of keys: is it consul?`);
-  return entries.filter((entry) => entry !== undefined);
-}
-
-function decodePairs(entries: readonly Entry[]): Pick<ConsulListing, 'pairs' | 'locked'> {
-  return {
-    pairs: new Map(entries.map(({ Key, Value = '' }) => [Key, byteText(Buffer.from(Value, 'base64'))])),
-    locked: new Set(
-      entries.filter(({ Session }) => Session !== undefined).map(({ Key }) => cleanKey(`/${Key}`)),
-    ),
-  };
 }

@@ -53,13 +53,10 @@ export function readExpanded(
 export function recordingEnvironment(env: Environment, used: Record<string, string>): Environment {
   return new Proxy(env, {
     get: (variables, name) => {
-      const value = typeof name === 'string' ? (variables[name] ?? implicitValue(name)) : undefined;
-      if (typeof name === 'string' && value !== undefined) used[name] = value;
+      if (typeof name !== 'string') return undefined;
+      const value = variables[name] ?? (name === 'HOSTNAME' ? hostname() : undefined);
+      if (value !== undefined) used[name] = value;
       return value;
     },
   });
-}
-
-function implicitValue(name: string): string | undefined {
-  return name === 'HOSTNAME' ? hostname() : undefined;
 }

@@ -13,14 +13,11 @@ export function isHelperFile(name: string): boolean {
  * may lead out of it.
  */
 export function reservedForHelpers(directory: string): readonly ReservedDirectory[] {
-  return [
-    { directory, name: 'the helpers directory' },
-    ...linksIn(directory).map((name) => ({ directory: join(directory, name), name: 'the linked helper' })),
-  ];
-}
-
-function linksIn(directory: string): readonly string[] {
   // From a directory that can't be listed, no helper is loaded either.
   const entries = attempt(() => readdirSync(directory, { withFileTypes: true })) ?? [];
-  return entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name);
+  const links = entries.filter((entry) => entry.isSymbolicLink());
+  return [
+    { directory, name: 'the helpers directory' },
+    ...links.map(({ name }) => ({ directory: join(directory, name), name: 'the linked helper' })),
+  ];
 }

@@ -36,7 +36,7 @@ export function readHook(fields: Fields, number: number, context: FileContext): 
   const keys = readHookKeys(fields, context);
   const command = HOOK.command.read(fields);
   const webhook = readWebhook(fields, context);
-  fields.requireOneOf(['command', 'url'], 'command = "…" or url = "https://…" under [[hook]]');
+  if (!fields.has('url')) fields.require('command', 'command = "…" or url = "https://…" under [[hook]]');
   if (fields.has('command') && fields.has('url'))
     fields.error('url', 'a hook has either a command or a url: write a second [[hook]] for the other');
   const plain = readAll(fields, PLAIN_HOOK);

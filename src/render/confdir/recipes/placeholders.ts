@@ -40,13 +40,10 @@ export function fillGlob(glob: string, values: SettingValues): string {
 }
 
 function fill(text: string, values: SettingValues, quote: (value: string) => string): string {
-  return text.replace(PLACEHOLDER, (_all, space?: string, raw?: string, quoted?: string) =>
-    raw === undefined ? quote(values.get(quoted ?? '') ?? '') : rawValue(space, raw, values),
-  );
-}
-
-/** Leaves out the space before an empty value. */
-function rawValue(space = '', name: string, values: SettingValues): string {
-  const value = values.get(name) ?? '';
-  return value === '' ? '' : space + value;
+  return text.replace(PLACEHOLDER, (_all, space: string, raw?: string, quoted?: string) => {
+    const value = values.get(raw ?? quoted ?? '') ?? '';
+    if (raw === undefined) return quote(value);
+    // The space before an empty value is left out.
+    return value === '' ? '' : space + value;
+  });
 }

@@ -15,13 +15,6 @@ const TOKEN = new RegExp(
   'gims',
 );
 
-interface TokenGroups {
-  readonly comment?: string;
-  readonly comma?: string;
-  readonly idKey?: string;
-  readonly zeros?: string;
-}
-
 /**
  * Blanks out what the TOML parser of confd 0.16 accepts beyond the standard: any bytes in a comment, a trailing comma in
  * an inline table, and leading zeros of `uid` and `gid`, which are decimal there too. All positions stay the same.
@@ -29,7 +22,7 @@ interface TokenGroups {
 export function withoutConfdSyntax(bytes: Buffer): Buffer {
   const result = Buffer.from(bytes);
   for (const { index, groups = {} } of bytes.toString('latin1').matchAll(TOKEN)) {
-    const { comment, comma, idKey = '', zeros }: TokenGroups = groups;
+    const { comment, comma, idKey = '', zeros } = groups;
     const start = index + (comment === undefined ? idKey.length : 1);
     result.fill(' ', start, start + (comment ?? comma ?? zeros ?? '').length);
   }

@@ -104,11 +104,6 @@ export class Fields {
     if (!this.has(key)) this.error(key, `${key} is missing: write ${example}`);
   }
 
-  /** Like {@link require}, for alternatives. */
-  requireOneOf(keys: readonly [string, ...string[]], example: string): void {
-    if (!keys.some((key) => this.has(key))) this.require(keys[0], example);
-  }
-
   string(key: string): string | undefined {
     const value = this.#get(key);
     if (value === undefined) return undefined;
@@ -336,15 +331,9 @@ export class Fields {
     return undefined;
   }
 
-  #report(severity: 'error' | 'warning', position: TextPosition, message: string): void {
+  #report(severity: 'error' | 'warning', { line, column }: TextPosition, message: string): void {
     if (this.#problems.length >= MAX_PROBLEMS) return;
-    this.#problems.push({
-      severity,
-      file: this.#file,
-      line: position.line,
-      column: position.column,
-      message,
-    });
+    this.#problems.push({ severity, file: this.#file, line, column, message });
   }
 }
 

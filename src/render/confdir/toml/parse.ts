@@ -1,7 +1,7 @@
 // Imports only the parser: loading the whole package, with its streams and writer, would add 3 ms to every one-shot
 // run.
 import parse from '@iarna/toml/parse-string.js';
-import { messageOf } from '../../../lib/index.ts';
+import { firstIndex, messageOf } from '../../../lib/index.ts';
 import { positionAt, printableLine, type TextPosition } from '../../../lib/text/index.ts';
 
 export type TomlTable = Readonly<Record<string, unknown>>;
@@ -47,13 +47,7 @@ function errorOffset(error: unknown): number | undefined {
  */
 function findInvalidLine(text: string): number {
   const ends = [...text.matchAll(/\n/g)].map(({ index }) => index + 1);
-  let [low, high] = [0, ends.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (failsWithoutPosition(text.slice(0, ends[middle]))) high = middle;
-    else low = middle + 1;
-  }
-  return low === 0 ? 0 : (ends[low - 1] ?? 0);
+  return ends[firstIndex(ends, (end) => failsWithoutPosition(text.slice(0, end))) - 1] ?? 0;
 }
 
 function failsWithoutPosition(text: string): boolean {
