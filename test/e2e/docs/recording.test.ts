@@ -1,4 +1,4 @@
-/** Generates the terminal recording at the top of README.md: `npm run demo`. */
+/** Generates the terminal recording in README.md: `npm run demo`. */
 
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
