@@ -120,10 +120,9 @@ async function openBackend(
     case 'env':
       return new EnvSource(deps.env);
     case 'file': {
-      const { FileSource, pollPaths, watchAndPoll } = await import('./file/source.ts');
-      const watching = spec.intervalMs ? watchAndPoll(deps.watch, clock, spec.intervalMs) : deps.watch;
-      const watch = pollMs === undefined ? watching : pollPaths(clock, pollMs);
-      return new FileSource(spec.paths, watch, spec.filter, spec.strict, spec.above);
+      const { FileSource, pollPaths } = await import('./file/source.ts');
+      const watching = spec.intervalMs ? pollPaths(clock, spec.intervalMs, deps.watch) : deps.watch;
+      return new FileSource(spec, pollMs === undefined ? watching : pollPaths(clock, pollMs));
     }
     case 'directory': {
       const { DirectoryStore } = await import('./directory/store.ts');

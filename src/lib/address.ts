@@ -53,12 +53,6 @@ export function parseServerAddress(text: string, defaultPort?: number): ServerAd
 }
 
 /** Returns `HOST:PORT` or `[IPV6]:PORT`. */
-export function formatServerAddress({
-  host,
-  port,
-}: {
-  readonly host: string;
-  readonly port: number;
-}): string {
+export function formatServerAddress({ host, port }: ServerAddress): string {
   return `${withBrackets(host)}:${port}`;
 }

@@ -1,3 +1,5 @@
+import type { Clock } from './io/clock.ts';
+
 /**
  * Long-running work as a generator, for cooperative scheduling. A slice is the work between two `yield`s; between
  * slices, the event loop may run other tasks. The result depends neither on that, nor on where the slices end.
@@ -12,18 +14,15 @@ export function runToCompletion<T>(work: Sliced<T>): T {
   }
 }
 
-/**
- * Does the first slice immediately. If there is more, returns a promise for the result and calls `yieldToLoop` between
- * slices.
- */
-export function runInSlices<T>(work: Sliced<T>, yieldToLoop: () => Promise<void>): T | Promise<T> {
+/** Does the first slice immediately. If there is more, returns a promise, and yields to the event loop between slices. */
+export function runInSlices<T>(work: Sliced<T>, clock: Pick<Clock, 'yield'>): T | Promise<T> {
   const first = work.next();
-  return first.done === true ? first.value : runRemaining(work, yieldToLoop);
+  return first.done === true ? first.value : runRemaining(work, clock);
 }
 
-async function runRemaining<T>(work: Sliced<T>, yieldToLoop: () => Promise<void>): Promise<T> {
+async function runRemaining<T>(work: Sliced<T>, clock: Pick<Clock, 'yield'>): Promise<T> {
   for (;;) {
-    await yieldToLoop();
+    await clock.yield();
     const step = work.next();
     if (step.done === true) return step.value;
   }

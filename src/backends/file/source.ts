@@ -8,6 +8,7 @@ import { readKeys } from './read.ts';
 
 export interface FileSpec {
   readonly type: 'file';
+  /** Files, or directories whose files are read in the order of their names. */
   readonly paths: readonly string[];
   /** The paths of higher layers of files. Their lists and nulls remove keys from this layer, but their keys aren't added. */
   readonly above?: readonly string[];
@@ -52,11 +53,9 @@ interface FileSubscriber {
  */
 export class FileSource implements Source {
   readonly name = 'file';
-  readonly #paths: readonly string[];
-  readonly #above: readonly string[];
+  readonly #spec: Omit<FileSpec, 'type'>;
   readonly #watch: WatchPaths;
   readonly #filter: Glob | undefined;
-  readonly #strict: boolean;
   readonly #subscribers = new Set<FileSubscriber>();
   readonly #revisions: LocalRevisions;
   #watcher: Promise<{ close(): Promise<void> }> | undefined;
@@ -70,23 +69,12 @@ export class FileSource implements Source {
   #facts: Facts = {};
   #closed = false;
 
-  /**
-   * `paths` are files, or directories whose files are read in the order of their names. `filter` (path.Match) selects
-   * files in directories by name.
-   * @throws `usage` if the filter isn't a valid pattern.
-   */
-  constructor(
-    paths: readonly string[],
-    watch: WatchPaths,
-    filter = '*',
-    strict = false,
-    above: readonly string[] = [],
-  ) {
-    this.#above = above;
-    this.#paths = paths;
+  /** @throws `usage` if the filter isn't a valid pattern. */
+  constructor(spec: Omit<FileSpec, 'type'>, watch: WatchPaths) {
+    const { paths, filter = '*' } = spec;
+    this.#spec = spec;
     this.#watch = watch;
     this.#filter = filter === '*' ? undefined : compileFilter(filter);
-    this.#strict = strict;
     this.#revisions = new LocalRevisions(`file:${paths.join(',')}`, this.#filter && filter);
   }
 
@@ -127,10 +115,11 @@ export class FileSource implements Source {
   }
 
   async #startWatching(): Promise<{ close(): Promise<void> }> {
+    const { paths, above = [] } = this.#spec;
     try {
-      return await this.#watch([...this.#paths, ...this.#above], { onChange: () => void this.#refresh() });
+      return await this.#watch([...paths, ...above], { onChange: () => void this.#refresh() });
     } catch (error) {
-      const message = `can't watch ${this.#paths.join(', ')}: ${String(error)}`;
+      const message = `can't watch ${paths.join(', ')}: ${String(error)}`;
       for (const subscriber of this.#subscribers) reportOutage(subscriber, message);
       return { close: () => Promise.resolve() };
     }
@@ -152,7 +141,7 @@ export class FileSource implements Source {
   }
 
   async #read(): Promise<string | undefined> {
-    const result = await readKeys(this.#paths, this.#filter, this.#strict, this.#above);
+    const result = await readKeys(this.#spec.paths, this.#filter, this.#spec.strict, this.#spec.above);
     if (this.#closed) return 'the source is closed';
     if (result.error !== undefined) {
       for (const subscriber of this.#subscribers) reportOutage(subscriber, result.error);
@@ -175,7 +164,7 @@ export class FileSource implements Source {
   #notify(subscriber: FileSubscriber, changes: readonly KeyUpdate[], isFileLost: boolean): void {
     const { subtrees, listener, facts: last, disconnected } = subscriber;
     const { isIntact, hasBlankFile, emptyDirectories, ignored } = this.#facts;
-    if (disconnected || last === undefined) listener.connected(this.#paths.join(', '));
+    if (disconnected || last === undefined) listener.connected(this.#spec.paths.join(', '));
     subscriber.disconnected = false;
     const relevant = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
     const mayHaveLost = (disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete');
@@ -218,23 +207,18 @@ function compileFilter(pattern: string): Glob {
   }
 }
 
-/** Also reports a possible change at every interval, because a read can fail, or give other keys, while no file changes. */
-export function watchAndPoll(watch: WatchPaths, clock: Clock, intervalMs: number): WatchPaths {
+/**
+ * Reports a possible change at every interval, besides those that `watch` finds. Even watched files need that, because a
+ * read can fail, or give other keys, while no file changes.
+ */
+export function pollPaths(clock: Clock, intervalMs: number, watch?: WatchPaths): WatchPaths {
   return async (paths, listener) => {
-    const watcher = await watch(paths, listener);
-    const poller = await pollPaths(clock, intervalMs)(paths, listener);
-    return { close: () => poller.close().then(() => watcher.close()) };
-  };
-}
-
-/** Reports a possible change at every interval, without watching anything. */
-export function pollPaths(clock: Clock, intervalMs: number): WatchPaths {
-  return (_paths, { onChange }) => {
+    const watcher = watch && (await watch(paths, listener));
     const poll = (): void => {
       timer = clock.schedule(intervalMs, poll);
-      onChange();
+      listener.onChange();
     };
     let timer = clock.schedule(intervalMs, poll);
-    return Promise.resolve({ close: () => Promise.resolve(timer.cancel()) });
+    return { close: () => Promise.resolve(timer.cancel()).then(() => watcher?.close()) };
   };
 }

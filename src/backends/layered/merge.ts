@@ -151,9 +151,9 @@ function renamesBetween(
   modRevision: number,
 ): KeyUpdate[] {
   const [old, current] = [renamedVariables(before), renamedVariables(after)];
-  return [...old, ...current]
-    .filter((key) => old.has(key) !== current.has(key))
-    .map((key) => updateOf(key, current.has(key) ? undefined : highest(after, key), modRevision));
+  return [...old.symmetricDifference(current)].map((key) =>
+    updateOf(key, current.has(key) ? undefined : highest(after, key), modRevision),
+  );
 }
 
 /** `pairs` has the key's pair in each layer. `APP_MAX_CONNS` overrides `/app/max_conns`, but doesn't create it. */

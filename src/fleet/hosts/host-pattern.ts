@@ -1,4 +1,4 @@
-import { compileGlob } from '../../lib/index.ts';
+import { attempt, compileGlob } from '../../lib/index.ts';
 
 const MAX_PATTERN_LENGTH = 10_000;
 /** A glob with special characters becomes a regular expression, whose cost grows faster than its number of stars. */
@@ -45,13 +45,7 @@ function isWithinLimits(pattern: string): boolean {
 }
 
 export function isHostPattern(pattern: string): boolean {
-  if (!isWithinLimits(pattern)) return false;
-  try {
-    hostMatcher(pattern);
-    return true;
-  } catch {
-    return false;
-  }
+  return isWithinLimits(pattern) && attempt(() => hostMatcher(pattern)) !== undefined;
 }
 
 /** The globs of a pattern that select none of the hosts, such as a misspelt name. Without hosts, the whole pattern. */

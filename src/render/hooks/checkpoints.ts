@@ -210,6 +210,13 @@ function serialize(hooks: readonly HookRecord[]): string {
   return `${JSON.stringify({ version: STATE_FILE_VERSIONS[HOOKS_FILE], hooks })}\n`;
 }
 
+export interface StartSettings {
+  /** `--accept-source` */
+  readonly acceptsSource?: boolean | undefined;
+  /** Whether an earlier process may have run the hooks although no checkpoints are there, as in a new container. */
+  readonly mayLoseState?: boolean | undefined;
+}
+
 /** The checkpoints of all hooks, in one file, so that a rename is a single atomic write. */
 export class CheckpointFile {
   readonly #stateFiles: StateFiles;
@@ -222,14 +229,7 @@ export class CheckpointFile {
     this.#log = log;
   }
 
-  /** For the settings, see `HookSetDeps`. */
-  async load({
-    acceptsSource,
-    mayLoseState,
-  }: {
-    readonly acceptsSource?: boolean | undefined;
-    readonly mayLoseState?: boolean | undefined;
-  }): Promise<readonly HookRecord[]> {
+  async load({ acceptsSource, mayLoseState }: StartSettings): Promise<readonly HookRecord[]> {
     // A file that can't be read counts as damaged, not as missing: hooks then get a gap, instead of starting like new
     // ones.
     const text = await this.#stateFiles.readText(HOOKS_FILE).catch(() => '');

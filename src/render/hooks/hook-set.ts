@@ -14,6 +14,7 @@ import {
   identityOf,
   LOST_RECORD,
   matchHooks,
+  type StartSettings,
 } from './checkpoints.ts';
 import { isHookKey } from './keys.ts';
 import { type HookReport, isStuck } from './report.ts';
@@ -21,12 +22,8 @@ import { sharedId } from './shared-hook.ts';
 import type { WaitOutcome } from './waits.ts';
 import { HookWorker, type HookWorkerDeps } from './worker.ts';
 
-export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
+export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'>, StartSettings {
   readonly stateFiles: StateFiles;
-  /** `--accept-source` */
-  readonly acceptsSource?: boolean | undefined;
-  /** Whether an earlier process may have run the hooks although no checkpoints are there, as in a new container. */
-  readonly mayLoseState?: boolean | undefined;
 }
 
 /** See `RenderWaitRequest`. */

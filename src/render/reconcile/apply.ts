@@ -2,8 +2,8 @@
  * Applies a batch of changed files: from the rendered content to a service that is proven to run with it.
  * docs/explanation/life-of-a-file.md describes the same steps for operators.
  */
-import { APPLYING, type Reason, reasonOf } from '../model/index.ts';
-import { type Batch, BatchError, type BatchFailure, failureOf } from './batch.ts';
+import { type Reason, reasonOf } from '../model/index.ts';
+import { type Batch, BatchError, type BatchFailure, failureOf, TRY_AGAIN } from './batch.ts';
 import type { GroupParts } from './group-parts.ts';
 import { diagnose } from './steps/diagnose.ts';
 import { keepOrRollBack, load, reloadIfDue } from './steps/load.ts';
@@ -75,7 +75,7 @@ async function recover(batch: Batch, group: GroupParts): Promise<Stall | undefin
   }
   try {
     // The files aren't at fault, so they are restored without counting as failed, and rendered again at once.
-    if (found === 'incomplete') throw new BatchError({ reason: APPLYING, cause: 'none' });
+    if (found === 'incomplete') throw new BatchError(TRY_AGAIN);
     if (found === 'interruptedTooOften') {
       // The reload may be what ends confetd, as by restarting its unit. Another attempt could repeat that for ever.
       const reason = { code: 'ReloadInterrupted', isRepeated: true } as const;

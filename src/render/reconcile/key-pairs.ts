@@ -13,6 +13,7 @@ import type { RenderFiles } from '../disk/index.ts';
 import type { EvaluatedFile, Reason, Result } from '../model/index.ts';
 import type { Change } from './change.ts';
 import type { GroupFiles } from './group-files.ts';
+import { DisjointSets } from './rules/disjoint-sets.ts';
 
 export interface KeyPairDeps {
   readonly clock: Clock;
@@ -90,13 +91,15 @@ export class KeyPairs {
     const parse = (path: string, content: Buffer) =>
       (this.#managedFiles.get(path)?.certificates ?? pemParser).parse(content);
     const { problems, together } = await checkPairs(changed, { ...this.#deps, parse });
-    const changesetOf = mergeChangesets(evaluatedFiles, together);
+    const byDest = new Map(evaluatedFiles.map(({ dest, changeset }) => [dest, changeset]));
+    const changesets = new DisjointSets<string>();
+    for (const [a, b] of together) changesets.merge(byDest.get(a) ?? a, byDest.get(b) ?? b);
     return evaluatedFiles.map((evaluated): EvaluatedFile<Change> => {
       const { dest } = evaluated;
       const [file, problem, changeset] = [
         this.#managedFiles.get(dest),
         problems.get(dest),
-        changesetOf(evaluated.changeset),
+        changesets.rootOf(evaluated.changeset),
       ];
       file?.shareChangeset(changeset === evaluated.changeset ? undefined : changeset);
       evaluated.changeset = changeset;
@@ -108,23 +111,4 @@ export class KeyPairs {
       return { dest, changeset, type: 'failed', reason };
     });
   }
-}
-
-/** Returns the new name of each changeset, once those of each of these pairs of destinations are one. */
-function mergeChangesets(
-  evaluatedFiles: readonly EvaluatedFile<Change>[],
-  together: readonly (readonly [string, string])[],
-): (changeset: string) => string {
-  const byDest = new Map(evaluatedFiles.map(({ dest, changeset }) => [dest, changeset]));
-  const merged = new Map<string, string>();
-  const nameOf = (changeset: string): string => {
-    let name = changeset;
-    for (let next = merged.get(name); next !== undefined; next = merged.get(name)) name = next;
-    return name;
-  };
-  for (const pair of together) {
-    const [first = '', second = ''] = pair.map((dest) => nameOf(byDest.get(dest) ?? dest)).sort();
-    if (first !== second) merged.set(second, first);
-  }
-  return nameOf;
 }

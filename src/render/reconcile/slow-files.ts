@@ -1,3 +1,4 @@
+import { addCount } from '../../lib/index.ts';
 import { type Dirty, type ManagedFile, type RenderScheduler, SLOW_MS } from '../desired/index.ts';
 import type { EvaluatedFile } from '../model/index.ts';
 import type { Change } from './change.ts';
@@ -60,10 +61,7 @@ export class SlowFiles {
     const linkOf = new Map(files.map((file, index) => [file, links[index]]));
     const remaining = files.filter((file) => !found.has(file));
     const waiting = new Map<number | undefined, number>();
-    const count = (file: ManagedFile, added: number): void => {
-      waiting.set(linkOf.get(file), (waiting.get(linkOf.get(file)) ?? 0) + added);
-    };
-    for (const file of remaining) count(file, 1);
+    for (const file of remaining) addCount(waiting, linkOf.get(file), 1);
 
     // A file that stays as it is needn't wait for its transaction, but it may block the rest of its `[[group]]` or retry.
     const isDeferred = (file: ManagedFile): boolean => {
@@ -95,7 +93,7 @@ export class SlowFiles {
       if (mayWait()) await evaluate(file, mayWait);
       if (!found.has(file)) break;
       spentMs += file.history.totals.renderMs - beforeMs;
-      count(file, -1);
+      addCount(waiting, linkOf.get(file), -1);
       hasResult ||= isReady(file);
     }
     const deferred = new Set(files.filter(isDeferred));

@@ -70,11 +70,8 @@ export class WorkQueue<File> {
     const limit = Math.max(SLICE, this.#deferred.size);
     if (this.#unscanned.size <= limit)
       return { files: new Set([...own, ...this.#differing, ...this.#unscanned]), scanned: new Set() };
-    const scanned = new Set<File>();
-    for (const file of this.#unscanned) {
-      if (scanned.size === limit) break;
-      if (!this.#deferred.has(file)) scanned.add(file);
-    }
+    const undeferred = this.#unscanned.values().filter((file) => !this.#deferred.has(file));
+    const scanned = new Set(undeferred.take(limit));
     return { files: new Set([...own, ...scanned]), scanned };
   }
 }

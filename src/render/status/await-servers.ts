@@ -51,7 +51,7 @@ export async function awaitServers(
     }),
   );
   if (balancers.size === 0) return [];
-  const keys = await runInSlices(describeKeys(change.keys, mirror), () => clock.yield());
+  const keys = await runInSlices(describeKeys(change.keys, mirror), clock);
 
   const warnings: Problem[] = [];
   for (const { spec, file } of balancers.values()) {

@@ -64,7 +64,7 @@ export function leaseMethods({
         if (response.keys.length === 0) return response;
         // The leader's list of keys may be newer than this member's permissions.
         await member.linearizable();
-        await runInSlices(requireAll(accesses.listed, response.keys, principal.user), () => clock.yield());
+        await runInSlices(requireAll(accesses.listed, response.keys, principal.user), clock);
         return response;
       },
     }),
@@ -73,9 +73,7 @@ export function leaseMethods({
       run: async (_request, principal) => {
         const response = await member.leases.list();
         // As in etcd, the list is for users who may read the keys of all leases.
-        await runInSlices(requireAll(accesses.leaseRead, response.leases, principal.user), () =>
-          clock.yield(),
-        );
+        await runInSlices(requireAll(accesses.leaseRead, response.leases, principal.user), clock);
         return response;
       },
     }),

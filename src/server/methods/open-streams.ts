@@ -55,7 +55,7 @@ export class OpenStreams {
     this.#isReauthorizing = true;
     while (this.#hasChanged) {
       this.#hasChanged = false;
-      await runInSlices(this.#reauthorizeAll(), () => this.#clock.yield());
+      await runInSlices(this.#reauthorizeAll(), this.#clock);
     }
     this.#isReauthorizing = false;
   }

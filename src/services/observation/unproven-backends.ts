@@ -106,15 +106,10 @@ export class UnprovenBackends {
         const detail = `every server of the backend ${name} has failed its health check since the change, such as ${failure}`;
         return { causes, name, state: 'failed', detail };
       }
-      const detail = `no server of the backend ${name} has passed a health check`;
-      return this.#clock.monotonicMs() - changedAtMs < reloadTimeoutMs
-        ? { causes, name, state: 'pending', detail: `${detail} since the change` }
-        : {
-            causes,
-            name,
-            state: 'overdue',
-            detail: `${detail} within ${formatSeconds(reloadTimeoutMs)} of the change`,
-          };
+      const isOverdue = this.#clock.monotonicMs() - changedAtMs >= reloadTimeoutMs;
+      const period = isOverdue ? `within ${formatSeconds(reloadTimeoutMs)} of` : 'since';
+      const detail = `no server of the backend ${name} has passed a health check ${period} the change`;
+      return { causes, name, state: isOverdue ? 'overdue' : 'pending', detail };
     });
   }
 

@@ -7,7 +7,7 @@ import {
   hasPreviousPlaceholder,
   substitutePrevious,
 } from '../../lib/subprocess/index.ts';
-import { truncated } from '../../lib/text/index.ts';
+import { oneLine, truncated } from '../../lib/text/index.ts';
 import type { CommandAccount, StartInspector } from '../check/inspector.ts';
 import { runForFiles } from '../check/run.ts';
 import type { OperatingSystem, ProcessInfo } from '../os/operating-system.ts';
@@ -98,6 +98,6 @@ async function ask(
 
 function comparisonOf({ ok, exit, output }: CommandResult): Comparison {
   if (ok) return { state: 'same', detail: '' };
-  const detail = truncated(output.trim().replace(/\s*\n\s*/g, '; '), MAX_DETAIL_LENGTH) || describeExit(exit);
+  const detail = truncated(oneLine(output.trim()), MAX_DETAIL_LENGTH) || describeExit(exit);
   return { state: exit.type === 'exited' && exit.code === EXIT_DIFFERENT ? 'different' : 'unknown', detail };
 }

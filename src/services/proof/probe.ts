@@ -55,16 +55,13 @@ export async function probe(
     }
     return { ...last, text: `${target}: ${last.text}` };
   };
+  const checks: (readonly [target: string, attempt: ProbeAttempt])[] = [];
+  if (http !== undefined)
+    checks.push([host === undefined ? http : `${host} at ${http}`, httpAttempt(http, spec, deps)]);
+  if (tcp !== undefined) checks.push([tcp, tcpAttempt(tcp, deps)]);
+  if (command !== undefined) checks.push([commandTitle(command), commandAttempt(command, timeoutMs, deps)]);
   const results = await withDeadline(deps.clock, timeoutMs, signal, (deadline) =>
-    Promise.all([
-      ...(http === undefined
-        ? []
-        : [retry(host === undefined ? http : `${host} at ${http}`, httpAttempt(http, spec, deps), deadline)]),
-      ...(tcp === undefined ? [] : [retry(tcp, tcpAttempt(tcp, deps), deadline)]),
-      ...(command === undefined
-        ? []
-        : [retry(commandTitle(command), commandAttempt(command, timeoutMs, deps), deadline)]),
-    ]),
+    Promise.all(checks.map(([target, attempt]) => retry(target, attempt, deadline))),
   );
   const failed = results.filter(({ ok }) => !ok);
   const reported = failed.length > 0 ? failed : results;

@@ -244,7 +244,7 @@ export class Member implements MemberService {
       this.#deps.operations.ranges++;
       if (result.kvs.length <= RESPONSE_SLICE_ROWS) return headers.complete(toRangeResponse(result));
       const budget = new SliceBudget(RESPONSE_SLICE_ROWS);
-      return headers.complete(await runInSlices(toLongRangeResponse(result, budget), () => clock.yield()));
+      return headers.complete(await runInSlices(toLongRangeResponse(result, budget), clock));
     };
     return request.serializable ? read() : this.linearizable().then(read);
   }

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { ConfetdError, crc32c, deferAsync, refuseNewerFormat } from '../../lib/index.ts';
+import { attempt, ConfetdError, crc32c, deferAsync, refuseNewerFormat } from '../../lib/index.ts';
 import type { Disk, DiskFile } from '../../lib/io/index.ts';
 import { Entry, HardState, type SnapshotMetadata } from '../../proto/generated/raft.ts';
 import { Metadata, type Record } from '../../proto/generated/wal.ts';
@@ -152,7 +152,7 @@ function setMetadata(path: string, record: Record, chain: Chain): string | undef
   if (chain.metadata !== undefined) {
     return data.equals(chain.metadata) ? undefined : 'the metadata differs from that of the previous segment';
   }
-  const { format } = tryDecode(() => Metadata.decode(data)) ?? { format: undefined };
+  const { format } = attempt(() => Metadata.decode(data)) ?? { format: undefined };
   if (format === undefined) return 'its data is not metadata';
   refuseNewerFormat(path, format, WAL_FORMAT);
   chain.metadata = data;
@@ -167,20 +167,20 @@ function addRecord(
 ): string | undefined {
   switch (type) {
     case RecordType.entry: {
-      const entry = tryDecode(() => Entry.decode(new BinaryReader(data, true)));
+      const entry = attempt(() => Entry.decode(new BinaryReader(data, true)));
       if (entry === undefined) return 'its data is not an entry';
       segment.maxIndex = Math.max(segment.maxIndex, entry.index);
       // Only an entry that is kept is copied.
       return replay.addEntry(entry.index, entry.term, location, () => Entry.decode(data));
     }
     case RecordType.hardState: {
-      const state = tryDecode(() => HardState.decode(data));
+      const state = attempt(() => HardState.decode(data));
       if (state === undefined) return 'its data is not a hard state';
       replay.hardState = state;
       return undefined;
     }
     case RecordType.snapshot: {
-      const snapshot = tryDecode(() => readSnapshot(data));
+      const snapshot = attempt(() => readSnapshot(data));
       if (snapshot === undefined) return 'its data is not a snapshot';
       replay.addSnapshot(snapshot, location);
       return undefined;
@@ -209,15 +209,6 @@ function buildContents(path: string, chain: Chain, afterIndex: number, tornBytes
     snapshot: snapshot !== undefined && snapshot.index > 0 ? snapshot : undefined,
     tornBytes,
   };
-}
-
-function tryDecode<T>(decode: () => T): T | undefined {
-  try {
-    return decode();
-  } catch {
-    // The codec's error message isn't useful here; the caller reports the file and the position.
-    return undefined;
-  }
 }
 
 function hex(crc: number): string {

@@ -15,7 +15,7 @@ test('a polled source is read at every interval, delivers only new revisions, an
   const directory = await mkdtemp(join(tmpdir(), 'polled-'));
   const path = join(directory, 'keys.json');
   await writeFile(path, '{"a": 1}');
-  const source = withPolling(new FileSource([path], unwatched), 20, ports);
+  const source = withPolling(new FileSource({ paths: [path] }, unwatched), 20, ports);
   const recorder = new Recorder();
   const subscription = source.subscribe([''], recorder);
   await recorder.until(() => recorder.state.get('/a') === '1');

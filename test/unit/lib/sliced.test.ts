@@ -13,13 +13,15 @@ function* count(to: number, pace: SliceBudget): Sliced<number> {
 describe('work in slices', () => {
   test('comes to the same at once and in slices, and says at once what is short', async () => {
     let turns = 0;
-    const breathe = async (): Promise<void> => {
-      turns++;
+    const clock = {
+      async yield(): Promise<void> {
+        turns++;
+      },
     };
     expect(runToCompletion(count(100, new SliceBudget(7)))).toBe(5_050);
-    expect(runInSlices(count(6, new SliceBudget(7)), breathe)).toBe(21);
+    expect(runInSlices(count(6, new SliceBudget(7)), clock)).toBe(21);
     expect(turns).toBe(0);
-    expect(await runInSlices(count(100, new SliceBudget(7)), breathe)).toBe(5_050);
+    expect(await runInSlices(count(100, new SliceBudget(7)), clock)).toBe(5_050);
     expect(turns).toBe(14);
   });
 
@@ -28,7 +30,7 @@ describe('work in slices', () => {
       yield;
       throw new Error('later');
     };
-    await expect(runInSlices(work(), () => Promise.resolve())).rejects.toThrow('later');
+    await expect(runInSlices(work(), { yield: () => Promise.resolve() })).rejects.toThrow('later');
   });
 
   test('cuts by rows and by bytes', () => {

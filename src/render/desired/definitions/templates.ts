@@ -90,11 +90,10 @@ export class Templates {
           `${path}: the template has become empty, perhaps because the disk was full when it was saved: restore it, or write a comment into it to render an empty file`,
         );
       }
-      const versions = template.files.map((file) => before.get(file));
       const now = await this.#versions(template.files);
-      const known = versions.map((version, at) => version ?? now[at] ?? '');
+      const versions = template.files.map((file, at) => before.get(file) ?? now[at] ?? '');
       const digest = digestOf(texts);
-      this.#kept.set(id, { template, digest, versions: known, helpers, isEmpty });
+      this.#kept.set(id, { template, digest, versions, helpers, isEmpty });
       return { template, digest };
     } catch (error) {
       return { error: messageOf(error), errorPosition: positionOf(error) };

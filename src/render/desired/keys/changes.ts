@@ -2,6 +2,7 @@ import {
   type ChangeBatch,
   cleanKey,
   isHiddenKey,
+  type KeyUpdate,
   keyOfChange,
   type Mirror,
   revisionOfChange,
@@ -54,18 +55,14 @@ export function namesByRevision(
 /** Describes the change of a key in a batch that was just applied to the mirror. */
 export function changedKey(name: string, batch: ChangeBatch, mirror: Pick<Mirror, 'get'>): ChangedKey {
   const pair = mirror.get(name);
-  if (pair !== undefined) return changedAt(batch, { key: name, revision: pair.modRevision, deleted: false });
-  const deletion = batch.changes.findLast(
-    (change) => change.type === 'delete' && cleanKey(change.key) === name,
-  );
-  const revision = deletion?.type === 'delete' ? deletion.modRevision : 0;
-  return changedAt(batch, { key: name, revision, deleted: true });
-}
-
-function changedAt(
-  { origins }: ChangeBatch,
-  change: Pick<ChangedKey, 'key' | 'revision' | 'deleted'>,
-): ChangedKey {
-  const origin = origins?.get(change.revision);
-  return { ...change, ...(origin ?? UNKNOWN_ORIGIN) };
+  const isDeletion = (change: KeyUpdate): boolean =>
+    change.type === 'delete' && cleanKey(change.key) === name;
+  const deletion = pair === undefined ? batch.changes.findLast(isDeletion) : undefined;
+  const revision = pair?.modRevision ?? (deletion === undefined ? 0 : revisionOfChange(deletion));
+  return {
+    key: name,
+    revision,
+    deleted: pair === undefined,
+    ...(batch.origins?.get(revision) ?? UNKNOWN_ORIGIN),
+  };
 }

@@ -24,7 +24,7 @@ export function encodeLongRange(
 ): RangeResponse | EncodedMessage | Promise<EncodedMessage> {
   const { kvs } = response;
   if (kvs.length <= SLICE_PAIRS && !kvs.some(hasLargeValue)) return response;
-  return runInSlices(encodeInParts(response), () => clock.yield());
+  return runInSlices(encodeInParts(response), clock);
 }
 
 function hasLargeValue({ value }: KeyValue): boolean {

@@ -4,7 +4,7 @@ import { withDeadline } from '../../../lib/io/index.ts';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
 import type { BackendAtRisk, BackendQuery, BackendResults, DownBackend } from '../../readiness.ts';
 import type { FileChange } from '../../types.ts';
-import { analyzeBackends, withVersions } from './configuration/backends.ts';
+import { analyzeBackends } from './configuration/backends.ts';
 import { findChangedBackends, hasChecks } from './configuration/changed-backends.ts';
 import type { HaproxyConfiguration } from './configuration/configuration.ts';
 import { declaredBackends } from './configuration/declared-servers.ts';
@@ -39,9 +39,7 @@ export async function findBackendsAtRisk(
   if (!hasChecks(after) && !hasChecks(before)) return [];
   const dependencies = await findDependencies(configuration, files, os.files);
   const switchedTo = new Set((await findSwitchTargets(configuration, files, os)).keys());
-  const changed = await runInSlices(findChangedBackends(before, after, dependencies, switchedTo), () =>
-    clock.yield(),
-  );
+  const changed = await runInSlices(findChangedBackends(before, after, dependencies, switchedTo), clock);
   if (changed.length === 0) return [];
   const running = await withDeadline(clock, LIST_TIMEOUT_MS, signal, async (deadline) => {
     const { socket } = await connector.connectToWorker(main, configuration, deadline, 'any');
@@ -64,10 +62,7 @@ export async function findBackendsAtRisk(
     return { name, hadServerUp: up.length > 0 || switchedTo.has(name), renewed };
   });
   if (atRisk.length === 0) return [];
-  const backends = await analyzeBackends(configuration, {
-    files: await withVersions(os.files, files),
-    clock,
-  });
+  const backends = await analyzeBackends(configuration, os, files);
   return atRisk.filter(({ name }) => backends.isInUse(name));
 }
 
@@ -88,7 +83,7 @@ export async function readBackendResults(
   const hasState = loadsState(configuration);
   const delayOf =
     hasState || sinceUpdateMs.size > 0
-      ? await runInSlices(firstCheckDelays(configuration.after), () => os.clock.yield())
+      ? await runInSlices(firstCheckDelays(configuration.after), os.clock)
       : () => 0;
   const isNew = (result: CheckResult, server: string, updatedMs: number | undefined): boolean => {
     const isPast = (ms: number): boolean => !result.isCheckRunning && ms > delayOf(server) + CHECK_DELAY_MS;

@@ -70,6 +70,8 @@ const DEFAULT_PID_FILE = '/run/haproxy.pid';
 
 const INTERRUPTED = "an earlier change wasn't completed, so the state of the running process isn't known";
 
+const UNKNOWN_VARIABLES: Variables = () => undefined;
+
 type Instance = Pick<AnalyzedChange, 'spec' | 'main'>;
 
 /** `socket` is the one to use if the command line names no master socket. */
@@ -117,18 +119,19 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     return running.after.length > 0 ? running : read({ spec, main: undefined }, changes, from);
   }
 
+  /** Knows no variable if it can't be determined how the service is started. */
   async function readEnvironment({ spec, main }: Instance): Promise<Variables> {
-    const { variables } = await inspector.context(spec, UNIT_USER, main);
+    const { variables = {} } = (await inspector.context(spec, UNIT_USER, main).catch(() => undefined)) ?? {};
     return (name) => (Object.hasOwn(variables, name) ? variables[name] : undefined);
   }
 
   async function readDeclared(spec: ServiceSpec, main: ProcessInfo): Promise<Declared> {
     const configuration = await readVisible({ spec, main });
     const { after } = configuration;
-    const environment = listenersHaveVariables(after)
-      ? await readEnvironment({ spec, main }).catch(() => undefined)
-      : undefined;
-    const { network } = findListeners(after, (name) => environment?.(name));
+    const variables = listenersHaveVariables(after)
+      ? await readEnvironment({ spec, main })
+      : UNKNOWN_VARIABLES;
+    const { network } = findListeners(after, variables);
     const addresses = network.flatMap(({ host, port, protocol }) =>
       protocol === 'tcp' ? { host, port, protocol } : [],
     );
@@ -145,8 +148,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     if (dests.size === 0) return { addresses: { before: [], after: [] }, localAddresses: [] };
     // Asking systemd for the variables starts a program, and an update changes no listener.
     const needsVariables = !isUpdate && listenersHaveVariables([...before, ...after]);
-    const environment = needsVariables ? await readEnvironment(change).catch(() => undefined) : undefined;
-    const variables: Variables = (name) => environment?.(name);
+    const variables = needsVariables ? await readEnvironment(change) : UNKNOWN_VARIABLES;
     const old = findListeners(before, variables);
     const next = findListeners(after, variables);
     const isIndirect = needsVariables || undefined;
@@ -188,13 +190,13 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     // An update changes no socket and no variable.
     if (isUpdate && change.files.every(({ notInEffect }) => notInEffect === undefined))
       return compareWith([]);
-    const unknown: Variables = () => undefined;
-    const environment = () => readEnvironment(change).catch(() => unknown);
     if (main === undefined) {
-      for (const name of findAssigned(before, await environment())) assigned.names.add(name);
+      for (const name of findAssigned(before, await readEnvironment(change))) assigned.names.add(name);
       return compareWith([]);
     }
-    const variables = listenersHaveVariables([...before, ...after]) ? await environment() : unknown;
+    const variables = listenersHaveVariables([...before, ...after])
+      ? await readEnvironment(change)
+      : UNKNOWN_VARIABLES;
     const finders = [await keptPermissions(configuration, variables, main, os)];
 
     if (assigned.process !== processKey(main)) assigned = { process: processKey(main), names: new Set() };
@@ -205,7 +207,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
     if (assigned.names.size > 0) {
       // Only a unit shows what a variable was before the files changed it.
       const hasUnit = (await inspector.unit(spec).catch(() => undefined)) !== undefined;
-      const initial = hasUnit ? await environment() : unknown;
+      const initial = hasUnit ? await readEnvironment(change) : UNKNOWN_VARIABLES;
       finders.push(keptVariables(configuration, assigned.names, { inherited, initial }));
     }
     return compareWith(finders);
@@ -312,7 +314,7 @@ export function haproxyDriver(socket: string, os: OperatingSystem, inspector: St
 
     async listenAddresses(spec) {
       const { after } = await read({ spec, main: undefined }, [], stoppedReader);
-      return findListeners(after, () => undefined).network;
+      return findListeners(after, UNKNOWN_VARIABLES).network;
     },
 
     async locate(spec, main) {

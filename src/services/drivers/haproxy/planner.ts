@@ -108,9 +108,7 @@ export class UpdatePlanner {
       servers =
         last?.inputs.length === inputs.length && last.inputs.every((input, at) => input === inputs[at])
           ? last.servers
-          : await runInSlices(serverChanges(configuration.after, backends.flat(), allowlist), () =>
-              os.clock.yield(),
-            );
+          : await runInSlices(serverChanges(configuration.after, backends.flat(), allowlist), os.clock);
       this.#compared = { inputs, servers };
       // A reload is then what was asked for.
       const idle = sources.find(({ path }) => servers.every((change) => change.path !== path));

@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { formatServerAddress, runInSlices } from '../../../lib/index.ts';
 import { truncatedList } from '../../../lib/text/index.ts';
 import type { OperatingSystem, ProcessInfo } from '../../os/operating-system.ts';
 import type { FileVersions, Readiness, ReadinessQuery } from '../../readiness.ts';
 import type { FileChange } from '../../types.ts';
-import { analyzeBackends, withVersions } from './configuration/backends.ts';
+import { analyzeBackends } from './configuration/backends.ts';
 import {
   ConfigurationReader,
   findUnreadFile,
@@ -74,9 +74,7 @@ export class ServerReadiness {
       };
     if (checked.length === 0) return { state: 'ready' };
 
-    const waitId = createHash('sha256')
-      .update(JSON.stringify([since, revision, keys.map(({ name }) => name)]))
-      .digest('base64');
+    const waitId = hash('sha256', JSON.stringify([since, revision, keys.map(({ name }) => name)]), 'base64');
     const wait = this.#waits.get(waitId) ?? (await this.#begin(query, invocation, checked));
     remember(this.#waits, waitId, wait, MAX_WAITS);
     const awaited = checked.filter(({ id }) => wait.ids.has(id));
@@ -197,16 +195,12 @@ export class ServerReadiness {
   async #readVersion(files: readonly FileChange[], invocation: HaproxyInvocation) {
     const contents = files.map((file) => ({ ...file, before: undefined, after: file.before }));
     const configuration = await this.#reader.read(invocation, contents);
-    const { files: disk, clock } = this.#os;
-    const backends = await analyzeBackends(configuration, {
-      files: await withVersions(disk, contents),
-      clock,
-    });
+    const backends = await analyzeBackends(configuration, this.#os, contents);
     return { servers: await this.#serversOf(configuration), backends };
   }
 
   async #serversOf({ after }: HaproxyConfiguration): Promise<readonly ConfiguredServer[]> {
-    return runInSlices(configuredServers(after), () => this.#os.clock.yield());
+    return runInSlices(configuredServers(after), this.#os.clock);
   }
 }
 

@@ -8,7 +8,7 @@ import {
   joinPath,
   STAT_CONCURRENCY,
 } from './configuration/configuration.ts';
-import { findOffers, findUncertainPath, type Offer } from './configuration/paths.ts';
+import { findCertificates, findUncertainPath, type Offer } from './configuration/paths.ts';
 import type { CertificateSelector, HostNames, LoadedCertificate } from './runtime/certificates.ts';
 
 /** The files of a directory that HAProxy doesn't load as certificates. */
@@ -32,10 +32,10 @@ export async function findShadowed(
   if (findUncertainPath(configuration.after) !== undefined) return shadowed;
   // Without any file, as for an HAProxy in another container, the analysis doesn't apply.
   let unread = configuration.after.length === 0 ? undefined : findUnreadFile(configuration);
-  const offered = await findOffers(configuration, files).catch((error: unknown) => {
+  const { offers: offered } = await findCertificates(configuration, files).catch((error: unknown) => {
     if (!configuration.invocation.isRunning) throw error;
     unread ??= messageOf(error);
-    return [];
+    return { offers: [] };
   });
   if (unread !== undefined) for (const dest of dests) shadowed.set(dest, unverified(unread));
   const listeners: (readonly (Offer & LoadedCertificate)[])[] = [];

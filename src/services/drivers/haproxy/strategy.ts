@@ -45,7 +45,7 @@ export function haproxyStrategy({
   async function findStateDeps(main: ProcessInfo, signal: AbortSignal): Promise<StateDeps | undefined> {
     const configuration = await readConfiguration(main);
     if (!loadsState(configuration)) return undefined;
-    const environment = await readEnvironment(main).catch((): Variables => () => undefined);
+    const environment = await readEnvironment(main);
     const connect = () => connector.connectToWorker(main, configuration, signal, 'any');
     return { configuration, environment, os, connect, signal };
   }

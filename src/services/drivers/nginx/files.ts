@@ -37,7 +37,7 @@ export class FileCache {
   async parse(text: string): Promise<ParsedFile> {
     const entry = this.#recent.find((known) => known.text === text) ?? {
       text,
-      file: await runInSlices(parseFile(text, this.#kept), () => this.#os.clock.yield()),
+      file: await runInSlices(parseFile(text, this.#kept), this.#os.clock),
     };
     this.#recent = [entry, ...this.#recent.filter((other) => other !== entry)].slice(0, RECENT_TEXTS);
     return entry.file;

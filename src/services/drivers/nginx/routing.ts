@@ -94,7 +94,7 @@ function unresolved({ host }: ServerAddress, place: string): Unobservable {
 /** The hosts to which `proxy_pass` and the like can send requests. A host is an address, or the name of an upstream. */
 async function* hostsOf(configuration: NginxConfiguration, clock: Clock) {
   const budget = new SliceBudget(DESTINATIONS_PER_SLICE);
-  for (const { url, ...origin } of await runInSlices(findDestinations(configuration), () => clock.yield())) {
+  for (const { url, ...origin } of await runInSlices(findDestinations(configuration), clock)) {
     if (budget.consume(1)) await clock.yield();
     const [, scheme = '', host = ''] = /^(?:([^/]*):\/\/)?([^/?]*)/.exec(url.toLowerCase()) ?? [];
     const address = parseServerAddress(host.replace(AFTER_ADDRESS, ''), scheme.endsWith('s') ? 443 : 80);

@@ -22,7 +22,7 @@ const signal = new AbortController().signal;
 /** Keys and values of files with these contents. */
 async function loadKeys(files: Record<string, string | Buffer>): Promise<Record<string, string>> {
   for (const [name, content] of Object.entries(files)) await writeFile(at(name), content);
-  const { pairs } = await new FileSource(Object.keys(files).map(at), never).load([''], signal);
+  const { pairs } = await new FileSource({ paths: Object.keys(files).map(at) }, never).load([''], signal);
   return Object.fromEntries(pairs.map(({ key, value }) => [key, value]));
 }
 
@@ -36,13 +36,13 @@ describe('keys of files', () => {
   test('lack the items of an earlier list, in the backend and for --mock', async () => {
     const files = { 'a.yaml': 'l: [a, b]', 'b.json': '{"l": ["c"]}' };
     expect(await loadKeys(files)).toEqual({ '/l/0': 'c' });
-    const mock = new FileSource(Object.keys(files).map(at), never, '*', true);
+    const mock = new FileSource({ paths: Object.keys(files).map(at), strict: true }, never);
     expect((await mock.load([''], signal)).pairs).toMatchObject([{ key: '/l/0', value: 'c' }]);
   });
 
   test('are the paths of nested maps, as confd reads its golden data', async () => {
     const path = fileURLToPath(new URL('../../../support/fixtures/source/data.yaml', import.meta.url));
-    const { pairs, origin, revision } = await new FileSource([path], never).load([''], signal);
+    const { pairs, origin, revision } = await new FileSource({ paths: [path] }, never).load([''], signal);
     expect([origin, revision]).toEqual([`file:${path}`, 1]);
     const keys = pairs.map(({ key }) => key);
     expect(keys).toEqual([...keys].sort((a, b) => (a < b ? -1 : 1)));
@@ -129,10 +129,10 @@ describe('keys of files', () => {
     await writeFile(at('d/.hidden.yaml'), 'not: read');
     await writeFile(at('d/z.json'), '{"a": "z"}');
     await writeFile(at('first.yaml'), 'a: first\nb: 1\n');
-    const source = new FileSource([at('first.yaml'), at('d')], never);
+    const source = new FileSource({ paths: [at('first.yaml'), at('d')] }, never);
     const { pairs } = await source.load([''], signal);
     expect(pairs.map(({ key, value }) => `${key}=${value}`)).toEqual(['/a=z', '/b=1', '/c=3', '/d=4']);
-    const hidden = new FileSource([at('d')], never, '.*.yaml');
+    const hidden = new FileSource({ paths: [at('d')], filter: '.*.yaml' }, never);
     expect((await hidden.load([''], signal)).pairs.map(({ key }) => key)).toEqual(['/not']);
     expect((await source.load(['/b', '/c'], signal)).pairs.map(({ key }) => key)).toEqual(['/b', '/c']);
   });
@@ -192,7 +192,7 @@ describe('a broken file', () => {
   test('in a directory is reported with the hint to use --filter', async () => {
     await mkdir(at('d'));
     await writeFile(at('d/README'), 'Keys\n');
-    await expect(new FileSource([at('d')], never).load([''], signal)).rejects.toThrow(
+    await expect(new FileSource({ paths: [at('d')] }, never).load([''], signal)).rejects.toThrow(
       `${at('d/README')}: expected a map of keys at the top, in YAML or JSON; if it contains no keys, leave it out with --filter "*.yaml"`,
     );
   });
@@ -204,7 +204,7 @@ describe('a broken file', () => {
   });
 
   test('that is missing is reported', async () => {
-    const source = new FileSource([at('none.yaml')], never);
+    const source = new FileSource({ paths: [at('none.yaml')] }, never);
     await expect(source.load([''], signal)).rejects.toThrow(
       `${at('none.yaml')}: no such file: correct the path, or create it`,
     );
@@ -268,7 +268,7 @@ describe('a subscription to files', () => {
   test('gets a snapshot and then one revision for each change, restricted to its subtrees', async () => {
     const { watch, change, closed } = manualWatch();
     await writeFile(at('a.yaml'), 'a: 1\nb: 2\n');
-    const source = new FileSource([at('a.yaml')], watch);
+    const source = new FileSource({ paths: [at('a.yaml')] }, watch);
     const [all, some] = [new EventLog(), new EventLog()];
     const subscriptions = [source.subscribe([''], all), source.subscribe(['/a'], some)];
     await all.until(1);
@@ -309,7 +309,7 @@ describe('a subscription to files', () => {
   test('keeps the last valid state of a broken file, and reports the error once and then the recovery', async () => {
     const { watch, change } = manualWatch();
     await writeFile(at('a.yaml'), 'a: 1\n');
-    const source = new FileSource([at('a.yaml')], watch);
+    const source = new FileSource({ paths: [at('a.yaml')] }, watch);
     const log = new EventLog();
     source.subscribe([''], log);
     await log.until(1);
@@ -330,7 +330,7 @@ describe('a subscription to files', () => {
 
   test('to a missing file gets its snapshot once the file exists', async () => {
     const { watch, change } = manualWatch();
-    const source = new FileSource([at('a.yaml')], watch);
+    const source = new FileSource({ paths: [at('a.yaml')] }, watch);
     const log = new EventLog();
     source.subscribe([''], log);
     await log.until(1);
@@ -350,12 +350,15 @@ describe('--filter', () => {
     await writeFile(at('app-1.yaml'), 'a: 1');
     await writeFile(at('sub/app-2.yaml'), 'b: 2');
     await writeFile(at('other.yaml'), 'c: 3');
-    const { pairs } = await new FileSource([directory], never, 'app-?.yaml').load([''], signal);
+    const { pairs } = await new FileSource({ paths: [directory], filter: 'app-?.yaml' }, never).load(
+      [''],
+      signal,
+    );
     expect(pairs.map(({ key }) => key)).toEqual(['/a', '/b']);
   });
 
   test.each(['[a', 'a\\', '[]', '**/*.yaml'])('%s is rejected', (pattern) => {
-    expect(() => new FileSource(['keys.yaml'], never, pattern)).toThrow(
+    expect(() => new FileSource({ paths: ['keys.yaml'], filter: pattern }, never)).toThrow(
       `--filter ${JSON.stringify(pattern)}`,
     );
   });

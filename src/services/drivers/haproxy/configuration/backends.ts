@@ -3,7 +3,7 @@ import { decode } from '../../../../lib/syntax/index.ts';
 import type { OperatingSystem, OsFiles } from '../../../os/operating-system.ts';
 import type { FileChange, NewContent, ServiceWarning } from '../../../types.ts';
 import { type HaproxyConfiguration, joinPath, readDataFile } from './configuration.ts';
-import { disabledProxies, findDirectives, inheritance, nameOf } from './document.ts';
+import { disabledProxies, findDirectives, inheritance, isBackend, nameOf, sectionsIn } from './document.ts';
 
 const ENTRIES_PER_SLICE = 5_000;
 const MAX_WARNINGS = 100;
@@ -31,14 +31,16 @@ export interface Backends {
 
 /**
  * A backend is in use if it is a `listen` section, or if a rule can select it, whatever that rule's condition. A proxy
- * that is `disabled` isn't in use, and its rules select nothing.
+ * that is `disabled` isn't in use, and its rules select nothing. `contents` take the place of the maps on disk.
  */
 export async function analyzeBackends(
   configuration: HaproxyConfiguration,
-  { files, clock }: Pick<OperatingSystem, 'files' | 'clock'>,
+  { files: disk, clock }: Pick<OperatingSystem, 'files' | 'clock'>,
+  contents?: readonly NewContent[],
 ): Promise<Backends> {
+  const files = contents === undefined ? disk : await withVersions(disk, contents);
   const { after: sources, problem, invocation } = configuration;
-  const sections = sources.flatMap(({ document }) => document.sections);
+  const sections = sectionsIn(sources);
   const selected = new Map<string, Rule | undefined>(
     sections.filter(({ kind }) => kind === 'listen').map((section) => [nameOf(section), undefined]),
   );
@@ -59,14 +61,14 @@ export async function analyzeBackends(
     try {
       const map = await readDataFile(invocation.root + joinPath(invocation.directory, decode(path)), files);
       if (map === undefined) throw new Error(`confetd can't find the map ${decode(path)}`);
-      const values = await runInSlices(valuesOf(map), () => clock.yield());
+      const values = await runInSlices(valuesOf(map), clock);
       const rule = { path: source.path, map: decode(path) };
       for (const value of [...values, fallback]) selected.set(`${before}${value}${after}`, rule);
     } catch (error) {
       unread.push({ prefix: before, cause: messageOf(error) });
     }
   }
-  const backends = sections.filter(({ kind }) => kind === 'backend' || kind === 'listen');
+  const backends = sections.filter(isBackend);
   const names = new Set(backends.map(nameOf));
   const enabled = new Set(backends.filter((section) => !isDisabled(section)).map(nameOf));
   const isOff = (name: string): boolean => names.has(name) && !enabled.has(name);
@@ -82,10 +84,8 @@ export async function analyzeBackends(
     doubtAbout,
     hasPersistence(name) {
       const defaults = inheritance(sources);
-      return sections
-        .filter(
-          (section) => nameOf(section) === name && (section.kind === 'backend' || section.kind === 'listen'),
-        )
+      return backends
+        .filter((section) => nameOf(section) === name)
         .flatMap((section) => [section, ...(defaults.get(section) ?? []).map((place) => place.section)])
         .some(({ directives }) =>
           directives.some(({ words: [keyword = ''] }) => PERSISTENCE.includes(keyword)),
@@ -131,12 +131,8 @@ async function findMissingBackends(
   const missing = new Set<string>();
   const lookups = findLookupsWithoutDefault(sources);
   if (lookups.size === 0) return missing;
-  const names = new Set(
-    sources
-      .flatMap(({ document }) => document.sections)
-      .filter(({ kind }) => kind === 'backend' || kind === 'listen')
-      .map((section) => decode(nameOf(section))),
-  );
+  const backends = sectionsIn(sources).filter(isBackend);
+  const names = new Set(backends.map((section) => decode(nameOf(section))));
   // A variable may stand for any name.
   if ([...names].some((name) => name.includes('$'))) return missing;
   const files = await withVersions(disk, contents);
@@ -144,7 +140,7 @@ async function findMissingBackends(
   for (const lookup of lookups) {
     const [, prefix, path = '', , suffix] = MAP_LOOKUP.exec(decode(lookup)) ?? [];
     const map = (await readDataFile(root + joinPath(directory, path), files)) ?? '';
-    for (const value of await runInSlices(valuesOf(map), () => clock.yield())) {
+    for (const value of await runInSlices(valuesOf(map), clock)) {
       const name = `${prefix}${value}${suffix}`;
       // `map_regm` replaces a reference such as \1 with a part of the request.
       if (!names.has(name) && !value.includes('\\'))
@@ -186,7 +182,7 @@ function* valuesOf(map: string): Sliced<ReadonlySet<string>> {
 }
 
 /** A view of the disk in which some files, such as maps, have other versions. */
-export async function withVersions(disk: OsFiles, files: readonly NewContent[]): Promise<OsFiles> {
+async function withVersions(disk: OsFiles, files: readonly NewContent[]): Promise<OsFiles> {
   const byId = new Map<string | undefined, NewContent>();
   for (const file of files) byId.set((await disk.identify(file.dest))?.id ?? file.dest, file);
   const read: OsFiles['read'] = async (path, maxBytes) => {

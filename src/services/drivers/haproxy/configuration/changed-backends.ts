@@ -5,9 +5,11 @@ import {
   type DeclaredServer,
   declaredBackends,
   declaredServers,
+  type ServerTraits,
+  traitsOfServer,
 } from './declared-servers.ts';
 import type { Dependencies, Meaning } from './dependencies.ts';
-import { memoize, nameOf, type Section, type Source } from './document.ts';
+import { isBackend, memoize, nameOf, type Section, type Source, sectionsIn } from './document.ts';
 
 const SERVERS_PER_SLICE = 200;
 /** How many `track` options are followed from one server to the next. */
@@ -37,13 +39,10 @@ export interface ChangedBackend {
   readonly uncheckedBackups: ReadonlySet<string>;
 }
 
-interface Server {
+interface Server extends ServerTraits {
   readonly name: string;
   /** Differs if the server is reached or checked in another way. Leaves out the name, which a template may number. */
   readonly signature: string;
-  readonly isInService: boolean;
-  readonly isChecked: boolean;
-  readonly isBackup: boolean;
 }
 
 const traitsOf = memoize(({ lines }: Section) => ({
@@ -61,15 +60,13 @@ function affectedBy(
   after: readonly Source[],
   { hasChangedFile }: Dependencies,
 ): (backend: string) => boolean {
-  const [old = [], next = []] = [before, after].map((all) =>
-    all.flatMap(({ document }) => document.sections),
-  );
+  const [old, next] = [sectionsIn(before), sectionsIn(after)];
   const [oldTexts, texts] = [old, next].map((sections) => new Set(sections.map(({ text }) => text)));
   const differing = [...old, ...next].filter(({ text }) => !oldTexts?.has(text) || !texts?.has(text));
   const isLocal =
     !hasChangedFile &&
     differing.length > 0 &&
-    differing.every(({ kind }) => kind === 'backend' || kind === 'listen') &&
+    differing.every(isBackend) &&
     !next.some((section) => traitsOf(section).hasTrack);
   const names = new Set(differing.map(nameOf));
   return (backend) => !isLocal || names.has(backend);
@@ -120,7 +117,7 @@ function* serversByBackend(
   isWanted: (backend: string) => boolean,
   meaningOf: Meaning,
 ): Sliced<ReadonlyMap<string, readonly Server[]>> {
-  const sections = sources.flatMap(({ document }) => document.sections);
+  const sections = sectionsIn(sources);
   const withMeaning = ({ words }: Line): string => `${words.join(' ')} ${meaningOf(words)}`;
   const checksIn = (lines: readonly Line[]) =>
     lines.filter(({ words }) => CHECK_DIRECTIVE.test(words.join(' '))).map(withMeaning);
@@ -168,14 +165,7 @@ function* serversByBackend(
   };
   const byBackend = new Map<string, Server[]>(backends.map(({ name }) => [name, []]));
   for (const [fullName, { name, backend, words }] of declared) {
-    const isOn = (on: string, off: string): boolean => words.lastIndexOf(on) > words.lastIndexOf(off);
-    byBackend.get(backend.name)?.push({
-      name,
-      signature: withTracked(fullName),
-      isInService: !isOn('disabled', 'enabled') && Number(argumentOf(words, 'weight')) !== 0,
-      isChecked: isOn('check', 'no-check') || words.includes('track'),
-      isBackup: isOn('backup', 'no-backup'),
-    });
+    byBackend.get(backend.name)?.push({ name, signature: withTracked(fullName), ...traitsOfServer(words) });
     if (budget.consume(1)) yield;
   }
   return byBackend;

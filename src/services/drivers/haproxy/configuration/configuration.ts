@@ -222,6 +222,6 @@ export class ConfigurationReader {
   async #parse(name: string, content: Buffer, similar?: Document): Promise<Document> {
     const { document, earlier } = this.#cache.get(name) ?? {};
     const previous = [document, earlier].find((one) => one?.content.equals(content)) ?? similar ?? document;
-    return runInSlices(parseDocument(content, previous), () => this.#os.clock.yield());
+    return runInSlices(parseDocument(content, previous), this.#os.clock);
   }
 }

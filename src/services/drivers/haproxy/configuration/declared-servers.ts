@@ -1,5 +1,5 @@
-import type { Line, Variables } from '../../../../lib/syntax/index.ts';
-import { inheritance, isBackendServer, nameOf, type Section, type Source } from './document.ts';
+import { argumentOf, type Line, type Variables } from '../../../../lib/syntax/index.ts';
+import { inheritance, isBackend, isBackendServer, nameOf, type Section, type Source } from './document.ts';
 import { expand } from './listeners.ts';
 
 const MAX_TEMPLATE_SERVERS = 65_536;
@@ -22,9 +22,30 @@ export interface DeclaredServer {
   readonly isSlot: boolean;
 }
 
+export interface ServerTraits {
+  readonly isDisabled: boolean;
+  /** Whether the server is enabled and has weight. */
+  readonly isInService: boolean;
+  readonly isBackup: boolean;
+  /** Whether the server has checks, or tracks those of another one. */
+  readonly isChecked: boolean;
+}
+
+/** `words` are those after the endpoint. Of an option and its opposite, the last one counts. */
+export function traitsOfServer(words: readonly string[]): ServerTraits {
+  const isOn = (on: string, off: string): boolean => words.lastIndexOf(on) > words.lastIndexOf(off);
+  const isDisabled = isOn('disabled', 'enabled');
+  return {
+    isDisabled,
+    isInService: !isDisabled && Number(argumentOf(words, 'weight')) !== 0,
+    isBackup: isOn('backup', 'no-backup'),
+    isChecked: isOn('check', 'no-check') || words.includes('track'),
+  };
+}
+
 export function declaredBackends(sources: readonly Source[]): readonly DeclaredBackend[] {
   return [...inheritance(sources)]
-    .filter(([{ kind }]) => kind === 'backend' || kind === 'listen')
+    .filter(([section]) => isBackend(section))
     .map(([section, parents]) => ({
       name: nameOf(section),
       section,

@@ -6,7 +6,7 @@ import { argumentOf, decode } from '../../../../lib/syntax/index.ts';
 import type { OsFiles } from '../../../os/operating-system.ts';
 import type { FileChange } from '../../../types.ts';
 import { type HaproxyConfiguration, STAT_CONCURRENCY } from './configuration.ts';
-import { findDirectives, memoize, type Section } from './document.ts';
+import { findDirectives, memoize, type Section, sectionsIn } from './document.ts';
 
 /** The keywords that a file follows with which a server is reached or checked. */
 const BEFORE_PATH = /^(?:ca-file|crl-file|crt|key|command)$/;
@@ -36,7 +36,7 @@ export async function findDependencies(
   const data = changes.filter(
     (file) => !sources.has(file) && !(file.after && file.before?.equals(file.after)),
   );
-  const sections = data.length === 0 ? [] : after.flatMap(({ document }) => document.sections);
+  const sections = data.length === 0 ? [] : sectionsIn(after);
   const named = [...new Set(sections.flatMap(pathsIn))];
   const idOf = async (path: string) => (await files.identify(path))?.id;
   const located = await mapConcurrently(

@@ -102,8 +102,12 @@ function createSection(text: string, lines: readonly Line[]): Section {
 }
 
 /** Peers and rings have `server` lines too. */
-export function isBackendServer({ kind }: Pick<Section, 'kind'>, { words }: Line): boolean {
-  return words[0] === 'server' && (kind === 'backend' || kind === 'listen');
+export function isBackendServer(section: Pick<Section, 'kind'>, { words }: Line): boolean {
+  return words[0] === 'server' && isBackend(section);
+}
+
+export function isBackend({ kind }: Pick<Section, 'kind'>): boolean {
+  return kind === 'backend' || kind === 'listen';
 }
 
 /** The name of a section; '' if it has none. */
@@ -123,6 +127,10 @@ export function looksLikeConfiguration({ sections }: Document): boolean {
 export interface Source {
   readonly path: string;
   readonly document: Document;
+}
+
+export function sectionsIn(sources: readonly Source[]): readonly Section[] {
+  return sources.flatMap(({ document }) => document.sections);
 }
 
 /** A section and its file. */

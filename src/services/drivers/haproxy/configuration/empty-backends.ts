@@ -1,11 +1,10 @@
-import { argumentOf } from '../../../../lib/syntax/index.ts';
 import type { OperatingSystem } from '../../../os/operating-system.ts';
 import type { FileChange, ServiceWarning } from '../../../types.ts';
 import { emptyBackendWarning } from '../../empty-backend.ts';
-import { analyzeBackends, withVersions } from './backends.ts';
+import { analyzeBackends } from './backends.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
-import { declaredServers } from './declared-servers.ts';
-import { memoize, nameOf, type Section, type Source } from './document.ts';
+import { declaredServers, traitsOfServer } from './declared-servers.ts';
+import { isBackend, memoize, nameOf, type Section, type Source } from './document.ts';
 import { findSwitchTargets } from './switch-targets.ts';
 
 /** The directives with which a backend needs no server, as one for a maintenance page or for statistics. */
@@ -16,16 +15,16 @@ const OWN_ANSWER =
 export async function findEmptyBackends(
   configuration: HaproxyConfiguration,
   changes: readonly FileChange[],
-  { files, clock }: Pick<OperatingSystem, 'files' | 'clock'>,
+  os: Pick<OperatingSystem, 'files' | 'clock'>,
 ): Promise<readonly ServiceWarning[]> {
   const { before, after, problem } = configuration;
   const empty = backendsOf(after).filter(({ hasServer }) => !hasServer);
   if (problem !== undefined || empty.length === 0) return [];
-  const backends = await analyzeBackends(configuration, { files: await withVersions(files, changes), clock });
+  const backends = await analyzeBackends(configuration, os, changes);
   const served = new Map(backendsOf(before).flatMap((one) => (one.hasServer ? [[one.name, one]] : [])));
   const inUse = empty.filter(({ name }) => backends.isInUse(name) && backends.doubtAbout(name) === undefined);
   const switchedTo = inUse.some(({ needsServer }) => needsServer)
-    ? await findSwitchTargets(configuration, changes, { files, clock })
+    ? await findSwitchTargets(configuration, changes, os)
     : undefined;
   return inUse.map(({ name, needsServer }) => {
     const cause = needsServer && switchedTo?.has(name) ? { dest: switchedTo.get(name) } : undefined;
@@ -35,9 +34,7 @@ export async function findEmptyBackends(
 
 function backendsOf(sources: readonly Source[]) {
   return sources.flatMap(({ path: dest, document }) =>
-    document.sections
-      .filter(({ kind }) => kind === 'backend' || kind === 'listen')
-      .map((section) => ({ ...summaryOf(section), dest })),
+    document.sections.filter(isBackend).map((section) => ({ ...summaryOf(section), dest })),
   );
 }
 
@@ -48,8 +45,8 @@ const summaryOf = memoize((section: Section) => {
     section.directives.flatMap(({ words }) => (words[0] === 'use-server' ? [words[1]] : [])),
   );
   for (const { name: server, words } of declaredServers({ name, section, inherited: [] })) {
-    const isEnabled = words.lastIndexOf('disabled') <= words.lastIndexOf('enabled');
-    if (isEnabled && (Number(argumentOf(words, 'weight')) !== 0 || named.has(server)))
+    const { isDisabled, isInService } = traitsOfServer(words);
+    if (isInService || (!isDisabled && named.has(server)))
       return { name, hasServer: true, needsServer: false };
   }
   const needsServer = !section.directives.some(({ words }) => OWN_ANSWER.test(words.join(' ')));

@@ -21,7 +21,7 @@ export async function findKeyPairs(
 ): Promise<readonly KeyPair[]> {
   if (findUncertainPath(configuration.after) !== undefined) return [];
   const contents = new Map(changed.map(({ dest, after }) => [dest, after]));
-  const certificates = await findCertificates(configuration, files);
+  const { certificates } = await findCertificates(configuration, files);
   const pairs: KeyPair[] = certificates.flatMap(({ path, stated }) =>
     stated?.key === undefined ? [] : { certificate: normalize(path), key: normalize(stated.key) },
   );

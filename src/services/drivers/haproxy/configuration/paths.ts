@@ -63,33 +63,18 @@ export function findUncertainPath(sources: readonly Source[]): string | undefine
   return found && `${describeStatement(found)} depends on a condition or a variable`;
 }
 
-/** The certificates of `bind` and `server` lines, their crt-lists, `crt-store` and `ssl-f-use`. Rejects if a list can't be read. */
+interface NamedCertificates {
+  /** Those of `bind` and `server` lines, their crt-lists, `crt-store` and `ssl-f-use`. */
+  readonly certificates: readonly Certificate[];
+  /** Those of each `bind` line, and those of the `ssl-f-use` lines of each frontend, in HAProxy's order. */
+  readonly offers: readonly (readonly Offer[])[];
+}
+
+/** Rejects if a crt-list can't be read. */
 export async function findCertificates(
   configuration: HaproxyConfiguration,
   files: Pick<OsFiles, 'read'>,
-): Promise<readonly Certificate[]> {
-  return (await readCertificates(configuration, files)).certificates;
-}
-
-/** The certificates of each `bind` line, and those of the `ssl-f-use` lines of each frontend, in HAProxy's order. */
-export async function findOffers(
-  configuration: HaproxyConfiguration,
-  files: Pick<OsFiles, 'read'>,
-): Promise<readonly (readonly Offer[])[]> {
-  const { certificates, listeners } = await readCertificates(configuration, files);
-  const stored = new Map(certificates.flatMap(({ name, path, stated }) => (stated ? [[name, path]] : [])));
-  return listeners.map((offers) =>
-    offers.map((offer) => ({ ...offer, path: stored.get(offer.name) ?? offer.path })),
-  );
-}
-
-async function readCertificates(
-  configuration: HaproxyConfiguration,
-  files: Pick<OsFiles, 'read'>,
-): Promise<{
-  readonly certificates: readonly Certificate[];
-  readonly listeners: readonly (readonly Offer[])[];
-}> {
+): Promise<NamedCertificates> {
   const { after, invocation } = configuration;
   const directories = sectionDirectories(configuration);
   const certificates: Certificate[] = [];
@@ -164,7 +149,9 @@ async function readCertificates(
       }
     }
   }
-  return { certificates, listeners: [...listeners.values()] };
+  const stored = new Map(certificates.flatMap(({ name, path, stated }) => (stated ? [[name, path]] : [])));
+  const locate = (offer: Offer): Offer => ({ ...offer, path: stored.get(offer.name) ?? offer.path });
+  return { certificates, offers: [...listeners.values()].map((offers) => offers.map(locate)) };
 }
 
 interface CrtListLine {

@@ -1,7 +1,7 @@
 import { SliceBudget, type Sliced } from '../../../../lib/index.ts';
 import { argumentOf, type Line } from '../../../../lib/syntax/index.ts';
-import { declaredBackends, declaredServers } from './declared-servers.ts';
-import { findDirectives, inheritance, isBackendServer, nameOf, type Source } from './document.ts';
+import { declaredBackends, declaredServers, type ServerTraits, traitsOfServer } from './declared-servers.ts';
+import { findDirectives, inheritance, isBackendServer, nameOf, type Source, sectionsIn } from './document.ts';
 import { parseTimeMs } from './time.ts';
 
 const DEFAULT_INTERVAL = '2s';
@@ -12,19 +12,13 @@ const MIN_SPREAD_MS = 1_000;
 const SERVERS_PER_SLICE = 500;
 
 /** What the files say about whether a server gets requests, and about its health checks. */
-export interface ConfiguredServer {
+export interface ConfiguredServer extends ServerTraits {
   /** The backend and the address. Unlike the name, these stay the same if a template numbers its servers. */
   readonly id: string;
   readonly backend: string;
   /** `BACKEND/SERVER`. */
   readonly name: string;
   readonly line: Line;
-  readonly isDisabled: boolean;
-  /** Whether the server is enabled and has weight. */
-  readonly isInService: boolean;
-  readonly isBackup: boolean;
-  /** Whether the server has checks, or tracks those of another one. */
-  readonly isChecked: boolean;
   /** The longest pause after a check that has passed. */
   readonly intervalMs: number;
   /** Whether the server, when it is loaded or enabled, needs a passed check to count as fully up. */
@@ -39,7 +33,7 @@ export function* configuredServers(sources: readonly Source[]): Sliced<readonly 
   const defaultsIn = ({ words }: Line) => (words[0] === 'default-server' ? words.slice(1) : []);
   const budget = new SliceBudget(SERVERS_PER_SLICE);
   const servers: ConfiguredServer[] = [];
-  for (const section of sources.flatMap(({ document }) => document.sections)) {
+  for (const section of sectionsIn(sources)) {
     const backend = nameOf(section);
     const defaults = (inherited.get(section) ?? []).flatMap((one) =>
       one.section.directives.flatMap(defaultsIn),
@@ -50,17 +44,12 @@ export function* configuredServers(sources: readonly Source[]): Sliced<readonly 
       if (!isBackendServer(section, line)) continue;
       const [, name, address, ...own] = line.words;
       const options = [...defaults, ...own];
-      const isOn = (on: string, off: string): boolean => options.lastIndexOf(on) > options.lastIndexOf(off);
-      const isDisabled = isOn('disabled', 'enabled');
       servers.push({
         id: `${backend} ${address}`,
         backend,
         name: `${backend}/${name}`,
         line,
-        isDisabled,
-        isInService: !isDisabled && Number(argumentOf(options, 'weight')) !== 0,
-        isBackup: isOn('backup', 'no-backup'),
-        isChecked: isOn('check', 'no-check') || options.includes('track'),
+        ...traitsOfServer(options),
         intervalMs: intervalOf(options, ['fastinter']),
         startsUnproven:
           !loadsState &&

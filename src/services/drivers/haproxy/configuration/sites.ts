@@ -6,7 +6,7 @@ import type { FileChange } from '../../../types.ts';
 import { HOST_NAME, type Site } from '../../served-names.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { findDirectives } from './document.ts';
-import { findOffers, findSiblings, findUncertainPath } from './paths.ts';
+import { findCertificates, findSiblings, findUncertainPath } from './paths.ts';
 
 const OFFERS_PER_SLICE = 200;
 const NAMING_CERTIFICATES = ['bind', 'crt-base', 'default-path', 'load'];
@@ -48,7 +48,7 @@ export async function findSites(
   };
   const siblings = findSiblings(sources);
   const sites: Site[] = [];
-  for (const offers of await findOffers({ ...configuration, after: sources }, { read })) {
+  for (const offers of (await findCertificates({ ...configuration, after: sources }, { read })).offers) {
     const stated = new Set(offers.flatMap(({ filters }) => filters.map((name) => name.toLowerCase())));
     for (const { path, filters } of offers) {
       if (sites.length % OFFERS_PER_SLICE === OFFERS_PER_SLICE - 1) await clock.yield();

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { OperatingSystem } from '../../../os/operating-system.ts';
 import type { FileChange } from '../../../types.ts';
-import { analyzeBackends, withVersions } from './backends.ts';
+import { analyzeBackends } from './backends.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { declaredBackends } from './declared-servers.ts';
 import { findDirectives, nameOf, type Source } from './document.ts';
@@ -13,7 +13,7 @@ import { findDirectives, nameOf, type Source } from './document.ts';
 export async function findSwitchTargets(
   configuration: HaproxyConfiguration,
   changes: readonly FileChange[],
-  { files, clock }: Pick<OperatingSystem, 'files' | 'clock'>,
+  os: Pick<OperatingSystem, 'files' | 'clock'>,
 ): Promise<ReadonlyMap<string, string | undefined>> {
   const { before, after } = configuration;
   const isKnown = changes.every((file) => file.before !== undefined || file.isNew === true);
@@ -21,13 +21,10 @@ export async function findSwitchTargets(
   const data = changes.filter((file) => !sources.has(file) && file.role !== 'certificate');
   if (!isKnown || (data.length === 0 && rulesOf(before) === rulesOf(after))) return new Map();
   const previous = data.map((file) => ({ ...file, after: file.before }));
-  const old = await analyzeBackends(
-    { ...configuration, after: before },
-    { files: await withVersions(files, previous), clock },
-  );
+  const old = await analyzeBackends({ ...configuration, after: before }, os, previous);
   const idle = declaredBackends(before).filter(({ name }) => !old.isInUse(name));
   if (idle.length === 0) return new Map();
-  const next = await analyzeBackends(configuration, { files: await withVersions(files, data), clock });
+  const next = await analyzeBackends(configuration, os, data);
   const causeOf = (name: string): FileChange | undefined => {
     const { path, map = '' } = next.ruleFor(name) ?? {};
     return (

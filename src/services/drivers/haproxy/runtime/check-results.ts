@@ -68,7 +68,7 @@ export async function readDownBackends(
   // The type 2 selects the rows that sum up a backend.
   const statistics = await socket.run(['show stat -1 2 -1'], signal);
   if (!statistics.startsWith('# ')) throw new Error('unexpected response from HAProxy');
-  const rows = [...(await runInSlices(parseStatistics(statistics), () => clock.yield()))];
+  const rows = [...(await runInSlices(parseStatistics(statistics), clock))];
   return new Set(rows.flatMap(([name, { status }]) => (status === 'DOWN' ? (name.split('/')[0] ?? []) : [])));
 }
 
@@ -86,7 +86,7 @@ async function readCheckResults(
   if (backendIds.length === 0) return new Map();
   // The type 4 selects servers, and the ID -1 all of them.
   const statistics = await socket.run([`show stat ${backendIds[0]} 4 -1`], signal);
-  const results = await runInSlices(parseStatistics(statistics), () => clock.yield());
+  const results = await runInSlices(parseStatistics(statistics), clock);
   if (results.size < backendIds.length) throw new Error('incomplete response from HAProxy');
   return results;
 }

@@ -187,7 +187,7 @@ export class CommandSocket {
   }
 
   async #states(command: string, signal: AbortSignal): Promise<readonly RunningServer[]> {
-    return runInSlices(parseServerStates(await this.run([command], signal)), () => this.#clock.yield());
+    return runInSlices(parseServerStates(await this.run([command], signal)), this.#clock);
   }
 }
 

@@ -165,7 +165,7 @@ async function parseCopies(
 }
 
 function parseInSlices<T>(dest: string, work: Sliced<T>, { clock }: DataDeps['os']): Promise<T> {
-  return withErrorPrefix(dest, () => runInSlices(work, () => clock.yield()));
+  return withErrorPrefix(dest, () => runInSlices(work, clock));
 }
 
 /** Collects the changed PEM files, and combines each certificate with its key. */

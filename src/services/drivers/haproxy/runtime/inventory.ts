@@ -46,7 +46,8 @@ export class Inventory {
     if (known !== undefined) return known;
     const { files, configuration } = this.#deps;
     const names = await this.#names(kind);
-    const declared = kind === 'certificate' ? await findCertificates(configuration, files) : [];
+    const declared =
+      kind === 'certificate' ? (await findCertificates(configuration, files)).certificates : [];
     const stated = new Map(declared.filter((one) => one.stated).map((one) => [one.name, one]));
     const found = await mapConcurrently(names, STAT_CONCURRENCY, async (name) => {
       const certificate = stated.get(name);

@@ -13,7 +13,7 @@ import type { ListedServer, ServerList, ServersQuery } from '../../../drain/type
 import { Unobservable } from '../../../drain/unobservable.ts';
 import type { OperatingSystem, ProcessInfo } from '../../../os/operating-system.ts';
 import type { ConfigurationFile, HaproxyConfiguration } from '../configuration/configuration.ts';
-import { isBackendServer, memoize, nameOf, type Section } from '../configuration/document.ts';
+import { isBackendServer, memoize, nameOf, type Section, sectionsIn } from '../configuration/document.ts';
 import { parseServerStates, type RunningServer } from './command-socket.ts';
 import type { Connector, RuntimeConnection } from './connection.ts';
 
@@ -37,7 +37,7 @@ export async function listServers(
 ): Promise<ServerList> {
   const { os } = deps;
   const { now, before } = configurations;
-  const written = await runInSlices(serversIn([...before.before, ...now.after]), () => os.clock.yield());
+  const written = await runInSlices(serversIn([...before.before, ...now.after]), os.clock);
   const current = main && (await askCurrentWorker(main, now, deps, signal));
   if (current === undefined || asked.length === 0)
     return { servers: [...written, ...(current?.servers ?? [])], hasAllResolved: false };
@@ -70,8 +70,7 @@ export async function findResolvedServers(
   deps: Deps,
   signal: AbortSignal,
 ): Promise<readonly ListedServer[]> {
-  const sections = configuration.before.flatMap(({ document }) => document.sections);
-  if (!sections.some((section) => namesOf(section).hasAny)) return [];
+  if (!sectionsIn(configuration.before).some((section) => namesOf(section).hasAny)) return [];
   const current = await askCurrentWorker(main, configuration, deps, signal);
   return current?.servers.filter(({ host }) => isIP(host) === 0) ?? [];
 }
@@ -112,7 +111,7 @@ async function askWorker(
     const response = await withDeadline(clock, SOCKET_TIMEOUT_MS, signal, async (deadline) =>
       master?.ask(`@!${pid} show servers state`, deadline),
     );
-    return (await runInSlices(parseServerStates(response ?? ''), () => clock.yield())).flatMap(toListed);
+    return (await runInSlices(parseServerStates(response ?? ''), clock)).flatMap(toListed);
   } catch {
     return (await processes.find(worker.pid))?.started === worker.started ? undefined : [];
   }
@@ -128,7 +127,7 @@ function toListed({ backend, hostName, address, port }: RunningServer): readonly
 function* serversIn(files: readonly ConfigurationFile[]): Sliced<readonly ListedServer[]> {
   const budget = new SliceBudget(SERVERS_PER_SLICE);
   const servers: ListedServer[] = [];
-  for (const section of new Set(files.flatMap(({ document }) => document.sections)))
+  for (const section of new Set(sectionsIn(files)))
     for (const line of section.lines) {
       if (budget.consume(1)) yield;
       if (isBackendServer(section, line)) servers.push({ ...addressOf(line), backend: nameOf(section) });

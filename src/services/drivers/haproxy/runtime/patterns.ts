@@ -280,7 +280,7 @@ class PreparedVersion {
   async assertComplete(): Promise<void> {
     const { socket, clock, signal } = this.#deps;
     const listing = await socket.send([this.command('show')], signal);
-    const at = await runInSlices(findDifference(listing, this.#patterns.entries), () => clock.yield());
+    const at = await runInSlices(findDifference(listing, this.#patterns.entries), clock);
     if (at !== undefined) throw new Error(`what HAProxy has received differs from entry ${at + 1} on`);
   }
 

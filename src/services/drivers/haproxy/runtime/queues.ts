@@ -2,7 +2,9 @@
 // of its servers. After a runtime update, they have only the remaining servers, and could reach `timeout queue`.
 import { runInSlices, SliceBudget, type Sliced } from '../../../../lib/index.ts';
 import { type Clock, sleep } from '../../../../lib/io/index.ts';
+import type { Line } from '../../../../lib/syntax/index.ts';
 import type { HaproxyConfiguration } from '../configuration/configuration.ts';
+import { sectionsIn } from '../configuration/document.ts';
 import {
   findOption,
   formatEndpoint,
@@ -116,23 +118,20 @@ export class Queues {
   /** Asks by the backend's number, because its name may also be that of a frontend. */
   async #load({ name, queueId }: BackendPlan, rows: number): Promise<Load> {
     const response = await this.#socket.run([`show stat ${queueId} ${rows} -1`], this.#signal);
-    return runInSlices(parseLoad(response, name), () => this.#clock.yield());
+    return runInSlices(parseLoad(response, name), this.#clock);
   }
 
   async #streams(): Promise<readonly Stream[]> {
     const response = await this.#socket.send([['show', 'sess']], this.#signal);
-    return runInSlices(parseStreams(response), () => this.#clock.yield());
+    return runInSlices(parseStreams(response), this.#clock);
   }
 }
 
 /** Whether a server may have a limit of connections. */
 export function canQueue({ after, problem }: HaproxyConfiguration): boolean {
-  const limitsServer = (words: readonly string[]): boolean =>
+  const limitsServer = ({ words }: Line): boolean =>
     words[0]?.includes('server') === true && (words.includes('maxconn') || words.includes('minconn'));
-  const sections = after.flatMap(({ document }) => document.sections);
-  return (
-    problem !== undefined || sections.some(({ lines }) => lines.some(({ words }) => limitsServer(words)))
-  );
+  return problem !== undefined || sectionsIn(after).some(({ lines }) => lines.some(limitsServer));
 }
 
 /** Whether a server has no requests, neither in progress nor in its queue. */

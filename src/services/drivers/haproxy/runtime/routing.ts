@@ -7,9 +7,10 @@ import type { BackendHealth, Routing, RoutingQuery } from '../../../drain/types.
 import { Unobservable } from '../../../drain/unobservable.ts';
 import type { OperatingSystem } from '../../../os/operating-system.ts';
 import type { NewContent } from '../../../types.ts';
-import { analyzeBackends, type Backends, withVersions } from '../configuration/backends.ts';
+import { analyzeBackends, type Backends } from '../configuration/backends.ts';
 import type { HaproxyConfiguration } from '../configuration/configuration.ts';
-import { nameOf } from '../configuration/document.ts';
+import { traitsOfServer } from '../configuration/declared-servers.ts';
+import { isBackend, nameOf, sectionsIn } from '../configuration/document.ts';
 import type { CommandSocket, RunningServer } from './command-socket.ts';
 import type { Connector } from './connection.ts';
 import { addressOf } from './listed-servers.ts';
@@ -42,7 +43,7 @@ export async function readRouting(
   }).catch(() => undefined);
   const servers =
     socket === undefined
-      ? await runInSlices(serversOfFiles(configuration), () => clock.yield())
+      ? await runInSlices(serversOfFiles(configuration), clock)
       : await withDeadline(clock, LIST_TIMEOUT_MS, signal, (deadline) => askWorker(socket, deadline));
   const backends = await analyzeBackends(configuration, os);
   const exists = (name: string) => backends.exists(name) || servers.some(({ backend }) => backend === name);
@@ -69,11 +70,12 @@ export async function routesWith(
   files: readonly NewContent[],
   configuration: HaproxyConfiguration,
   targets: Targets,
-  { clock, files: disk }: OperatingSystem,
+  os: OperatingSystem,
 ): Promise<boolean> {
-  const backends = await analyzeBackends(configuration, { files: await withVersions(disk, files), clock });
+  const { clock } = os;
+  const backends = await analyzeBackends(configuration, os, files);
   // A host name may have pointed to any address when the worker was started.
-  const servers = (await runInSlices(serversOfFiles(configuration), () => clock.yield())).flatMap((server) =>
+  const servers = (await runInSlices(serversOfFiles(configuration), clock)).flatMap((server) =>
     isIP(server.address) === 0 ? targets.peers.map(({ host }) => ({ ...server, address: host })) : server,
   );
   return (await findRoutes(servers, backends, configuration, targets, clock)).length > 0;
@@ -126,8 +128,7 @@ function* serversOfFiles({ after, problem }: HaproxyConfiguration): Sliced<reado
   if (problem !== undefined) throw needsSocket(problem);
   const budget = new SliceBudget(SERVERS_PER_SLICE);
   const servers: Server[] = [];
-  for (const section of after.flatMap(({ document }) => document.sections)) {
-    if (section.kind !== 'backend' && section.kind !== 'listen') continue;
+  for (const section of sectionsIn(after).filter(isBackend)) {
     const backend = nameOf(section);
     for (const { words } of section.lines) {
       if (budget.consume(1)) yield;
@@ -137,7 +138,7 @@ function* serversOfFiles({ after, problem }: HaproxyConfiguration): Sliced<reado
       if (keyword !== 'server' || /^(?:\/|unix@|abns)/.test(target)) continue;
       const { host: address, port } = addressOf({ words });
       const weight = Number(argumentOf(options, 'weight') ?? 1);
-      const disabled = options.lastIndexOf('disabled') > options.lastIndexOf('enabled');
+      const disabled = traitsOfServer(options).isDisabled;
       servers.push({ backend, name, address, port, weight, disabled, isDrained: false, health: 'up' });
     }
   }

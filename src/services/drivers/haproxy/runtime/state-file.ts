@@ -75,9 +75,7 @@ export async function saveState(
   const { os, connect, signal } = deps;
   const { socket, recipient } = await connect();
   const response = await socket.run(['show servers state'], signal);
-  const { header, lines, isPartial } = await runInSlices(selectState(response, deps, loaded), () =>
-    os.clock.yield(),
-  );
+  const { header, lines, isPartial } = await runInSlices(selectState(response, deps, loaded), os.clock);
   for (const [path, backends] of findStateFiles(deps)) {
     // The path comes from a rendered file, so a file with any other content must not be overwritten.
     await readStateFile(path, os);
@@ -107,7 +105,7 @@ export async function stateVersion(deps: StateDeps): Promise<string> {
  */
 export async function correctLoadedState(deps: StateDeps): Promise<StepResult | undefined> {
   const { configuration, environment, os, connect, signal } = deps;
-  const all = await runInSlices(findServers(configuration.after, environment), () => os.clock.yield());
+  const all = await runInSlices(findServers(configuration.after, environment), os.clock);
   const servers = new Map([...all.servers].filter(([name]) => !all.stateless.has(name.split('/')[0] ?? '')));
   const saved = await readSavedStates(deps).catch(() => undefined);
   let result: StepResult | undefined;
@@ -259,7 +257,7 @@ async function readSavedStates(deps: StateDeps): Promise<readonly RunningServer[
   const states: (readonly RunningServer[])[] = [];
   for (const path of findStateFiles(deps).keys()) {
     const text = await readStateFile(path, os);
-    if (text !== undefined) states.push(await runInSlices(parseServerStates(text), () => os.clock.yield()));
+    if (text !== undefined) states.push(await runInSlices(parseServerStates(text), os.clock));
   }
   return states.flat();
 }

@@ -222,15 +222,10 @@ export class ServerUpdate {
   }
 
   #describe(changes: readonly BackendChange[]): string {
-    const count = (kind: 'added' | 'modified' | 'removed', verb: string): readonly string[] => {
-      const number = changes.reduce((sum, change) => sum + change[kind].length, 0);
-      return number > 0 ? [`${number} ${verb}`] : [];
-    };
-    const counts = [
-      ...count('added', 'added'),
-      ...count('modified', 'changed'),
-      ...count('removed', 'removed'),
-    ];
+    const counts = (['added', 'modified', 'removed'] as const).flatMap((kind) => {
+      const { length } = changes.flatMap((change) => change[kind]);
+      return length > 0 ? `${length} ${kind === 'modified' ? 'changed' : kind}` : [];
+    });
     const draining = this.#draining.size;
     const suffix = draining === 0 ? '' : `; ${draining} still draining`;
     return `servers without a reload: ${counts.join(', ')}${suffix}`;

@@ -117,7 +117,7 @@ export class SocketReports implements WorkerReports {
       const text = await withDeadline(clock, LIST_TIMEOUT_MS, this.#signal, (end) => socket.send(words, end));
       // The last response shows that the others are complete.
       const end = text.lastIndexOf('\nName: ');
-      return end < 0 ? undefined : await runInSlices(parse(text.slice(0, end)), () => clock.yield());
+      return end < 0 ? undefined : await runInSlices(parse(text.slice(0, end)), clock);
     } catch {
       return undefined;
     }
