@@ -10,7 +10,7 @@ import { confetctlManual } from './manuals/confetctl.ts';
 import { confetdManual } from './manuals/confetd.ts';
 import { toMarkdown } from './manuals/markdown.ts';
 import { metricsPage } from './metrics.ts';
-import { withGrades, withOutcomes } from './reasons.ts';
+import { withGrades, withKinds, withOutcomes } from './reasons.ts';
 import { withServices } from './services.ts';
 import { TRIED_RECIPES, withTestedVersions, withTrials } from './trials.ts';
 
@@ -36,7 +36,8 @@ const FILES: Readonly<Record<string, Generate>> = {
   'docs/reference/functions.md': functionsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/services.md': withServices,
-  'docs/reference/states.md': (page) => withOutcomes(withGrades(page)),
+  'docs/reference/states.md': (page) => withKinds(withGrades(page)),
+  'docs/reference/waits.md': withOutcomes,
   'README.md': withFigures,
   'README.zh-CN.md': withFigures,
   'test/e2e/recipes/trials/README.md': withTrials,

@@ -1,6 +1,7 @@
-// Fills in what src/grading/table.ts decides in docs/reference/states.md: each reason's severity and what it fails, the
-// exceptions, and the outcomes of a change. The descriptions are written in the page itself.
+// Fills in what src/grading/table.ts decides: in docs/reference/states.md each reason's severity and kind, what the kinds
+// fail, and the exceptions; in waits.md the outcomes of a change. The descriptions are written in the pages themselves.
 
+import { isDeepStrictEqual } from 'node:util';
 import {
   FINDINGS,
   fails,
@@ -10,7 +11,7 @@ import {
   type Question,
   TABLE,
 } from '../../src/grading/index.ts';
-import { type Cell, EXCEPTIONS } from '../../src/grading/table.ts';
+import { type Cell, type Code, EXCEPTIONS } from '../../src/grading/table.ts';
 import { REASONS } from '../../src/render/model/index.ts';
 
 const CODES = Object.keys(TABLE);
@@ -26,6 +27,21 @@ const QUESTION_NAMES: Readonly<Record<Question, string>> = {
   drain: '`wait --drain`',
   once: 'one-shots',
 };
+const CELL_NAMES: Readonly<Record<Cell, string>> = { fails: 'fails', strict: 'strict', no: '–' };
+
+/** The names of the common rows of the table, each with a reason that has this row. */
+const KINDS: readonly (readonly [string, Code])[] = [
+  ['error', 'CheckFailed'],
+  ['delay', 'Applying'],
+  ['doubt', 'Unverified'],
+  ['hook error', 'HookFailed'],
+  ['hook delay', 'HookRunning'],
+  ['health', 'NoLeader'],
+  ['hint', 'KeysDeleted'],
+  ['information', 'HostWarning'],
+];
+const SPECIAL = '[special](#what-a-reason-fails)';
+
 const EFFECTS: readonly (readonly [Cell, string])[] = [
   ['fails', 'fails'],
   ['strict', 'only with `--strict`, fails'],
@@ -111,19 +127,31 @@ function severityOf(example: Example): string {
 const namesOf = (questions: readonly Question[]): string =>
   questions.map((question) => QUESTION_NAMES[question]).join(', ');
 
-/** What a reason fails by default, and what else with --strict. A long list names only what it lacks. */
-function failuresOf(example: Example): string {
-  const grades = gradesOf(example);
-  const graded = (...cells: readonly Cell[]) => QUESTIONS.filter((one) => cells.includes(grades[one]));
-  const list = (failed: readonly Question[], passed: readonly Question[]): string => {
-    if (passed.length === 0) return 'all';
-    return passed.length <= 2 && failed.length > 3 ? `all but ${namesOf(passed)}` : namesOf(failed);
-  };
-  const parts = [
-    ...(graded('fails').length > 0 ? [list(graded('fails'), graded('strict', 'no'))] : []),
-    ...(graded('strict').length > 0 ? [`strict: ${list(graded('strict'), graded('no'))}`] : []),
-  ];
-  return parts.join('; ') || '–';
+/** What the usual form of a reason fails: a cell for each question. */
+function cellsOf(code: string): readonly string[] {
+  const grades = gradesOf(usual(code));
+  return QUESTIONS.map((question) => CELL_NAMES[grades[question]]);
+}
+
+/** Undefined for a reason that has its own row in the table of kinds. */
+function kindOf(code: string): string | undefined {
+  return KINDS.find(([, example]) => isDeepStrictEqual(cellsOf(example), cellsOf(code)))?.[0];
+}
+
+/** A row for each kind, and one for each group of the remaining reasons that count alike. */
+function tableOfKinds(): string {
+  const special = Map.groupBy(
+    CODES.filter((code) => kindOf(code) === undefined),
+    (code) => row(cellsOf(code)),
+  );
+  return [
+    row(['kind', ...QUESTIONS.map((question) => QUESTION_NAMES[question])]),
+    `|---|${'---|'.repeat(QUESTIONS.length)}`,
+    ...KINDS.map(([kind, example]) => row([`**${kind}**`, ...cellsOf(example)])),
+    ...special
+      .entries()
+      .map(([cells, codes]) => `| special: ${codes.map((code) => `\`${code}\``).join(', ')} ${cells}`),
+  ].join('\n');
 }
 
 /** The heading under which a reason is described. */
@@ -142,18 +170,24 @@ export function withGrades(page: string): string {
     if (code === undefined || description === undefined) return line;
     if (!missing.delete(code)) throw new Error(`${code} is no reason, or has two rows`);
     if (heading !== headingOf(code)) throw new Error(`move the row of ${code} to "${headingOf(code)}"`);
-    return row([`\`${code}\``, severityOf(usual(code)), failuresOf(usual(code)), description]);
+    return row([`\`${code}\``, severityOf(usual(code)), kindOf(code) ?? SPECIAL, description]);
   });
   for (const code of missing) throw new Error(`describe ${code} in a row under "${headingOf(code)}"`);
   return lines.join('\n');
 }
 
-/** Fills in the table of exceptions, and the one of what counts as success. */
-export function withOutcomes(page: string): string {
+/** Fills in the tables of kinds and of exceptions. */
+export function withKinds(page: string): string {
   const [before = '', rest = ''] = page.split(BEGIN);
   const [, after] = rest.split(END);
   if (after === undefined) throw new Error(`the page has lost its marks ${BEGIN}${END}`);
-  return `${before}${BEGIN}\n${tableOfExceptions()}\n${END}${after}`.replace(
+  const kinds = before.replace(/^\| kind \|.*(?:\n\|.*)*/m, tableOfKinds);
+  return `${kinds}${BEGIN}\n${tableOfExceptions()}\n${END}${after}`;
+}
+
+/** Fills in the table of what counts as success. */
+export function withOutcomes(page: string): string {
+  return page.replace(
     /^(\| .* <!-- (\w+): (.*) -->) \|.*$/gm,
     (_, outcome: string, question: Question, names: string) =>
       `${outcome} ${row(outcomeCells(question, names.split(' ')))}`,

@@ -40,6 +40,8 @@ test("docs/reference/states.md lists the daemon's own reasons with their severit
     code,
     severity,
   ]);
-  expect(listed).toEqual(Object.keys(DAEMON_REASONS).map((code) => [code, carriedGrades({ code }).severity]));
+  // confetctl raises the last two, when it reads the hosts' reports.
+  const codes = [...Object.keys(DAEMON_REASONS), 'HostsUnknown', 'ErrorHidden'];
+  expect(listed).toEqual(codes.map((code) => [code, carriedGrades({ code }).severity]));
   expect(Object.keys(DAEMON_REASONS).filter((code) => code in REASONS)).toEqual([]);
 });

@@ -68,6 +68,6 @@ test.skipIf(!peers('nginx'))(
       expect(await reader.run(`confetctl put --wait ${change}`)).toMatchObject({ code: 1 });
     await succeed('confetctl del --wait /upload-limit');
     await follow('guarantees.md', 'drain');
-    await follow('reference/states.md', 'typo', 1);
+    await follow('reference/waits.md', 'typo', 1);
   },
 );

@@ -1,4 +1,4 @@
-// The table in docs/reference/states.md, with real processes.
+// The table in docs/reference/waits.md, with real processes.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

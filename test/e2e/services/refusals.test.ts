@@ -1,4 +1,4 @@
-// A change that waits isn't stored if it would newly break a file: see "Checks before the write" in docs/reference/states.md.
+// A change that waits isn't stored if it would newly break a file: see "Checks before the write" in docs/reference/waits.md.
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.ts';
 import { peers } from '../../support/peers.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { type Finding, fails } from '../../../src/grading/index.ts';
 
-const PAGE = readFileSync(new URL('../../../docs/reference/states.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../../docs/reference/waits.md', import.meta.url), 'utf8');
 const [, OUTCOMES = ''] = PAGE.split('\n## What counts as success\n');
 
 test.each<[Finding, string]>([

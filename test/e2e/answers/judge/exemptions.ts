@@ -43,7 +43,7 @@ export const EXEMPTIONS = {
     says: 'After a restart, confetd only knows the keys that exist, so the suggestion misses a deletion',
   },
   "drain can't observe nginx": {
-    page: 'reference/states.md',
+    page: 'reference/waits.md',
     says: "A load balancer that confetd can't observe fails the drain",
   },
   'readiness misses an edit by hand': {
