@@ -131,8 +131,16 @@ function alike<One extends HostProblem>(all: readonly One[]): readonly Cause<One
 
 /** Each occurrence has its safest step first, so all first steps come before all second ones. */
 function mergeSteps(occurrences: readonly HostProblem[]): readonly Step[] {
+  const firstOfHost = new Set(groupsOf(occurrences, ({ host }) => host).map(([first]) => first));
+  // The retry of one file starts a crashed service for all of its files.
+  const isNeedless = (one: HostProblem, step: Step): boolean =>
+    one.reason.code === 'ServiceCrashed' && isForOwnHost(step) && !firstOfHost.has(one);
   const all = occurrences
-    .flatMap(({ host, reason }) => (reason.steps ?? []).map((step, rank) => ({ host, step, rank })))
+    .flatMap((one) =>
+      (one.reason.steps ?? []).flatMap((step, rank) =>
+        isNeedless(one, step) ? [] : { host: one.host, step, rank },
+      ),
+    )
     .sort((a, b) => a.rank - b.rank);
   return groupsOf(joinRollbacks(all), ({ step }) => JSON.stringify(step)).map((same) => {
     const [{ step, host }] = same;

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Mirror } from '../../backends/index.ts';
 import { unifiedDiff } from '../../lib/diff/index.ts';
 import type { Log } from '../../lib/io/index.ts';
+import { truncatedList } from '../../lib/text/index.ts';
 import type { Health } from '../../services/index.ts';
 import { assumedConfigOf, type Resource } from '../confdir/index.ts';
 import { type ConfigError, type Evaluation, type ManagedFile, numberOfLines } from '../desired/index.ts';
@@ -40,6 +41,7 @@ import { describePrivacy, privateModeOf } from './privacy.ts';
 
 /** A delay by old workers is logged again only after this long without one. */
 const DELAY_QUIET_MS = 600_000;
+const MAX_NAMED_FILES = 10;
 
 export interface ReporterDeps extends HistoryRecorderDeps {
   readonly log: Log;
@@ -73,6 +75,8 @@ export class Reporter implements ReconcileListener {
   readonly #loggedBackends = new WeakMap<ReportedGroup, ReadonlySet<string>>();
   /** The codes of the problems that the log has explained for each file. */
   readonly #explained = new WeakMap<object, Set<string>>();
+  /** The files that have each error of a one-shot run. The log has explained the error for the first one. */
+  readonly #sharingErrors = new Map<string, Set<string>>();
   readonly #reportedNotInEffect = new WeakSet<ManagedFile>();
   /** When old workers have last delayed each group, by the limit that they had reached. */
   readonly #delayedAtMs = new WeakMap<ReportedGroup, Readonly<Record<string, number>>>();
@@ -291,7 +295,27 @@ export class Reporter implements ReconcileListener {
     if (reason.code === 'ServiceCrashed' && resource.service !== undefined) {
       if (!this.#explained.has(resource.service)) this.#deps.log[level]({ service: reason.service }, message);
       this.#onExplained(resource.service, reason);
-    } else this.#deps.log[level]({ dest, resource: resource.name }, `${dest}: ${message}`);
+    } else this.logError(file, reason, `${dest}: ${message}`);
+  }
+
+  /** A one-shot run explains an error once, and names the other files that have it in {@link onRunEnded}. */
+  logError({ dest, resource }: ManagedFile, reason: Reason | Warning, message: string): void {
+    const cause = describeReason(reason, dest);
+    const sharing = this.#deps.policy.isDaemon
+      ? undefined
+      : this.#sharingErrors.getOrInsert(cause, new Set());
+    if (!sharing?.size) this.#deps.log.error({ dest, resource: resource.name }, message);
+    sharing?.add(dest);
+  }
+
+  onRunEnded(): void {
+    const distinct = new Map(this.#sharingErrors.values().map(([...all]) => [all.join('\n'), all]));
+    for (const [first, ...dests] of distinct.values())
+      if (dests.length > 0)
+        this.#deps.log.error(
+          { dests },
+          `${truncatedList(dests, MAX_NAMED_FILES)}: for the same reason as ${first}`,
+        );
   }
 
   onRechecked(file: ManagedFile): void {
@@ -322,7 +346,7 @@ export class Reporter implements ReconcileListener {
     if (notInEffect === undefined) return;
     this.#reportedNotInEffect.add(file);
     const error = this.#explain(notInEffect, file);
-    this.#deps.log.error({ dest, resource: resource.name }, error);
+    this.logError(file, notInEffect, error);
     const revision = record.value.applied?.revision ?? 0;
     if (!this.#deps.policy.logsLikeConfd)
       this.emit({ type: 'failed', resource: resource.name, dest, revision, error, retryInMs: undefined });
@@ -376,7 +400,8 @@ export class Reporter implements ReconcileListener {
         { dest, resource },
         this.#deps.options.acceptSource ? describeReason(reason, dest) : message,
       );
-    else if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
+    else if (this.#deps.policy.logsLikeConfd && isNew) this.logError(file, reason, message);
+    else if (this.#deps.policy.logsLikeConfd) log.debug({ dest, resource }, message);
     else if (state === 'Failed') {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
       const level = isNew || dirty.cause !== undefined ? 'error' : 'debug';

@@ -84,3 +84,16 @@ test('the crash of a service is one cause for its files in different directories
   );
   expect(groupByCause([...all, problem('a', '/etc/nginx/b', 'warning', crash)])).toHaveLength(1);
 });
+
+test('one retry on each host starts a service that has crashed', () => {
+  const crashed = (host: string, dest: string) =>
+    problem(host, dest, 'failed', {
+      code: 'ServiceCrashed',
+      steps: [{ text: 'To start nginx', command: 'retry', operands: [dest] }],
+    });
+  const [cause] = groupByCause([crashed('a', '/x'), crashed('a', '/y'), crashed('b', '/y')]);
+  expect(cause?.steps).toMatchObject([
+    { operands: ['/x'], hosts: 'a' },
+    { operands: ['/y'], hosts: 'b' },
+  ]);
+});

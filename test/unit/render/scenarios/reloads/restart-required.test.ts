@@ -94,7 +94,8 @@ test('each one-shot run fails until the service has been restarted', async () =>
   const isOk = async () => (await renderOnce(pair(), rig.source, rig.deps, settings)).ok;
   rig.service.status = 'needs a restart';
   expect([await isOk(), await isOk()]).toEqual([false, false]);
-  expect(rig.log.filter((line) => line.includes('not in effect'))).toHaveLength(4);
+  expect(rig.log.filter((line) => line.includes('not in effect'))).toHaveLength(2);
+  expect(rig.log.filter((line) => line.includes('/out/y: for the same reason'))).toHaveLength(2);
   rig.service.restart();
   expect(await isOk()).toBe(true);
 });

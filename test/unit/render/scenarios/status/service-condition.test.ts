@@ -517,3 +517,29 @@ test("the retries of a change don't speed up the repetitions of a failed check",
   // Each minute has one repetition, and at most two retries, which check the new and the previous files.
   expect(rig.ran.length - before).toBeLessThanOrEqual(50);
 });
+
+test.each([
+  ['a broken site', /verify failed|--strict/, 2, (rig: Rig) => (rig.onRun = () => 1)],
+  ['a new port', /not in effect/, 1, (rig: Rig) => (rig.service.status = 'needs a restart')],
+])('a one-shot explains %s once, and names the other files', async (_cause, pattern, count, cause) => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) });
+  const signal = new AbortController().signal;
+  const settings = {
+    templates: '/c/templates',
+    stateDirectory: undefined,
+    options: { strict: true },
+    signal,
+  };
+  const run = (text: string) => {
+    rig.template('x', `${text} $/a`).template('y', `${text} $/b`);
+    return renderOnce(pair({ verifyCmd: 'verify' }), rig.source, rig.deps, settings);
+  };
+  await run('old');
+  cause(rig);
+  expect((await run('new')).ok).toBe(false);
+  const errors = rig.lines.flatMap((line: { level?: string; message?: string }) =>
+    line.level === 'error' ? (line.message ?? '') : [],
+  );
+  expect(errors.filter((message) => pattern.test(message))).toHaveLength(count);
+  expect(errors.slice(count)).toEqual(['/out/y: for the same reason as /out/x']);
+});

@@ -13,7 +13,6 @@ import {
   type HookStatus,
   type LineCounts,
   type Problem,
-  type Reason,
   type RenderCause,
   type RenderStatusResponse,
   type ResourceStatus,
@@ -132,22 +131,28 @@ function fileRow(files: EqualFiles, width: number, indicators: Indicators, nowMs
 
 /** Returns a function that gives the warnings of a row. Each is printed once, and names the other rows that have it. */
 function warningPrinter(rows: readonly Row[], connection: ConnectionContext): (row: Row) => string[] {
-  const textOf = ({ message, steps }: Reason): string => JSON.stringify([message, steps]);
-  const all = rows.flatMap((row) => (row.status?.warnings ?? []).map((warning) => ({ row, warning })));
-  const unprinted = Map.groupBy(all, ({ warning }) => textOf(warning));
+  const all = rows.flatMap((row) =>
+    (row.status?.warnings ?? []).map((reason) => ({ ...row, reason, state: 'warning' as const, host: '' })),
+  );
+  const unprinted = Map.groupBy(all, ({ reason }) => reason.message);
+  // A file that has failed by itself has its service's problem as a warning. The other files have the steps for it.
+  const reasons = new Set(rows.map(({ status }) => status?.reason?.message));
   return (row) =>
     (row.status?.warnings ?? []).flatMap((warning) => {
-      const others = unprinted
-        .get(textOf(warning))
-        ?.flatMap((one) => (one.row.dest === row.dest ? [] : one.row.names));
-      if (others === undefined) return [];
-      unprinted.delete(textOf(warning));
+      const same = unprinted.get(warning.message);
+      if (same === undefined) return [];
+      unprinted.delete(warning.message);
+      const others = same.flatMap(({ dest, names }) => (dest === row.dest ? [] : names));
+      const causes = reasons.has(warning.message) ? [] : groupByCause(same);
       return [
         ...wrap(`${warningLabel(warning)}: ${warning.message}`, INDENT),
         ...(others.length === 0
           ? []
           : wrap(`the same for ${truncatedList(others, MAX_NAMED_PROBLEMS)}`, INDENT)),
-        ...stepLines(warning.steps, connection),
+        ...stepLines(
+          causes.flatMap(({ steps }) => steps),
+          connection,
+        ),
       ];
     });
 }

@@ -13,6 +13,7 @@ import {
   ServiceStatus,
   ServiceStatus_Result,
 } from '../../../../../../../src/proto/generated/render.ts';
+import { encodeReason } from '../../../../../../../src/render/status/encode.ts';
 import {
   blocked,
   failed,
@@ -211,4 +212,13 @@ test('equal files of a long list share a row, and a problem or a warning keeps i
     expect.stringContaining('warning: '),
   ]);
   expect(text(tenants.slice(0, 10)).trimEnd().split('\n')).toHaveLength(10);
+});
+
+test('the command that starts a crashed service is printed once, also if files have failed by themselves', () => {
+  const crash = (dest: string) =>
+    encodeReason({ code: 'ServiceCrashed', service: 'nginx', detail: 'gone' }, { dest, isDaemon: true });
+  const crashed = ['/a', '/b'].map((dest) => ({ dest, status: { ...failed(''), reason: crash(dest) } }));
+  const rejected = ['/c', '/d'].map((dest) => ({ dest, status: failed(dest, { warnings: [crash(dest)] }) }));
+  for (const files of [crashed, rejected, [...crashed, ...rejected]])
+    expect(text(files).match(/To start nginx/g)).toHaveLength(1);
 });
