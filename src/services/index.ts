@@ -51,7 +51,7 @@ export type { DownBackend, ReadinessRequest } from './readiness.ts';
 export { PROBE_ADDRESSES, probeKey, probesTimeoutMs } from './recipe/probe-settings.ts';
 export { findMatches } from './recipe/regex-search.ts';
 export { loadingOf, slowProofTimeoutMs } from './recipe/roles.ts';
-export { redactNotInEffect, redactQuotes, redactResult } from './report/quotes.ts';
+export { quotesOnly, redactNotInEffect, redactQuotes, redactResult } from './report/quotes.ts';
 export type { ActivationContext, LoadBalancer, Preparation, Service, Services } from './service.ts';
 export { createServices } from './services.ts';
 export {

@@ -48,7 +48,7 @@ export function encodeState(state: StateName): api.Status_State {
 /** A field crosses the API if render.proto has one of the same name. The others only shape the message. */
 export function encodeReason(reason: Reason | Warning, situation: Situation): api.Reason {
   const { dest } = situation;
-  const { quotes } = REASONS[reason.code];
+  const { quotes } = 'quotes' in reason ? reason : REASONS[reason.code];
   const cause = 'cause' in reason ? reason.cause : undefined;
   const fields: PartialMessage<api.Reason> = {
     ...reason,

@@ -25,6 +25,11 @@ export function quotedSetting(value: string | number, { dest, isIndirect }: Sett
   return quoted(String(value), isIndirect ? undefined : dest);
 }
 
+/** Whether confetd has read every quote in a message from the file `dest`. */
+export function quotesOnly(message: string, dest: string): boolean {
+  return message.matchAll(QUOTE).every(([, source]) => source === dest);
+}
+
 /** Replaces each quote in a message with what `redact` returns for it. */
 export function redactQuotes(message: string, redact: Redact): string {
   return message.replace(QUOTE, (_marked, source: string | undefined, quote: string) =>

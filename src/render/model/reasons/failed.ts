@@ -197,8 +197,11 @@ export const FAILED = {
     steps: (_, situation) => undoSteps(situation),
   }),
 
-  /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
-  ServiceConflict: entry<OfService & AwaitsStart>({
+  /**
+   * The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. `quotes`
+   * is set if `detail` quotes no other file.
+   */
+  ServiceConflict: entry<OfService & AwaitsStart & { quotes?: 'ownFile' }>({
     summary: "its service can't use the new file",
     keepsOldFile: always,
     message: ({ service, detail, awaitsStart }) =>

@@ -1,6 +1,6 @@
 /** The steps that put new files on disk: stage and check them, write the journal, and swap them in. */
 
-import { redactQuotes } from '../../../services/index.ts';
+import { quotesOnly, redactQuotes } from '../../../services/index.ts';
 import {
   destsOf,
   type Reason,
@@ -168,7 +168,8 @@ function reject(
   updates: RecordUpdate[],
 ): Reason {
   const detail = redactQuotes(conflict, sensitivity.quoteRedactor([resource]));
-  const reason = { code: 'ServiceConflict', service: settings.service ?? '', detail } as const;
+  const quotes = quotesOnly(conflict, dest) && ({ quotes: 'ownFile' } as const);
+  const reason = { code: 'ServiceConflict', service: settings.service ?? '', detail, ...quotes } as const;
   // The conflict is recorded as a rejection, because at a boot the other process may not have taken its port yet.
   const rejection = { reason, hasGoodFile: observed.file !== undefined };
   if (prepared?.staysStopped !== true) updates.push({ dest, type: 'Rejected', rejection });

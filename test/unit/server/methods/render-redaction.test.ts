@@ -76,6 +76,12 @@ describe('for a user who may read only /web', () => {
     expect(JSON.stringify(hidden)).not.toContain('/state/copy');
   });
 
+  test("confetd's own finding about the user's file is shown, although the service has hidden files", () => {
+    const warning = { code: 'LastServerRemoved', service: 'nginx', detail: 'upstream web' } as const;
+    expect(noticesFor('/etc/web', warning)[0]?.reason?.message).toContain('upstream web');
+    expect(JSON.stringify(noticesFor('/etc/db', warning))).not.toContain('upstream web');
+  });
+
   test("a service's success has no reason that would have to be redacted", () => {
     const reasonAfter = (result: ServiceStatus_Result) => {
       const resources = [{ dest: '/etc/web', subtrees: ['/web'], service: { result, reason: 'secret' } }];

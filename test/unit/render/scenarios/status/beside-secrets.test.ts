@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RunCommand } from '../../../../../src/lib/subprocess/index.ts';
+import { Reason_Quotes } from '../../../../../src/proto/generated/render.ts';
 import { quotedSetting } from '../../../../../src/services/report/quotes.ts';
 import { started } from '../support/service-pair.ts';
 
@@ -40,4 +41,15 @@ test.each([
   await rig.put({ [key]: 'old;\ntypo;' });
   expect(rig.status(name).lastError).toContain(expected);
   expect(rig.status(name).lastError).not.toContain('password');
+});
+
+test.each([
+  [[{ dest: '/out/x' }], Reason_Quotes.OWN_FILE],
+  [[{ dest: '/out/x' }, { dest: '/out/y' }], Reason_Quotes.ANYTHING],
+  [[{ dest: '/out/x', isIndirect: true }], Reason_Quotes.ANYTHING],
+] as const)('a conflict with ports from %j says whether it quotes another file', async (origins, quotes) => {
+  const rig = await started();
+  rig.service.obstacleIn = () => `in use: ${origins.map((origin) => quotedSetting(8080, origin)).join()}`;
+  await rig.put({ '/a': '2' });
+  expect(rig.status('x').status?.reason).toMatchObject({ code: 'ServiceConflict', quotes });
 });
