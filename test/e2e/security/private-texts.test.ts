@@ -80,7 +80,13 @@ describe.skipIf(!peers('nginx')).each(eachStore())(
       for (const command of ['status', 'why', 'wait --timeout 10s'])
         lines.push(command, `${command} -w json`);
       for (const user of ['deploy', 'register'])
-        for (const line of lines) expect(await as(user, line), `${user}: ${line}`).not.toContain(MARK);
+        for (const line of [...lines, 'rollout status']) {
+          const output = await as(user, line);
+          expect(output, `${user}: ${line}`).not.toContain(MARK);
+          // The role doesn't allow a rollback of another team's keys.
+          if (!line.endsWith('json'))
+            expect(output, `${user}: ${line}`).not.toMatch(/confetctl rollback \/(billing|mail)/);
+        }
     }
 
     beforeAll(async () => {
@@ -159,6 +165,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())(
     test('a narrow user gets the text for its own file from the endpoint', async () => {
       const output = await as('deploy', 'put --wait --check=false /shop/value bad-own');
       expect(output).toMatch(/bad-own on a.*check failed: \[redacted.*exit 1$/);
+      expect(output).toMatch(/check failed: \[redacted.*confetctl rollback \/shop\/value/);
       expect(await as('deploy', 'status')).toContain('bad-own on a');
     });
 

@@ -29,7 +29,13 @@ import { formatTimestamp } from '../../output/time.ts';
 import { onlyArgument } from '../invocation/arguments.ts';
 import { commandAuthor } from '../invocation/author.ts';
 import { badArguments, command, type Invocation } from '../invocation/command.ts';
-import { type ConnectionContext, stepLines, storeConnection, suggest } from '../invocation/suggestions.ts';
+import {
+  type ConnectionContext,
+  connectionForSteps,
+  stepLines,
+  storeConnection,
+  suggest,
+} from '../invocation/suggestions.ts';
 
 const MAX_WARNINGS = 10;
 const MAX_CONFLICTS = 20;
@@ -44,16 +50,13 @@ export const rolloutStatus = command({
     'The output says which revision is being rolled out, which hosts are changing or waiting, and why a rollout was halted. To see which hosts already have the change, use `status`.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
-    const format = textOrJson(
-      invocation.globals['write-out'],
-      (rollouts: readonly ShownRollout[]) => formatText(rollouts, storeConnection(invocation)),
-      formatJson,
-    );
+    const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
     const client = await invocation.client();
     const list = await readRollouts(readingPrivateTexts(clientApi(client)), '');
     await warnOfIgnored(invocation, list);
+    const rollouts = await Promise.all(list.rollouts.map((one) => withFailedHost(client, one)));
     await invocation.print(
-      format(await Promise.all(list.rollouts.map((one) => withFailedHost(client, one)))),
+      format(rollouts, await connectionForSteps(invocation, rollouts.flatMap(stepsOfHalt))),
     );
   },
 });

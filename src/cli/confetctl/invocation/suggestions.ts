@@ -1,6 +1,6 @@
 // Prints the daemon's explanations, and completes the commands in them, so that they work as printed for this user.
 
-import { type Cause, headingOf } from '../../../fleet/index.ts';
+import { type Cause, hasPermissions, headingOf } from '../../../fleet/index.ts';
 import { parseUnixUrl } from '../../../lib/index.ts';
 import { shellQuote } from '../../../lib/text/index.ts';
 import { commandLine, isForOwnHost, type Step } from '../../../proto/index.ts';
@@ -16,6 +16,8 @@ export interface ConnectionContext {
   readonly servesKeys: boolean;
   /** Set if the user has logged in, but not as root, and so may be denied a suggested command. */
   readonly isRestricted?: boolean;
+  /** No rollback of these keys is suggested, because the user may not change them. */
+  readonly deniedKeys?: ReadonlySet<string>;
 }
 
 /** Many files with the same problem can have a step each. */
@@ -54,6 +56,23 @@ export function connectionFlags(
 /** The connection of a command that talks to the store. */
 export function storeConnection({ globals, deps }: Pick<Invocation, 'globals' | 'deps'>): ConnectionContext {
   return { flags: connectionFlags(globals, deps.env), servesKeys: true, isRestricted: isRestricted(globals) };
+}
+
+/** Like {@link storeConnection}, for steps from the hosts' records, which also have the rollbacks of other teams. */
+export async function connectionForSteps(
+  store: Invocation,
+  steps: readonly Step[],
+): Promise<ConnectionContext> {
+  const connection = storeConnection(store);
+  const keys = steps.flatMap(({ command, operands = [] }) => (command === 'rollback' ? operands : []));
+  if (!connection.isRestricted || keys.length === 0) return connection;
+  const client = await store.client();
+  const denied = await Promise.all(
+    [...new Set(keys)].map(async (key) =>
+      (await hasPermissions(client, { read: [], readwrite: [key] }).catch(() => true)) ? [] : key,
+    ),
+  );
+  return { ...connection, deniedKeys: new Set(denied.flat()) };
 }
 
 /** The connection to one endpoint that is asked for its own files. A daemon's own socket never serves keys. */
@@ -104,7 +123,11 @@ function textOf(step: Step, { isRestricted }: ConnectionContext): string {
 }
 
 /** Each command has a line of its own, which isn't wrapped, so that it can be copied. */
-export function stepLines(steps: readonly Step[], connection: ConnectionContext, indent = INDENT): string[] {
+export function stepLines(all: readonly Step[], connection: ConnectionContext, indent = INDENT): string[] {
+  const steps = all.filter(
+    ({ command, operands }) =>
+      command !== 'rollback' || !operands?.some((key) => connection.deniedKeys?.has(key)),
+  );
   const lines = steps
     .slice(0, MAX_STEPS)
     .flatMap((step) => adviceLines(textOf(step, connection), commandOf(step, connection), indent));

@@ -23,8 +23,8 @@ import type { Report } from '../invocation/report.ts';
 import {
   type ConnectionContext,
   causeLines,
+  connectionForSteps,
   stepLines,
-  storeConnection,
   suggest,
 } from '../invocation/suggestions.ts';
 import type { RequestedChange, Unread } from './change.ts';
@@ -123,7 +123,7 @@ export async function printWait(
   });
   const lines = [
     ...(daemon === undefined
-      ? linesByCause(hosts, storeConnection(invocation))
+      ? await linesByCause(hosts, invocation)
       : hosts.flatMap(({ answer }) => (answer ? linesByFile(answer, daemon) : []))),
     ...(unread === undefined ? [] : [`${unread.label}: ${unread.text}`]),
   ];
@@ -132,12 +132,14 @@ export async function printWait(
 }
 
 /** Each cause once, with its hosts and its next steps. A problem that the change doesn't concern gets one line. */
-function linesByCause(hosts: readonly HostResult[], connection: ConnectionContext): string[] {
+async function linesByCause(hosts: readonly HostResult[], invocation: Invocation): Promise<string[]> {
   const causes = groupByCause(
     hosts.flatMap(({ name, answer }) =>
       [...(answer?.problems ?? []), ...(answer?.warnings ?? [])].map((one) => ({ ...one, host: name })),
     ),
   );
+  const steps = causes.slice(0, MAX_CAUSES).flatMap((cause) => cause.steps);
+  const connection = await connectionForSteps(invocation, steps);
   const unlisted = hosts.reduce((most, { answer }) => Math.max(most, answer?.more ?? 0), 0);
   const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
   return [

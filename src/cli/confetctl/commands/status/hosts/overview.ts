@@ -31,7 +31,7 @@ import { type AskedDaemon, askEndpoints, printSections, type Section } from '../
 import { NO_HOSTS, printIgnored, readHosts, reportsDenied } from '../../../hosts/reports.ts';
 import { findScope, findStore } from '../../../hosts/scope.ts';
 import type { Invocation } from '../../../invocation/command.ts';
-import { type ConnectionContext, storeConnection } from '../../../invocation/suggestions.ts';
+import { type ConnectionContext, connectionForSteps } from '../../../invocation/suggestions.ts';
 import { clusterProblemsJson, clusterProblemsText } from './cluster-problems.ts';
 import { endedHalts } from './halts.ts';
 import { type Members, memberProblems, readMembers, readOwnView, requireMembers } from './member-problems.ts';
@@ -96,9 +96,10 @@ export async function showOverview(
   const scope = await findScope(invocation, options);
   const format = invocation.globals['write-out'];
   const store = scope.store ?? invocation;
-  const connection = storeConnection(store);
   const section = async (daemon: AskedDaemon | undefined, reports: Reports): Promise<Section> => {
-    const overview = overviewOf(daemon, reports, connection);
+    const entries = scope.store ? reports.hosts.flatMap(({ details }) => details?.list ?? []) : [];
+    const steps = entries.flatMap(({ reason }) => reason.steps ?? []);
+    const overview = overviewOf(daemon, reports, await connectionForSteps(store, steps));
     const { clusterProblems, space, isComplete } = overview;
     const { output, paint, check } = await show(overview);
     return {
