@@ -3,7 +3,6 @@
 # These choose words, advice or a view.
 cli/confetctl/commands/status/explanation/history.ts: NotIncluded
 fleet/requests/control.ts: Modified
-ui/model/impact.ts: CheckFailed TemplateFailed GroupRolledBack RolloutWait Modified
 ui/views/hosts/file-change.tsx: Modified
 ui/views/hosts/problems.tsx: Modified
 

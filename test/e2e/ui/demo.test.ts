@@ -282,7 +282,7 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
       .getByRole('article')
       .getByRole('button', { name: /^Roll back/ })
       .click();
-    await page.getByText(`${hostname()} still has this version of the file`).waitFor();
+    await page.getByText('stays as it is', { exact: true }).waitFor();
     await page.getByRole('heading', { name: 'No file changes' }).waitFor();
     await button(page, 'Roll back').click();
     await page.getByRole('dialog').waitFor({ state: 'detached' });

@@ -33,7 +33,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('after a 
   afterAll(() => cluster.close());
 
   test(
-    'the preview of the undo says that no file changes, on the host that failed and on the others',
+    'the preview of the undo says that no file changes on the serving host, and claims nothing about the others',
     async () => {
       const linkOf = async (name: string) =>
         (await cluster.member(name).process?.printed(/http\S+#token=\w+/)) ?? '';
@@ -47,8 +47,8 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('after a 
         await page.goto(await linkOf(name));
         await page.getByText(/^Rollout of .* halted at/).waitFor();
         await page.getByRole('button', { name: 'Undo…' }).click();
-        await page.getByText(/m1.*m2.*m3 still have this version of the file/).waitFor();
-        await page.getByRole('heading', { name: 'No file changes' }).waitFor();
+        await page.getByRole('heading', { name: `No file changes on ${name}` }).waitFor();
+        await page.getByText(new RegExp(`^The effect on m. and m. is unknown: only ${name} was`)).waitFor();
       }
       await page.getByRole('button', { name: 'Undo', exact: true }).click();
       await page.getByRole('heading', { name: allUpToDate(3, 3) }).waitFor();

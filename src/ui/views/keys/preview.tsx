@@ -8,17 +8,14 @@ import {
   FileCheck_Result as Result,
 } from '../../../proto/generated/render.ts';
 import { decodeUtf8, displayOutput } from '../../api/bytes.ts';
-import type { KeyWrite } from '../../api/kv.ts';
 import { fetchPreview, refusalsOf } from '../../api/render.ts';
 import { parseUnifiedDiff } from '../../model/diff.ts';
 import { readsKey } from '../../model/host.ts';
-import { changesAnywhere, type FileImpact, fileImpact, keptRevision } from '../../model/impact.ts';
 import { findFile } from '../../model/paths.ts';
 import { copiesOf } from '../../model/places.ts';
 import { formatList } from '../../model/text.ts';
 import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.ts';
-import { fetchChangesSince } from '../../recent-changes.ts';
-import { hosts, isServingHost, servingHost, session } from '../../state.ts';
+import { hosts, isServingHost, servingHost } from '../../state.ts';
 import { Diff } from '../diff.tsx';
 import { privateTextNote } from '../hidden.tsx';
 import { type AsyncResult, useAsync } from '../hooks.ts';
@@ -27,34 +24,9 @@ import { MaskedDiff } from '../masked.tsx';
 export const SENSITIVE_DIFF_NOTE =
   'Not shown: the file is sensitive. On its host, root can see its last change with confetctl why --reveal.';
 
-/** What pending writes do to the hosts. */
-interface Impact {
-  readonly of: (file: PreviewedFile) => FileImpact;
-  /** The files that change on some host. */
-  readonly files: readonly PreviewedFile[];
-  /** The hosts on which some file changes. */
-  readonly hosts: readonly string[];
-  readonly isLoading: boolean;
-}
-
-export function useImpact(preview: Preview | undefined, writes: readonly KeyWrite[]): Impact {
-  const { files: previewed = [] } = preview ?? {};
-  const paths = [...pathsOf(previewed)];
-  const kept = hosts.value.flatMap((view) => paths.flatMap((path) => keptRevision(view, path) ?? []));
-  const since = kept.length === 0 ? undefined : kept.reduce((a, b) => Math.min(a, b));
-  const history = useAsync(
-    async () =>
-      since === undefined ? undefined : fetchChangesSince(session.value?.access.readable ?? [], since),
-    [since, preview?.revision],
-  );
-  const known = history.isCurrent && history.error === '' ? history.value : undefined;
-  const impacts = new Map(
-    previewed.map((file) => [file, fileImpact(file, hosts.value, writes, known, isServingHost)]),
-  );
-  const of = (file: PreviewedFile) => impacts.get(file) ?? { changing: [], unchanged: [] };
-  const files = previewed.filter((file) => !isStopped(file) && changesAnywhere(file, of(file)));
-  const changing = [...new Set(files.flatMap((file) => of(file).changing))];
-  return { of, files, hosts: changing, isLoading: since !== undefined && !history.isCurrent };
+/** The files that pending writes change on the serving host. Other hosts aren't asked. */
+export function changedFiles({ files }: Preview): readonly PreviewedFile[] {
+  return files.filter((file) => !isStopped(file) && file.effect !== Effect.UNCHANGED);
 }
 
 /** Whether the file would stay as it is, because it can't be rendered, is blocked, or fails its check. */
@@ -100,25 +72,20 @@ export function CheckSummary({ response }: { readonly response: Preview }) {
 }
 
 interface ChangePreviewProps {
-  readonly impact: Impact;
   readonly result: AsyncResult<Preview>;
   readonly writes: readonly { readonly key: ByteString }[];
 }
 
-/** Shows how pending writes would change the files of all hosts. */
-export function ChangePreview({
-  result: { value: preview, error, isCurrent },
-  impact,
-  writes,
-}: ChangePreviewProps) {
+/** Shows how pending writes would change the serving host's files. */
+export function ChangePreview({ result: { value: preview, error, isCurrent }, writes }: ChangePreviewProps) {
   return (
     <section class="preview" aria-label="Effect on files" aria-live="polite">
-      {!isCurrent || impact.isLoading ? (
+      {!isCurrent ? (
         <p class="muted">Rendering the files …</p>
       ) : error !== '' ? (
         <p>The preview failed. {error}</p>
       ) : (
-        preview && <PreviewedFiles preview={preview} impact={impact} writes={writes} />
+        preview && <PreviewedFiles preview={preview} writes={writes} />
       )}
     </section>
   );
@@ -134,7 +101,7 @@ export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
   return (
     <div class="preview">
       {files.map((file) => (
-        <FileDiff key={file.dest} file={file} impact={{ changing: hostsWithFiles([file]), unchanged: [] }} />
+        <FileDiff key={file.dest} file={file} />
       ))}
       {hidden > 0 && <p class="muted">{hiddenFiles(hidden)} may have changed.</p>}
       {files.length + hidden === 0 && <p class="muted">This change didn't affect any file.</p>}
@@ -143,34 +110,31 @@ export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
   );
 }
 
-interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'impact' | 'writes'> {
+interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'writes'> {
   readonly preview: Preview;
 }
 
-function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
+function PreviewedFiles({ preview, writes }: PreviewedFilesProps) {
   const { files, more, hidden, errors, hooks, unreadKeys, nearMisses, mayReveal } = preview;
   const local = hosts.value.find(({ host }) => isServingHost(host.name))?.host.name ?? '';
   const unread = unreadKeys.filter((key) => !mayReadElsewhere(hosts.value, local, key));
-  const count = impact.files.length + more;
-  const hostNames = impact.hosts;
+  const count = changedFiles(preview).length + more;
+  const unasked = hostsWithFiles(files).filter((name) => !isServingHost(name));
   const otherHosts = hostsWithOtherFiles(files, writes);
+  const where = unasked.length + otherHosts.length > 0 ? ` on ${servingHost.value}` : '';
   return (
     <>
       <h2>
         {count > 0
-          ? `This changes ${count === 1 ? '1 file' : `${count} files`}${hostNames.length > 0 ? ` on ${hostNames.length === 1 ? hostNames[0] : `${hostNames.length} hosts`}` : ''}`
+          ? `This changes ${count === 1 ? '1 file' : `${count} files`}${where}`
           : files.some(isStopped)
-            ? hidden > 0
-              ? 'No file that you may see can be updated with this change'
-              : 'No file can be updated with this change'
+            ? `No file ${hidden > 0 ? 'that you may see ' : ''}can be updated with this change${where}`
             : hidden > 0
               ? `${hiddenFiles(hidden)} may change`
-              : otherHosts.length > 0
-                ? `No file changes on ${servingHost.value}`
-                : 'No file changes'}
+              : `No file changes${where}`}
       </h2>
       {files.map((file) => (
-        <FileDiff key={file.dest} file={file} impact={impact.of(file)} mayReveal={mayReveal} />
+        <FileDiff key={file.dest} file={file} mayReveal={mayReveal} />
       ))}
       {more > 0 && <p class="muted">and {more} more files</p>}
       {hidden > 0 && (count > 0 || files.some(isStopped)) && (
@@ -197,10 +161,9 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
           which can't be shown here.
         </p>
       )}
-      {hosts.value.length > 1 && files.length > 0 && (
+      {unasked.length > 0 && (
         <p class="muted">
-          Rendered with the templates of {servingHost.value}. Hosts with different templates may get different
-          results.
+          The effect on {formatList(unasked)} is unknown: only {servingHost.value} was asked.
         </p>
       )}
     </>
@@ -213,18 +176,16 @@ function hiddenFiles(count: number): string {
 
 interface FileDiffProps {
   readonly file: PreviewedFile;
-  readonly impact: FileImpact;
   /** Whether the form has a button for what is redacted. */
   readonly mayReveal?: boolean;
 }
 
-function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
+function FileDiff({ file, mayReveal }: FileDiffProps) {
   const { dest, effect, problem, skipped, check, diff, diffIsPrivate, sensitive, subtrees } = file;
-  const { changing, unchanged } = impact;
   const failingHosts = hosts.value
     .filter(({ badges }) => badges.get(dest) === 'failed')
     .map(({ host }) => host.name);
-  const isUnchanged = changing.length === 0 && unchanged.length > 0;
+  const isUnchanged = effect === Effect.UNCHANGED;
   const note = sensitive
     ? SENSITIVE_DIFF_NOTE
     : diff === undefined
@@ -232,8 +193,8 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
       : diff === '' && diffIsPrivate
         ? privateTextNote()
         : undefined;
-  const shownDiff = note === undefined && !isUnchanged ? (diff ?? '') : '';
-  const verdict = effect === Effect.UNCHANGED && check?.result !== Result.FAILED ? undefined : check?.detail;
+  const shownDiff = note === undefined ? (diff ?? '') : '';
+  const verdict = isUnchanged && check?.result !== Result.FAILED ? undefined : check?.detail;
   const output = [problem?.message ?? verdict, skipped?.message, ...file.warnings, file.note]
     .filter((text) => text)
     .join('\n')
@@ -242,20 +203,14 @@ function FileDiff({ file, impact, mayReveal }: FileDiffProps) {
     <div>
       <p class="row">
         <code>{dest}</code>
-        {effect === Effect.NEW && !isUnchanged && <span>is new</span>}
+        {isUnchanged && <span>stays as it is</span>}
+        {effect === Effect.NEW && <span>is new</span>}
         {effect === Effect.REMOVED && <span>is removed</span>}
         <Verdict file={file} />
         {file.overwritesEdit && <span class="warning">loses an edit by hand</span>}
-        <span class="muted">{formatList(changing)}</span>
       </p>
-      {unchanged.length > 0 ? (
-        <p class="muted">
-          {formatList(unchanged)} still {unchanged.length > 1 ? 'have' : 'has'} this version of the file.
-        </p>
-      ) : (
-        failingHosts.length > 0 && (
-          <p class="muted">This file is currently failing on {formatList(failingHosts)}.</p>
-        )
+      {failingHosts.length > 0 && (
+        <p class="muted">This file is currently failing on {formatList(failingHosts)}.</p>
       )}
       {note !== undefined && !isUnchanged && <p class="muted">{note}</p>}
       {output !== '' && <pre class="output">{displayOutput(output)}</pre>}
@@ -283,15 +238,12 @@ function Verdict({ file: { effect, check, skipped } }: { readonly file: Previewe
   );
 }
 
-/** The paths that the files have on any host. */
-function pathsOf(files: readonly PreviewedFile[]) {
-  const dests = files.map(({ dest }) => dest);
-  return copiesOf(dests, hosts.value);
-}
-
 /** Returns the names of the hosts that have any of the files. */
-function hostsWithFiles(files: readonly PreviewedFile[]): readonly string[] {
-  const dests = pathsOf(files);
+export function hostsWithFiles(files: readonly PreviewedFile[]): readonly string[] {
+  const dests = copiesOf(
+    files.map(({ dest }) => dest),
+    hosts.value,
+  );
   return hosts.value
     .filter(({ files: paths }) => findFile(paths, dests) !== undefined)
     .map(({ host }) => host.name);

@@ -18,7 +18,7 @@ import { errorMessage, useAction, useAsync } from '../hooks.ts';
 import { ReadOnlyHelp } from '../read-only.tsx';
 import { ConflictAlert } from './conflict.tsx';
 import { MessageField, reportSave } from './message.tsx';
-import { ChangePreview, CheckSummary, useImpact } from './preview.tsx';
+import { ChangePreview, CheckSummary, changedFiles, hostsWithFiles } from './preview.tsx';
 
 interface SaveFormProps {
   /** The pending writes, each with the version of the key that it is based on. */
@@ -70,7 +70,8 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
     lastCheck.value?.writesId === writesId ? lastCheck.value.state : { type: 'not run' };
   const preview = useAsync(() => fetchPreview(writes), [writesId], DEBOUNCE_MS);
   const result = check.type === 'finished' ? { value: check.response, error: '', isCurrent: true } : preview;
-  const impact = useImpact(result.isCurrent && result.error === '' ? result.value : undefined, writes);
+  const shown = result.isCurrent && result.error === '' ? result.value : undefined;
+  const hostCount = hostsWithFiles(shown ? changedFiles(shown) : []).length;
   const runChecks = async (reveal: boolean, turn?: Turn) => {
     lastCheck.value = { writesId, state: { type: 'running' } };
     const state = await checkWrites(writes, reveal, turn);
@@ -129,7 +130,7 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
     changeMessageProblem(message.value) !== undefined;
   return (
     <div class="save">
-      <ChangePreview result={result} impact={impact} writes={writes} />
+      <ChangePreview result={result} writes={writes} />
       <MessageField message={message} />
       <div class="outcome" role="status" tabIndex={-1} ref={outcomeArea}>
         {!isBusy && <ConflictAlert edits={writes} />}
@@ -155,7 +156,7 @@ export function SaveForm({ writes, message, label, onConflict, onSaved, close, c
           onClick={() => run('save')}
         >
           {label}
-          {impact.hosts.length > 1 && ` and change ${impact.hosts.length} hosts`}
+          {hostCount > 1 && ` for ${hostCount} hosts`}
         </button>
         {((result.value?.files.length ?? 0) > 0 || check.type === 'error') && (
           <button type="button" disabled={isDisabled} onClick={() => run('check')}>

@@ -60,11 +60,11 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.getByLabel('Value', { exact: true }).fill('<i>81</i>');
     // The first preview starts a thread, which takes long on a busy machine.
-    await page.getByRole('heading', { name: 'This changes 1 file on 2 hosts' }).waitFor({ timeout: 60_000 });
+    await page.getByRole('heading', { name: 'This changes 1 file on ' }).waitFor({ timeout: 60_000 });
     const diff = page.getByLabel(`Change of ${web}`);
     expect(await diff.locator('del, ins').allTextContents()).toEqual(['listen 80', 'listen <i>81</i>']);
     await page.getByText('fra-2 may use this key in other files').waitFor();
-    await page.getByRole('button', { name: 'Save and change 2 hosts' }).click();
+    await page.getByRole('button', { name: 'Save for 2 hosts' }).click();
     await page.locator('pre.value').filter({ hasText: '<i>81</i>' }).waitFor();
     // The template requires the key.
     await page.getByRole('button', { name: 'Delete…' }).click();
@@ -81,10 +81,10 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await row.getByRole('button', { name: 'Undo…' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByText('/web/name will be deleted').waitFor();
-    await dialog.getByRole('heading', { name: 'This changes 1 file on 2 hosts' }).waitFor();
+    await dialog.getByRole('heading', { name: 'This changes 1 file on ' }).waitFor();
     // Another client writes first.
     await asRoot('put', '/web/name', 'new shop');
-    await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
+    await dialog.getByRole('button', { name: 'Undo for 2 hosts' }).click();
     await dialog.getByRole('alert').filter({ hasText: '/web/name is now new shop' }).waitFor();
     await dialog.getByText('although it has been modified since').waitFor();
     await dialog.getByRole('button', { name: 'Overwrite' }).click();
