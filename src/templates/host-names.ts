@@ -48,7 +48,10 @@ export function findServices(name: string, sources: NameSources): Promise<readon
   return firstFound(namesToTry(name, sources), (candidate) => sources.services(candidate));
 }
 
-/** Returns the first result that has records. "There are none" is the result only if every attempt has said so. */
+/**
+ * Returns the first result that has records. "There are none" is the result only if every attempt has said so.
+ * So if one name of the search list gets no answer, the records of another are used, unless the name ends with a dot.
+ */
 async function firstFound<Candidate, Found>(
   candidates: readonly Candidate[],
   attempt: (candidate: Candidate) => Promise<readonly Found[]>,

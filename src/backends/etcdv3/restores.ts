@@ -44,6 +44,9 @@ export interface RestoreDetectorDeps extends RestoreDeps {
 /**
  * Notices that etcd was restored from a backup. A restored etcd keeps its cluster ID and soon passes its old revision,
  * so the only evidence is that its keys contradict those that this host has seen.
+ *
+ * Observations are saved with a delay, so a restore can be missed if the daemon was killed within a second of the lost
+ * changes.
  */
 export class RestoreDetector {
   readonly #deps: RestoreDetectorDeps;

@@ -218,6 +218,9 @@ async function checked(
 /**
  * Runs one subscription: loads a snapshot, and watches its spans. When a watcher breaks, all of them start again where
  * the listener is. `onWatch` gets the position of each watch, and undefined when it has ended.
+ *
+ * If one of several watchers lags, a hook can get a key's creation and immediate deletion late. It misses both if the
+ * connection or the daemon ends in between, or the backlog outgrows the memory.
  */
 async function listAndWatch(
   cluster: EtcdV3Options,

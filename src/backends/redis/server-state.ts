@@ -56,7 +56,10 @@ export function ignoreRefusal(error: unknown): undefined {
   throw error;
 }
 
-/** Refuses a replica, whose link only INFO shows. Returns whether the server is in a cluster. No ACL forbids HELLO. */
+/**
+ * Refuses a replica, whose link only INFO shows. Returns whether the server is in a cluster. No ACL forbids HELLO.
+ * On a server that lacks both commands, a replica passes for a primary.
+ */
 async function checkWithoutInfo(send: SendCommand): Promise<boolean> {
   const reply = await send('HELLO', '2').catch(ignoreRefusal);
   const field = (name: string): unknown =>

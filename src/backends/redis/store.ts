@@ -31,6 +31,9 @@ const DELETIONS: ReadonlyMap<string | undefined, DeletionCause> = new Map([
  * Redis as confd reads it: a string is a key, and a hash is a directory of its fields; other types are ignored. With a
  * separator other than `/`, `app:port` is the key `/app/port`. Changes are detected through keyspace notifications
  * (redis.io/docs/latest/develop/pubsub/keyspace-notifications), and by polling unless those are known to be complete.
+ *
+ * A listing can have half of a transaction if the keys change during four reads in a row, or if the reads take more than
+ * a quarter of `--read-timeout`. A daemon then reads again. A small database for the keys alone makes that unlikely.
  */
 export class RedisStore implements KeyStore {
   readonly name = 'redis';

@@ -24,7 +24,12 @@ const SOURCE = 'source';
 /** The pending files that the status only counts. */
 const UNLISTED = 'unlisted';
 
-/** Decides when a host writes its status. All times are those of the monotonic clock. */
+/**
+ * Decides when a host writes its status. All times are those of the monotonic clock.
+ *
+ * A host's revision and its number of files can follow a successful wait by 10 s. A host that is cut off keeps its last
+ * state for 15 s, or 25 s if its disk hangs.
+ */
 export class ReportSchedule {
   #facts: Facts = new Map();
   /** When each attempt among the facts was first seen. */

@@ -30,6 +30,7 @@ export function isListSyncLease(prefix: string): KeyLease['owns'] {
  * The lease of a list sync's keys; none if `ttlMs` is 0. Its ID consists of a hash of the prefix and the TTL. A restarted
  * list sync thus renews the same lease without writing a key, and recognizes its keys even if --ttl has changed.
  * Leases have no owner, so another user can create this one first, or attach a key to it.
+ * Such a lease can have a longer TTL, and such a key can prevent its renewal. The list sync warns of both.
  */
 export function keyLease(
   api: FleetApi,

@@ -39,6 +39,7 @@ export interface Counting {
  * Undefined if a listed host has to answer. A drain also counts those that are stopped or removed, because their load
  * balancers may still run. So does a wait, if they have left a service running with its keys. A control counts empty
  * hosts, because a pause also holds for the files that they get later.
+ * A host that got its first file while it was cut off, and was then stopped, is missed, even by a drain.
  */
 export function whyUncounted(
   host: Host,

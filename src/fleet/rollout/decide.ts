@@ -78,7 +78,12 @@ export function decide(situation: Situation): RolloutDecision {
   return request.isInUse && !request.isReadOnly ? inQueue(situation, GATHER_MS) : asNewHost(situation);
 }
 
-/** The host that has to pass a template or a definition of the request before any other may use it. */
+/**
+ * The host that has to pass a template or a definition of the request before any other may use it.
+ *
+ * If hosts have different versions of a wrong template, nothing protects one with its own version once the halt has
+ * ended.
+ */
 function rejecterOf({ request: { templates, definitions }, self, record }: Situation): Tester | undefined {
   const own = new Set([...templates, ...definitions]);
   const testers = record.rejected.filter(({ digests }) => digests.some((digest) => own.has(digest)));

@@ -79,7 +79,9 @@ async function run(
     });
     if (child.pid === undefined) throw await failure();
     const exit = new Promise<ChildExit>((resolve) => {
-      // For a signal without a name, such as SIGRTMIN, Node.js 26.15 reports the exit code 0: see docs/known-limits.md.
+      // For a signal without a name, such as SIGRTMIN, Node.js 26.15 reports the exit code 0. So a check, a reload, a
+      // hook or a supervised command that such a signal kills counts as successful, unless a shell waits for it, as in
+      // `PROGRAM; exit $?`.
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
     });
     if (input !== undefined) stdinPipe?.write(input);

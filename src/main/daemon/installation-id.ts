@@ -8,6 +8,10 @@ const DEFAULT_CLUSTER_ID = 0xcdf818194e3a8c32n;
 /**
  * Returns the random ID of the data directory, which alone tells stores with the default cluster ID apart. Undefined for
  * another cluster ID, and if other hosts can reach the store: they don't know that ID, and have to agree with this host.
+ *
+ * Two stores that listen on the network, and were created with the same peer URLs, thus give the same change at the same
+ * revision the same webhook `id`. So do two stores whose hooks run in a separate daemon. A shared receiver may discard
+ * one of these requests, unless the stores have different values of `--initial-cluster-token`.
  */
 export function installationIdOf(
   identity: Pick<DirectoryIdentity, 'clusterId' | 'directoryId'>,

@@ -20,7 +20,13 @@ export function becomesPrivate(applied: FileVersion | undefined, desired: FileVe
   return applied?.isCreated === true && applied.secrecy !== 'private' && desired.secrecy === 'private';
 }
 
-/** Notices and counts the edits of one file by others. */
+/**
+ * Notices and counts the edits of one file by others.
+ *
+ * An edit that is made, loaded and undone within one check or reload isn't seen. Neither is a symbolic link that is
+ * switched and switched back, unless the link is the `dest`, or a daemon's nginx or HAProxy includes the file by the
+ * link's own path.
+ */
 export class DriftTracker {
   #count = 0;
   /** The edit that was counted last, unless it has been repaired. */

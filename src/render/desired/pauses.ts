@@ -150,7 +150,8 @@ export class Pauses {
       try {
         await this.#save(next);
       } catch (cause) {
-        // The file may have been replaced, with only the sync failing.
+        // The file may have been replaced, with only the sync failing. If this write fails too, the refused change may
+        // take effect at the next start.
         await this.#save(this.#pauses).catch(() => undefined);
         const message = `nothing was ${what}, because the state directory can't be written: ${messageOf(cause)}`;
         throw new ConfetdError('data_dir', message, { cause });

@@ -9,6 +9,7 @@ export type LossCause = Omit<Loss, 'keys'>;
 /**
  * One period in which a hook is blocked, because its keys seem lost. A blockage knows the keys that are missing,
  * and sums up the changes since its beginning. The sum isn't saved: the gap with which the hook resumes covers it.
+ * After a restart, the hook's input therefore lacks the earlier deletions, or without a history all earlier changes.
  */
 export class Blockage {
   /** The position up to which the hook has got its events. */

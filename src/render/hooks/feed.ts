@@ -28,6 +28,10 @@ export interface HookFeedOptions {
 /**
  * Converts the snapshots and changes of a subscription to the events of one hook: each change after its checkpoint, once
  * and in order. Where the source can't supply them, the feed reports a gap, with the changes that a snapshot reveals.
+ *
+ * A new hook gets no change from before the daemon has begun to serve or has noticed the hook's file, or from before the
+ * first read if the backend has no history or doesn't answer. If over 10,000 changes are waiting, a hook gets only the
+ * newest values of a layer beside the store, possibly early, and without a gap.
  */
 export class HookFeed {
   readonly #options: HookFeedOptions;

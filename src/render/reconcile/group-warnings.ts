@@ -36,6 +36,9 @@ export interface GroupWarningsDeps {
 /**
  * Attributes the new warnings of a service to the files that have caused them. Each stays in its file's record until the
  * service no longer prints it, or until its cause is replaced. Calls must not overlap, and no method rejects.
+ *
+ * If confetd is stopped during a change, a new warning passes for an old one afterwards, unless it names the changed
+ * file.
  */
 export class GroupWarnings {
   readonly #deps: GroupWarningsDeps;

@@ -16,6 +16,9 @@ const NO_SOCKET =
  * Has the health checks of a load balancer judge the backends that a change has put at risk. A probe can't do that alone,
  * because servers count as up until their first check. Only a change with a probe or in a rollout awaits the answer here, and
  * only one with a probe is rejected. For any other change, a later look at the service's health has the answer.
+ *
+ * If a change of health checks closely follows a reload, a backend that was already down still looks up, and can fail the
+ * change. A renamed backend counts as new, so only a strict wait judges it.
  */
 export async function judgeBackends(task: Activation, result: ServiceResult): Promise<ServiceResult> {
   const { spec, driver, change, plan, steps, state, signal } = task;

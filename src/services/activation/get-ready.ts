@@ -37,6 +37,7 @@ export async function getReady(task: Attempt): Promise<Outcome | undefined> {
 /**
  * Resolves with whether no reload is under way any more. A reload that began before the swap may have read the previous
  * files, and its end would pass for the proof of this change. Every later reload reads the files that are in place.
+ * Except in nginx and HAProxy, a reload that waits for the network looks idle, so its end can still pass for the proof.
  */
 async function waitForOtherReload(task: Attempt, main: ProcessInfo): Promise<boolean> {
   const { spec, os, strategy, signal } = task;

@@ -33,7 +33,12 @@ export interface DrainedService {
   readonly driver: LoadBalancer;
 }
 
-/** Finds out whether one load balancer is done with some servers: see docs/decisions/0033-draining.md. */
+/**
+ * Finds out whether one load balancer is done with some servers: see docs/decisions/0033-draining.md.
+ *
+ * If a server is added and removed again between two observations, which are usually 100 ms apart, its requests are
+ * missed unless a connection to it is open.
+ */
 export class DrainObserver {
   readonly changes = new BalancerHistory();
   /** The owner of this observer tells it of each change. */

@@ -25,6 +25,9 @@ export interface Reading {
  *
  * A reading isn't atomic: it may skip a connection, or have the two halves of a pair from different moments. So a
  * client has to be without a partner in time in both readings, whereas one that is too many counts in either.
+ *
+ * Beside long requests over HTTP/2, a client whose upload pauses can still be missed, especially in another network
+ * namespace or after a restart of confetd.
  */
 export function countUnpaired(
   readings: readonly [Reading, Reading],

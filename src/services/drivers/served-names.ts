@@ -33,7 +33,13 @@ export interface Site {
 /** Undefined if there is no readable certificate. */
 type Names = ReadonlySet<string> | undefined;
 
-/** There is one instance for each service. */
+/**
+ * There is one instance for each service.
+ *
+ * A restart of confetd forgets a lost name that only a wildcard of its site matches, and no loss is noticed if the old
+ * certificate is unreadable. For a service that confetd supervises, only the wait compares names, not the check before
+ * it.
+ */
 export class ServedNames {
   readonly #os: Pick<OperatingSystem, 'files' | 'clock'>;
   readonly #budget = new SliceBudget(STEPS_PER_SLICE);

@@ -74,7 +74,10 @@ export class ServiceObserver {
     return this.#isSupervised;
   }
 
-  /** Whether its unit was active then, but systemd didn't know the main process. */
+  /**
+   * Whether its unit was active then, but systemd didn't know the main process.
+   * Apache with a piped log is such a service. Between changes, its crash passes for a stop.
+   */
   get lacksMainPid(): boolean {
     return this.#lacksMainPid;
   }

@@ -61,7 +61,12 @@ export function planProbes(
   });
 }
 
-/** Returns the worst outcome, and starts no further probe after a new failure. Never rejects. */
+/**
+ * Returns the worst outcome, and starts no further probe after a new failure. Never rejects.
+ *
+ * If the probes of other sites couldn't run before a change, because the service had crashed or confetd was killed, a
+ * file without a probe of its own is loaded without theirs.
+ */
 export async function runProbes(
   probes: readonly PlannedProbe[],
   deps: ProbeDeps,

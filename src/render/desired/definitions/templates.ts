@@ -44,7 +44,12 @@ interface Copy {
 
 type TemplateDeps = Pick<DesiredDeps, 'engine'> & HelperDeps;
 
-/** The templates of one directory, by `templateId`. Each is compiled again only when one of its files, or a helper, has changed. */
+/**
+ * The templates of one directory, by `templateId`. Each is compiled again only when one of its files, or a helper, has changed.
+ *
+ * If an operator edits a template and its resource's `delimiters` while a daemon runs, the old text may be rendered with
+ * the new delimiters. To avoid that, the converted template needs a new name, and `src` and `delimiters` one edit.
+ */
 export class Templates {
   /** Where partials and includes are. If undefined, each template says that. */
   readonly #directory: string | undefined;

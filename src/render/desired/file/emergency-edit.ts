@@ -28,6 +28,10 @@ export interface EmergencyEditDeps {
 /**
  * Decides whether other content in one file is an emergency edit, which acts as a pause until the file's keys change.
  * `reconcile/steps/keep-edit.ts` records the beginning and the end of such an edit.
+ *
+ * Two known cases are misjudged. If a one-shot writes a file without commands, and is killed before it records that, the
+ * next daemon takes the file for an edit, provided that the keys have changed since. And an edit is overwritten if the
+ * daemon couldn't record it, because its default state directory was full or read-only.
  */
 export class EmergencyEdit {
   /** What the keys gave while the edit was last kept. A drain needs it to recognize a server that the edit has removed. */
@@ -78,6 +82,10 @@ export class EmergencyEdit {
    * Whether other content is no edit: the file that confetd has first replaced, or what a new container brings. An image's
    * file is old, or has been seen before. Elsewhere that shows nothing, because removing the newest server by hand also
    * gives an earlier version, and `cp -p` an old file.
+   *
+   * So an edit on a volume is overwritten if it is such a file, and no daemon has seen it before the container was
+   * replaced. With the storage driver ZFS, a new container isn't recognized, and the file of its image passes for an
+   * edit.
    */
   isPackaged(sha256: string, modifiedAtMs: number): boolean {
     const { record, destination } = this.#file;

@@ -35,6 +35,9 @@ export interface Seen {
  * Decides for the whole host whether its store was restored or replaced. All files and hooks are then blocked, until an
  * operator accepts the keys. Either a snapshot shows such a change by itself (see {@link changeBetween}), or the store's
  * newest revision is lower than one that the host had seen before it read that snapshot.
+ *
+ * A second restore of the same snapshot is missed if new writes have taken the store past the last revision that the host
+ * has saved, which can be a second old. Starting all hosts before the first write avoids that.
  */
 export class SourceGuard {
   readonly #deps: SourceGuardDeps;

@@ -51,7 +51,10 @@ export async function keepEdit(
   return { ...evaluation, reason: { code: 'Modified', detail, isEmergency: true }, isUsable: true };
 }
 
-/** Whether the daemon is about to start the service itself, or the service is down and couldn't start with the edit. */
+/**
+ * Whether the daemon is about to start the service itself, or the service is down and couldn't start with the edit.
+ * The check covers the whole configuration, so a good edit also yields if another file of the service is broken.
+ */
 async function mustYieldToStart(file: ManagedFile, keys: Mirror, group: GroupParts): Promise<boolean> {
   const { service, policy, disk, startsCommand } = group;
   const { emergencyEdit: edit, destination } = file;

@@ -15,7 +15,13 @@ import type { GroupParts } from '../group-parts.ts';
  */
 export type JournalState = 'swapped' | 'interruptedTooOften' | 'incomplete';
 
-/** Fills the batch with the changes of the journal, and makes their reloads due. */
+/**
+ * Fills the batch with the changes of the journal, and makes their reloads due.
+ *
+ * If confetd was killed twice during one change, or while it removed a file, the previous content is unknown. It may then
+ * go unreported that the change needs a restart of nginx or HAProxy, or has lost a served name. After a kill that closely
+ * follows a reload of HAProxy, a backend that the change has taken down can pass for an outage of the application.
+ */
 export async function readJournal(batch: Batch, group: GroupParts): Promise<JournalState> {
   const { managedFiles, records, service, rollout, disk, clock } = group;
   const { transaction } = batch;

@@ -22,7 +22,12 @@ interface ShadowingDeps {
   readonly signal: AbortSignal;
 }
 
-/** Goes by the files on disk. Leaves out a name that only another's wildcard covers. */
+/**
+ * Goes by the files on disk. Leaves out a name that only another's wildcard covers.
+ *
+ * A check before the write doesn't foresee the result. With `generate-dummy on`, HAProxy never reads a certificate's
+ * file, and presents another one without a warning.
+ */
 export async function findShadowed(
   configuration: HaproxyConfiguration,
   dests: readonly string[],

@@ -20,6 +20,14 @@ export interface Declared {
   readonly hasGrace: boolean;
 }
 
+/**
+ * Finds out whether one HAProxy is in a soft stop.
+ *
+ * A reload still undoes a soft stop that begins at the same moment. Without a master socket or a unit, a stop is also
+ * missed during `grace`, or if HAProxy was never seen listening on a TCP port. A stop looks like a crash if HAProxy has
+ * no connections to wait for, and its signal isn't from a supervising confetd. During the host's turn, that halts a
+ * rollout, even with `--ephemeral`.
+ */
 export class StopDetector {
   readonly #os: OperatingSystem;
   readonly #connector: Connector;

@@ -11,7 +11,10 @@ const MAX_PAIRS = 1_000;
 
 type Deps = Pick<OperatingSystem, 'files' | 'clock'>;
 
-/** Returns the conflicts of the files that give a site a new pair whose halves don't belong together. Never rejects. */
+/**
+ * Returns the conflicts of the files that give a site a new pair whose halves don't belong together. Never rejects.
+ * A pair that nginx already uses isn't compared, so one that was wrong before confetd took over isn't reported.
+ */
 export async function findMismatchedPairs(
   before: readonly Site[],
   after: readonly Site[],

@@ -18,6 +18,7 @@ const SPAWN_FAILURE =
  *
  * Others may get text into the log, so an alert about spawning counts only if workers are missing. `expectedWorkers`
  * returns how many the files on disk ask for, or undefined if that is unknown, in which case the alert counts.
+ * With `worker_processes auto` and no readable log, missing workers are noticed only if there is no new one at all.
  */
 export function nginxStrategy(
   workers: ProofStrategy,

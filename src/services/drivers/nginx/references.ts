@@ -20,7 +20,10 @@ export const NAMING_FILES: Selection = {
   argument: FIXED_PATH,
 };
 
-/** The paths that nginx may read. */
+/**
+ * The paths that nginx may read.
+ * Any file below `root` counts, even the certificate of another instance. The service's `config` tells instances apart.
+ */
 export async function findReferences(
   { statements, directory, paths, leftOut, missing }: NginxConfiguration,
   { prefix = directory, isCertain }: NginxInvocation,

@@ -27,6 +27,10 @@ export interface DiskReserveDeps {
  * A file without content that keeps disk space for the member. When a write finds the disk full, the file is removed, the
  * write is repeated, and a new file takes back what is left, before another program can. So the member still starts,
  * writes what it has acknowledged, and deletes keys and history. It must accept no puts while the reserve {@link isShort}.
+ *
+ * Until the next compaction, a deleted key needs about 150 bytes and three times its length, and a value of up to 4 kB
+ * its size if it shares a page with keys that stay. If another program takes the space in the moment of a write, or the
+ * file system can't reserve any, like ZFS, the member may halt, and not start again until there is space.
  */
 export class DiskReserve {
   readonly #deps: DiskReserveDeps;

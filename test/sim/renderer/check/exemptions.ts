@@ -2,7 +2,7 @@
 type Limit =
   // "Mounts that hang" in life-of-a-file.md.
   | 'a wait gives a mount one second'
-  // "Drift" in life-of-a-file.md, and "Rollbacks and rollouts" in known-limits.md.
+  // "Drift" in life-of-a-file.md, and "Files and reloads" in known-limits.md.
   | 'an edit that stays holds up another file'
   // "Limits" in life-of-a-file.md.
   | 'a doubt costs one reload'
@@ -14,12 +14,12 @@ type Limit =
   | 'an item that awaits its render may read any key'
   | 'a failed wait also names a deleted item'
   | 'the file of a deleted item may stay'
-  // "Up to date" in guarantees.md, and "Files and reloads" in known-limits.md.
+  // "Up to date" in guarantees.md, known-limits.md, and the comments in `Pauses` and of `DriftTracker`.
   | "confetd can't see what is loaded"
   | 'a rejected pause can return at a restart'
   | 'an edit that is undone within a check is not seen'
   | 'without a state directory, earlier runs are unknown'
-  // "Waits" in known-limits.md.
+  // The comment of `responseOf` in src/render/status/wait-response.ts.
   | 'a reload_cmd succeeds whatever becomes of the file'
   | "a wait doesn't cover a later removal"
   // "What counts as success" in states.md.

@@ -121,7 +121,7 @@ export class FileCheck {
     this.#historyOf(file).checked.add(text);
   }
 
-  /** A verification reads the file. See known-limits.md: an edit made and undone within one isn't seen. */
+  /** A verification reads the file. See `DriftTracker`: an edit made and undone within one isn't seen. */
   onVerifying(file: ManagedFile): void {
     const history = this.#historyOf(file);
     if (file.text !== history.own) this.#hidden.set(file, history.own);

@@ -58,7 +58,7 @@ export class ReloadCheck {
     };
   }
 
-  /** See docs/known-limits.md for the edits during a reload that confetd doesn't see. */
+  /** See `DriftTracker` for the edits during a reload that confetd doesn't see. */
   #afterReload(file: ManagedFile, beganAtMs: number, hasLoaded: boolean): void {
     const touchedAtMs = this.#touched.get(file)?.atMs ?? Number.NEGATIVE_INFINITY;
     const isDisturbed = touchedAtMs >= beganAtMs - LOOK_MS;

@@ -20,6 +20,7 @@ export interface ActiveWatch extends WatchHandle {
 /**
  * Calls the handlers one at a time and in order. Nothing is read from the server meanwhile, so the changes that wait
  * for a slow command stay in the store's history. Watches that share a mutex also wait for each other's handlers.
+ * Unlike a hook, a watch may not notice that etcd was restored while the connection was lost, and then misses changes.
  */
 export function startWatch(
   client: Client,

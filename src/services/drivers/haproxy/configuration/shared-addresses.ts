@@ -16,6 +16,7 @@ const MAX_NAME_LENGTH = 100;
 /**
  * Describes, by destination, the addresses that more proxies share after a change than before it. `isIndirect` says
  * whether an address may come from a variable.
+ * Misses a `bind` in an `.if` block, or in a file that can't be read.
  */
 export function findSharedAddresses(
   before: readonly Source[],

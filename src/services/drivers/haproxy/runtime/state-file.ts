@@ -102,6 +102,7 @@ export async function stateVersion(deps: StateDeps): Promise<string> {
 /**
  * Corrects the servers after HAProxy has loaded a state that `saveState` hasn't written, as at a start. Resolves with
  * undefined if nothing differed from the configuration.
+ * Misses the addresses of checks, and a saved "down" of a server that has gained `track`.
  */
 export async function correctLoadedState(deps: StateDeps): Promise<StepResult | undefined> {
   const { configuration, environment, os, connect, signal } = deps;
