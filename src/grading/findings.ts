@@ -1,5 +1,5 @@
 // The names under which a host sums up its answer to a wait, and under which a command reports what it finds out by
-// itself. docs/reference/states.md explains them to users.
+// itself. docs/reference/waits.md explains them to users.
 
 /** The most severe first. */
 export const FINDINGS = [

@@ -87,7 +87,7 @@ export function warningLabel(
   return warning?.isExpected ? 'note' : 'warning';
 }
 
-/** What a failed wait knows of the version that a file had before. See docs/reference/states.md. */
+/** What a failed wait knows of the version that a file had before. See docs/reference/waits.md. */
 export type PreviousFile = 'serving' | 'in_place' | 'missing' | 'unconfirmed';
 
 /**

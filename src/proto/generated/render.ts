@@ -1202,7 +1202,7 @@ export interface PossibleReads {
 export interface WaitVerdict {
   /** The most severe state of the files and hooks that the wait concerns; PENDING if it has timed out. */
   state: Status_State;
-  /** Such as "failed", "skipped" or "unconfirmed". docs/reference/states.md says which of them fail a command. */
+  /** Such as "failed", "skipped" or "unconfirmed". docs/reference/waits.md says which of them fail a command. */
   findings: string[];
   /** As in RenderedFile; "reloaded" if the files differ. */
   activation?: string | undefined;

@@ -22,14 +22,14 @@ type Limit =
   // The comment of `responseOf` in src/render/status/wait-response.ts.
   | 'a reload_cmd succeeds whatever becomes of the file'
   | "a wait doesn't cover a later removal"
-  // "What counts as success" in states.md.
+  // "What counts as success" in waits.md.
   | 'a render reads only the keys up to its error'
   | "a one-shot doesn't fail for a stopped or unverified service without --strict"
   // "Reasons" and "Warnings" in states.md.
   | 'a problem needs an operator'
   | 'a true warning says that the file may not be loaded'
   | "a service that can't be looked up is unverified"
-  // "Checks before the write" in states.md.
+  // "Checks before the write" in waits.md.
   | 'a file that fails without the change refuses no wait'
   // "Retries" in reloads.md.
   | 'a timeout says nothing about the content'
