@@ -50,7 +50,7 @@ const MISSING_VALUE = 'put command needs 1 argument and input from stdin or 2 ar
 export const put = command({
   synopsis: '[flags] <key> <value>   (reads standard input if <value> is omitted)',
   description:
-    "Without --wait, put returns as soon as the key is stored. With --wait, the exit code also says whether the files and hooks have applied the change. If they haven't, the key is still stored, unless validGets or validGetv rejects its value, or a file's reader would take a part of it for syntax. Use --check to test a value before storing it.\n\n" +
+    "Without --wait, put returns as soon as the key is stored. With --wait, the exit code also says whether the files and hooks have applied the change. If they haven't, the key is still stored, unless its value is invalid, or would newly break a file. --check also shows how the files would change.\n\n" +
     'A value that begins with "-" goes after "--": put <key> -- <value>.',
   examples: [
     ['confetctl put /web/a 10.0.0.1:80 --wait', 'add a server, and wait until the services have it'],

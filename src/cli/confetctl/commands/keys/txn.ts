@@ -29,7 +29,7 @@ export const txn = command({
     'and requests to run otherwise. For example:\n' +
     '  val("/web/active") = "blue"\n\n  put /web/active green\n\n  get /web/active\n\n' +
     'Comparisons: ver, create, mod, val, lease; with =, !=, <, >. Requests: get, put, del, with their flags.\n\n' +
-    "With --wait, nothing is stored if validGets or validGetv rejects a value, or a file's reader would take a part of one for syntax. A prefix that matches a longer name is refused, as by `del --wait`.",
+    'With --wait, nothing is stored if a value is invalid, or if the change would newly break a file. A prefix that matches a longer name is refused, as by `del --wait`.',
   flags: {
     interactive: flag.boolean('prompt for each part', { short: 'i' }),
     check: flag.boolean('with --check=false, --wait and --drain refuse neither a broken file nor a prefix', {
