@@ -11,7 +11,7 @@ import {
   FileCheck_Result as Result,
 } from '../../proto/generated/render.ts';
 import type { DescribedFile } from '../../proto/index.ts';
-import { pathsOfReadSet, readSetOf } from '../desired/index.ts';
+import { pathsWithin, readSetOf } from '../desired/index.ts';
 import { describeReason } from '../model/index.ts';
 import { encodeReason, unifiedDiff } from '../status/index.ts';
 import type { ForeseenFile } from './foresee.ts';
@@ -85,7 +85,7 @@ function keysRead({ after: { resource, dependencies }, current }: ForeseenFile):
     readSetOf(resource.prefix, dependencies),
     current?.record.value.applied?.readSet ?? [],
   ].flat();
-  return [...new Set(sets.flatMap(pathsOfReadSet))];
+  return pathsWithin(resource.subtrees, sets);
 }
 
 function checkOf({ verdict }: ForeseenFile, effect: Effect, isOutdated: boolean): FileCheck {

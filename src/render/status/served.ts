@@ -4,7 +4,7 @@ import { inSubtrees } from '../../backends/index.ts';
 import { type Clock, withTimeout } from '../../lib/io/index.ts';
 import type { ServiceSpec, Services } from '../../services/index.ts';
 import type { Resource } from '../confdir/index.ts';
-import { type ManagedFile, pathsOfReadSet } from '../desired/index.ts';
+import { type ManagedFile, pathsWithin } from '../desired/index.ts';
 import type { ReloadGroup } from '../reconcile/index.ts';
 
 /** A service that doesn't answer must not delay the stop. Its previous answer then counts. */
@@ -42,11 +42,5 @@ export async function servedSubtrees(
 }
 
 function subtreesReadBy({ resource: { subtrees }, reads }: ManagedFile): readonly string[] {
-  if (!reads.areKnown) return subtrees;
-  // A template may list a directory of which it sees only a part.
-  return reads.readSets
-    .flatMap(pathsOfReadSet)
-    .flatMap((path) =>
-      inSubtrees(subtrees, path) ? path : subtrees.filter((one) => inSubtrees([path], one)),
-    );
+  return reads.areKnown ? pathsWithin(subtrees, reads.readSets) : subtrees;
 }

@@ -1,5 +1,6 @@
 // Summarizes the lookups of a render, so that a file's record can say which keys the version on disk has read.
 
+import { inSubtree, inSubtrees } from '../../../backends/index.ts';
 import { compileGlob } from '../../../lib/index.ts';
 import type { Dependencies } from '../../../templates/index.ts';
 import type { ReadSet } from '../../model/index.ts';
@@ -26,6 +27,14 @@ export function readSetOf(prefix: string, lookups: Dependencies): ReadSet {
 /** Every key of a read set is one of these paths, or is below one. */
 export function pathsOfReadSet({ keys, trees, patterns }: ReadSet): readonly string[] {
   return [...keys, ...trees, ...patterns.map((pattern) => pattern.replace(/\/?[^/]*[\\*?[].*/s, ''))];
+}
+
+/** The paths of a file's read sets, limited to its subtrees: a template may ask for keys that it isn't given. */
+export function pathsWithin(subtrees: readonly string[], sets: readonly ReadSet[]): string[] {
+  const paths = sets
+    .flatMap(pathsOfReadSet)
+    .flatMap((path) => (inSubtrees(subtrees, path) ? path : subtrees.filter((one) => inSubtree(path, one))));
+  return [...new Set(paths)];
 }
 
 export function isInReadSet(set: ReadSet | undefined, name: string): boolean {
