@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { confdirOptions, type DaemonFlags, namedStateDirectory } from '../../config/index.ts';
-import type { StateFileName } from '../../lib/index.ts';
+import { isOutOfSpace, type StateFileName } from '../../lib/index.ts';
 import type { Clock } from '../../lib/io/index.ts';
 import type { Release, StateKind } from '../../render/index.ts';
 import { findDefaultDirectory } from './find.ts';
@@ -49,30 +49,34 @@ export async function chooseStateDirectory(
 function makePrivateDirectory(path: string): boolean {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
-    return lstatSync(path).uid === process.geteuid?.() && (isWritable(path) || protectsFiles(path));
+    return lstatSync(path).uid === process.geteuid?.() && isUsable(path);
   } catch {
     return false;
   }
 }
 
-/** Only a write shows a full disk or a quota. Opening a state directory removes what a crash leaves of the attempt. */
-function isWritable(directory: string): boolean {
+/**
+ * Only a write shows a full disk or a quota. Opening a state directory removes what a crash leaves of the attempt.
+ * A directory that can't be written is still used if a run without it would harm a file.
+ */
+function isUsable(directory: string): boolean {
   const path = join(directory, `${randomUUID()}.tmp`);
   try {
     writeFileSync(path, Buffer.alloc(MIN_FREE_BYTES), { flag: 'wx', mode: 0o600 });
     return true;
-  } catch {
-    return false;
+  } catch (error) {
+    // Only its record tells that a deleted item has a file. In a read-only container, records are those of the image's build.
+    return protectsFiles(directory, isOutOfSpace(error) ? /"(?:keptEdit|item)":/ : /"keptEdit":/);
   } finally {
     if (existsSync(path)) rmSync(path, { force: true });
   }
 }
 
-/** Whether the directory has a pause or an emergency edit, whose file a run without the directory would overwrite. */
-function protectsFiles(directory: string): boolean {
+/** Whether the directory has a pause, or a record with such a field. */
+function protectsFiles(directory: string, field: RegExp): boolean {
   return readdirSync(directory).some(
     (name) =>
       name === ('pauses' satisfies StateFileName) ||
-      (name.endsWith('.json') && readFileSync(join(directory, name)).includes('"keptEdit":')),
+      (name.endsWith('.json') && field.test(readFileSync(join(directory, name), 'utf8'))),
   );
 }

@@ -67,3 +67,32 @@ test.skipIf(disk === undefined)(
     expect([await render('2'), loaded()]).toEqual([0, '2']);
   },
 );
+
+test.skipIf(disk === undefined)(
+  "a full disk doesn't make a one-shot forget the file of a deleted item",
+  async () => {
+    const home = smallDisk(1) ?? '';
+    onTestFinished(() => void execFileSync('umount', ['-l', home]));
+    const cwd = scratch();
+    writeFiles(cwd, {
+      'templates/user.tmpl': 'user',
+      'conf.d/user.toml':
+        '[template]\nsrc = "user.tmpl"\nfor_each = "/users/*"\ndest = "users/{{name}}"\ncreate_dest_dirs = true\n',
+    });
+    const render = (...users: string[]) => {
+      writeFiles(cwd, { 'keys.yaml': users.map((name) => `/users/${name}: "1"\n`).join('') });
+      const args = ['file', '--file', 'keys.yaml', '--onetime', '--confdir', cwd];
+      return runConfetd(args, { cwd, env: { CONFETD_STATE_HOME: home } });
+    };
+    expect(await render('ann', 'bob')).toMatchObject({ code: 0 });
+    expect(() => writeFileSync(join(home, 'filler'), Buffer.alloc(2 ** 20))).toThrow('ENOSPC');
+    expect(await render('ann', 'bob')).toMatchObject({ code: 0 });
+    expect(await render('ann')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('the disk is full'),
+    });
+    rmSync(join(home, 'filler'));
+    expect(await render('ann')).toMatchObject({ code: 0 });
+    expect(readdirSync(join(cwd, 'users'))).toEqual(['ann']);
+  },
+);
