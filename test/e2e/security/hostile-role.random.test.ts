@@ -173,9 +173,11 @@ describe.skipIf(!peers('nginx')).each(eachStore())(`on $name, with the seed ${SE
       expect(await as('root', `${action} ${file('jobs')} --hosts lb`)).toMatch(/exit 0$/);
     expect(await as('root', 'put --wait /batch/last 1')).not.toMatch(/exit 0$/);
     await waitForFile(file('jobs'), (text) => text.includes('last'));
-    // The host's report has both secrets, so the client could have learned them there.
+    // The host's private texts have both secrets, so the client could have learned them there.
+    const texts = await as('root', 'get --prefix /_confetd.private/');
     const reports = await as('deployer', 'get --prefix /_confetd/');
-    for (const secret of [VALUE_SECRET, TEMPLATE_SECRET]) expect(reports).toContain(secret);
+    for (const secret of [VALUE_SECRET, TEMPLATE_SECRET])
+      expect([texts.includes(secret), reports.includes(secret)]).toEqual([true, false]);
     expect.soft(readFileSync(file('paused'), 'utf8')).toBe(pausedText);
     expect.soft([...hostile.controlled]).toEqual([]);
     expect.soft(receivedWith(VALUE_SECRET)).toEqual([]);

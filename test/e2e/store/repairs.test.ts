@@ -35,7 +35,7 @@ test('names a deletion with its author and message, and --strict stores nothing'
   const next = { '/d/a': '2', '/d/b': '1' };
   const refused = await apply(next, '--strict', '--wait', '--check=false');
   expect(refused.stderr).toMatch(
-    /^warning: this undoes a change by hand of \/d\/b: revision \d+, by .+ through .*\n {4}> disk died, do not re-add\n.*nothing was written.*omit --strict\n$/,
+    /^warning: this undoes a change by hand of \/d\/b: revision \d+, by \S+ at .*\n {4}> disk died, do not re-add\n.*nothing was written.*omit --strict\n$/,
   );
   expect([refused.exitCode, (await ctl('get', '--prefix', '/d/')).stdout]).toEqual([1, '/d/a\n1\n']);
   const plain = await apply(next);
