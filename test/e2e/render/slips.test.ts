@@ -56,7 +56,7 @@ test('a list without a valid key fails status, also after a restart, but holds b
   await exitCode('put /web/a 8O');
   expect(await exitCode('put --wait --strict /mode on')).toBe(0);
   expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('on');
-  expect(await exitCode('status')).toBe(1);
+  expect([await exitCode('status'), await exitCode('status web')]).toEqual([1, 1]);
 
   await daemon.stop();
   daemon = await start();

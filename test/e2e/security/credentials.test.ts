@@ -107,7 +107,8 @@ test.each([
     everything += answer;
   }
   await eventually(async () => {
-    const records = await asRoot('get', '--prefix', '/_confetd/');
+    // This prefix also has the private texts.
+    const records = await asRoot('get', '--prefix', '/_confetd');
     expect(records).toContain(`<inherited:${shown}>`);
     everything += records;
   });

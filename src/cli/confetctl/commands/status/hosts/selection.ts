@@ -57,7 +57,20 @@ function selectOne(overview: Overview, argument: string): Selection {
     throw failure(`${argument} is neither a host, nor a file or hook of a host: see confetctl status`);
   }
   const names = new Set([...found.map(({ host }) => host.name), isHere && own]);
-  return { hosts: found, includes: (one) => isNamed(one) || (isCutOff(one) && names.has(one.host)) };
+  // A warning has only the path of its file, which the argument may name by its resource.
+  const ownDests = new Set(matchFiles(daemon?.status.resources ?? [], argument).map(({ dest }) => dest));
+  const files = new Map(found.map(({ host, resources }) => [host.name, resources?.files]));
+  const isOfResource = ({ host, dest }: HostProblem): boolean =>
+    host === own
+      ? ownDests.has(dest)
+      : (files.get(host) ?? []).some(
+          (file) =>
+            file.name === argument && (file.forEach ? mayExpandTo(file.dest, dest) : file.dest === dest),
+        );
+  return {
+    hosts: found,
+    includes: (one) => isNamed(one) || isOfResource(one) || (isCutOff(one) && names.has(one.host)),
+  };
 }
 
 /** Whether a problem says that its host doesn't follow the keys, so that none of its files is known to be current. */
