@@ -88,8 +88,10 @@ ${INCLUDE_SITES}`,
     await Promise.all([nginx.kill(), haproxy.kill(), backends.closeAll(), host.strangers.closeAll()]);
   });
 
-  const succeeds = async (...args: string[]): Promise<void> =>
-    expect(await daemon.confetctl(...args)).toMatchObject({ code: 0 });
+  const succeeds = async (...args: string[]): Promise<void> => {
+    const { code, stdout, stderr } = await daemon.confetctl(...args);
+    expect(code, stdout + stderr).toBe(0);
+  };
   for (const { name, firstKeys } of targets)
     for (const [key, value] of Object.entries(firstKeys)) store.set(`/${name}/${key}`, value);
   for (const [key, value] of store) await succeeds('put', key, value);

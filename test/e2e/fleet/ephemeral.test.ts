@@ -62,9 +62,14 @@ async function startBalancer(name: Balancer['name'], ...flags: string[]) {
   const store = await startStore();
   const balancer = await Balancer.create(name);
   const host = await store.startHost(balancer.directory, ...flags);
-  await waitForFile(join(balancer.directory, 'config'), () => true);
+  const settle = async () => {
+    const { code, stdout, stderr } = await store.daemon.confetctl('wait');
+    expect(code, stdout + stderr + host.output).toBe(0);
+  };
+  // The service starts after the first change has ended, so that this change doesn't reload it.
+  await settle();
   const service = await balancer.start();
-  expect(await store.daemon.confetctl('wait')).toMatchObject({ code: 0 });
+  await settle();
   return { ...store, balancer, host, service };
 }
 
