@@ -306,7 +306,11 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
   });
 
   test('are still shown if a report has an impossible time, or if a part of the page fails', async () => {
-    const problemFiles = failedFiles.map((file) => ({ ...file, cause: { ...cause, at: 1e20 } }));
+    // The page names no cause whose key has changed since, as /web/cert has.
+    const problemFiles = failedFiles.map((file) => ({
+      ...file,
+      cause: { ...cause, key: '/web/key', at: 1e20 },
+    }));
     await writeReports(daemon, [{ name: 'web3', files, problemFiles }]);
     await using opened = await openPage('about:blank');
     const { page } = opened;
