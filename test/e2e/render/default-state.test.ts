@@ -72,10 +72,17 @@ test("a restart keeps a due reload, a hook's changes, and a pause with its edit"
   expect((await ctl('pause', join(cwd, 'a'))).stdout).toContain(`the pause is kept in ${cwd}/state/`);
   writeFiles(cwd, { a: 'by hand' });
   await stop();
+  stop = await start();
+  await ctl('wait', '--local');
+  const { exitCode, stdout } = await ctl('status', '--local');
+  expect([exitCode, stdout]).toEqual([0, expect.not.stringContaining('overwrites the edit')]);
+  await stop();
   await put('/a', '3');
   await start();
   await eventually(async () => expect((await ctl('status', '--local')).stdout).toMatch(/paused by/));
   await shows('a', 'by hand');
+  await ctl('resume', join(cwd, 'a'));
+  await shows('a', '3');
 });
 
 test('without a writable place, pauses are refused, hooks get gaps, and a failed reload is repeated', async () => {

@@ -29,6 +29,8 @@ export async function keepEdit(
   const baseline = isFound ? edit.baseline(keys) : undefined;
   const isKept =
     isFound &&
+    // A pause already keeps an edit that is found during it, as it does without a restart.
+    (reason?.code !== 'Paused' || record.value.keptEdit !== undefined) &&
     !(reason === undefined && desired?.version.sha256 === disk.sha256) &&
     !(baseline !== undefined && edit.hasKeyChange(baseline, keys)) &&
     !(await mustYieldToStart(file, keys, group));
