@@ -155,6 +155,10 @@ test.skipIf(!canRunContainers())('an emergency edit keeps a read-only directory 
   writeFiles(cwd, { a: 'by hand' });
   stop = await start();
   await eventually(async () => expect((await ctl('status', '--local')).stdout).toContain('left unchanged'));
+  // The status can show the edit before the daemon has recorded it.
+  await eventually(() =>
+    run('grep', ['-rq', '"keptEdit":', 'state'], { cwd }).then(({ code }) => expect(code).toBe(0)),
+  );
   await stop();
   const program = inContainer(CONFETD, 'mount --bind state state; mount -o remount,bind,ro state');
   const env = { CONFETD_STATE_HOME: join(cwd, 'state'), TMPDIR: cwd };
