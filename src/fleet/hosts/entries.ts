@@ -53,6 +53,8 @@ export const EntrySchema = v.object({
   cause: v.optional(ChangeSummarySchema),
   /** The paths under which the file's template may read keys. */
   subtrees: v.optional(StringsSchema),
+  /** The name of the resource whose file a warning is about. */
+  resource: v.optional(v.string()),
   /** Set if the entry says why a hook isn't up to date. If an optional hook has failed, `state` is only `warning`. */
   hookState: v.optional(v.picklist(['failed', 'blocked', 'paused', 'pending'])),
   /** The most recently written keys that the host skips. A directory ends with a slash. Only one entry has them. */
@@ -82,7 +84,10 @@ export function listEntries(status: RenderStatusResponse): readonly ListEntry[] 
     ...daemonEntries(status),
     ...resources.flatMap((file) => fileEntry(file, changedRevision) ?? []),
     ...hooks.flatMap((hook) => hookEntry(hook) ?? []),
-    ...resources.flatMap(({ dest, status }) => status?.warnings.map((one) => warning(dest, one)) ?? []),
+    ...resources.flatMap(
+      ({ dest, name, status }) =>
+        status?.warnings.map((one) => ({ ...warning(dest, one), resource: name })) ?? [],
+    ),
     // A hook's warning without a severity is only about its last run.
     ...hooks.flatMap(
       ({ name, status }) => status?.warnings.flatMap((one) => (one.severity ? warning(name, one) : [])) ?? [],

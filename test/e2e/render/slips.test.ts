@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
+import { Daemon, eventually, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.ts';
 import { exportedProblems } from '../../support/metrics.ts';
 
 test('the commands explain an overwritten entry, and an edit that would lose a list', async () => {
@@ -67,6 +67,26 @@ test('a list without a valid key fails status, also after a restart, but holds b
 
   expect([await exitCode('put --wait /web/b 80\n'), await exitCode('status')]).toEqual([0, 0]);
   expect(readFileSync(join(cwd, 'web.conf'), 'utf8')).toBe('80 on');
+});
+
+test("status NAME fails for another host's invalid list, but not for that of a resource with a similar dest", async () => {
+  const store = await Daemon.start({ args: ['--no-render'] });
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\n',
+    'conf.d/site.toml': '[template]\nsrc = "site.hbs"\nfor_each = "/sites/*"\ndest = "{{name}}.conf"\n',
+    'templates/web.hbs': '{{#each (validGets "/web/*" "port")}}{{value}} {{/each}}',
+    'templates/site.hbs': 'site',
+  });
+  for (const key of ['/web/a', '/sites/shop']) await store.confetctl('put', key, '8O');
+  const host = spawnConfetd(['etcdv3', '--node', store.url, '--watch', '--confdir', cwd], { cwd });
+  onTestFinished(async () => {
+    await host.end('SIGTERM');
+    await store.stop();
+  });
+  await eventually(async () => expect((await store.confetctl('status')).stdout).toContain('/web/'));
+  const exitCode = async (name: string) => (await store.confetctl('status', name)).code;
+  expect([await exitCode('web'), await exitCode('site')]).toEqual([1, 0]);
 });
 
 test('a wait or a drain stores no value that the templates on disk reject', async () => {

@@ -36,7 +36,11 @@ function selectOne(overview: Overview, argument: string): Selection {
   const named = hosts.filter(({ host }) => host.name === argument);
   if (!isHere && (named.length > 0 || argument === own))
     return { hosts: named, includes: ({ host }) => host === argument };
-  const isNamed = ({ dest, name = dest }: Pick<HostProblem, 'dest' | 'name'>): boolean =>
+  const isNamed = ({
+    dest,
+    resource = dest,
+    name = resource,
+  }: Pick<HostProblem, 'dest' | 'name' | 'resource'>): boolean =>
     dest !== '' && matchFiles([{ dest, name }], argument).length > 0;
   const mayHave = ({ host, problems, resources }: HostStatus): boolean => {
     if (problems.some(isNamed)) return true;
@@ -57,20 +61,7 @@ function selectOne(overview: Overview, argument: string): Selection {
     throw failure(`${argument} is neither a host, nor a file or hook of a host: see confetctl status`);
   }
   const names = new Set([...found.map(({ host }) => host.name), isHere && own]);
-  // A warning has only the path of its file, which the argument may name by its resource.
-  const ownDests = new Set(matchFiles(daemon?.status.resources ?? [], argument).map(({ dest }) => dest));
-  const files = new Map(found.map(({ host, resources }) => [host.name, resources?.files]));
-  const isOfResource = ({ host, dest }: HostProblem): boolean =>
-    host === own
-      ? ownDests.has(dest)
-      : (files.get(host) ?? []).some(
-          (file) =>
-            file.name === argument && (file.forEach ? mayExpandTo(file.dest, dest) : file.dest === dest),
-        );
-  return {
-    hosts: found,
-    includes: (one) => isNamed(one) || isOfResource(one) || (isCutOff(one) && names.has(one.host)),
-  };
+  return { hosts: found, includes: (one) => isNamed(one) || (isCutOff(one) && names.has(one.host)) };
 }
 
 /** Whether a problem says that its host doesn't follow the keys, so that none of its files is known to be current. */
