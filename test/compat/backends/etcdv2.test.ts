@@ -95,6 +95,11 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
       const args = ['-prefix', prefix, ...node(etcd)];
       const directory = confdir('', { 'app.out': 'before' });
       const { code } = await run(release ?? '', [...args, '-onetime', '-confdir', directory]);
+      // Unlike confd, confetd doesn't empty an existing file unless it is told that the keys are right.
+      if (prefix === '/empty') {
+        expect(await runOnce(args)).toEqual(failedWith(/--accept-source/));
+        args.push('-accept-source');
+      }
       expect(await runOnce(args)).toMatchObject({ code, text: rendered(directory) });
     },
   );

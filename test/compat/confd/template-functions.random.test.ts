@@ -50,6 +50,9 @@ function comparable(error: string): string {
     .replace(/\b[\w/-]*\.tmpl\b/g, 'x.tmpl')
     .replace(/can't use .* to iterate over more than one variable/, "range can't iterate over")
     .replace(/(incompatible types for comparison|range can't iterate over).*/s, '$1')
+    // In errors of JSON, Go 1.27 quotes a whole character instead of its first byte, and names the end of a literal.
+    .replace(/(?<=invalid character )'(?:\P{ASCII}|\\[ux]\w+)'/u, "'?'")
+    .replace(/invalid character ' ' in (?:literal|numeric literal).*/, 'unexpected end of JSON input')
     // confd uses the error as a format for its log.
     .replace(/%!.\(MISSING\)|%!!\(NOVERB\)|%./g, '%');
   return text.split('\n', 1)[0] ?? '';
