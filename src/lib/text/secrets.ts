@@ -21,6 +21,8 @@ const JSON_FIELD =
   /(?:ss|wd|word|phrase|secret|token|key|dsn|credentials?|base)(?="\s*:\s*(?:"(?!"|\{\{)|\d))/gi;
 /** A URL, whose slashes JSON may escape, or the address of MySQL's driver for Go. */
 const USER_WITH_PASSWORD = /:\\?\/\\?\/[^\s:/@"]*:(?!\{\{|\$\{)[^\s/@"]+@|^[^\s:/@"]+:[^\s@]+@(?:tcp|unix)\(/;
+/** A password in Base64 may have a slash. A port or nginx's socket, followed by a path with an `@`, is no password. */
+const PASSWORD_WITH_SLASH = /:\\?\/\\?\/(?!unix:)[\w.%-]*:(?!\d+\\?\/)[\w+=/\\]{1,200}@/;
 /** A parameter of a URL or of a connection string. */
 const PASSWORD_PARAMETER = /[?&; ][Pp]assword=(?!\{\{|\$\{)[^\s&;"]/;
 
@@ -67,7 +69,7 @@ export function isSecretValue(value: string | undefined): boolean {
 }
 
 function hasCredential(value: string): boolean {
-  if (value.includes('@') && USER_WITH_PASSWORD.test(value)) return true;
+  if (value.includes('@') && (USER_WITH_PASSWORD.test(value) || PASSWORD_WITH_SLASH.test(value))) return true;
   if (value.includes('assword=') && PASSWORD_PARAMETER.test(value)) return true;
   if (!value.includes('"')) return false;
   JSON_FIELD.lastIndex = 0;
