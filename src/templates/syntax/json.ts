@@ -68,7 +68,7 @@ export function isJson(text: string): boolean {
 
 export const json: Grammar = {
   harmless: SCALAR,
-  emptyMatters: /[:,]\s*\0\s*[,}\]]|\[\s*\0\s*,/,
+  emptyMatters: /[:,]\s*\0\s*(?:[,}\]]|\/[/*])|\[\s*\0\s*,/,
   lex: patternLexer(
     {
       name: 'outside of quotes',
