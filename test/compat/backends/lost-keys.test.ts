@@ -4,14 +4,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ctl, spawn } from '../../e2e/render/etcd-host.ts';
 import { run } from '../../support/child.ts';
-import {
-  directoryWith,
-  eventually,
-  runConfetctl,
-  runConfetd,
-  scratch,
-  writeFiles,
-} from '../../support/daemon.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { directoryWith, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { startConsul, startVault } from '../../support/hashicorp.ts';
 import { hashicorp, peer } from '../../support/peers.ts';
@@ -218,7 +212,7 @@ function newHost(backend: Backend) {
   });
   writeFiles(cwd, { 'conf.d/t.toml': `[template]\nsrc = "t.tmpl"\ndest = "${cwd}/out"\n${keys}\n` });
   const runtime = scratch();
-  const confetctl = (...args: string[]) => runConfetctl(args, { env: { CONFETD_RUNTIME_DIR: runtime } });
+  const ask = (...args: string[]) => confetctl([...args, '--local'], '', { CONFETD_RUNTIME_DIR: runtime });
   const text = () => readFileSync(join(cwd, 'out'), 'utf8');
   const args = () => [`--confdir=${cwd}`, ...backend.args];
   const verdictOf = (isBlocked: boolean): string => {
@@ -227,10 +221,10 @@ function newHost(backend: Backend) {
   };
   return {
     start: () => spawn(cwd, ['env', `CONFETD_RUNTIME_DIR=${runtime}`, ...CONFETD, '--watch', ...args()]),
-    catchUp: () => confetctl('wait', '--local'),
+    catchUp: () => ask('wait'),
     async ofDaemon() {
-      const { code } = await confetctl('wait', '--local', '--timeout=5s');
-      const { resources, hooks } = JSON.parse((await confetctl('status', '--local', '-w', 'json')).stdout);
+      const { exitCode: code } = await ask('wait', '--timeout=5s');
+      const { resources, hooks } = JSON.parse((await ask('status', '-w', 'json')).stdout);
       const hook = { blocked: 'kept', up_to_date: 'taken' }[hooks[0].state as string];
       return { file: verdictOf(resources[0].state === 'blocked'), hook, code };
     },

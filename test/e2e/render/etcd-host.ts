@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { Child } from '../../support/child.ts';
-import { runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { confetctl } from '../../support/confetctl.ts';
+import { scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
 import { startEtcd } from '../../support/etcd.ts';
 import { CONFETD } from '../../support/programs.ts';
 
 export async function ctl(endpoint: string, ...args: string[]): Promise<void> {
-  expect(await runConfetctl(['--endpoints', endpoint, ...args])).toMatchObject({ code: 0 });
+  expect(await confetctl(['--endpoints', endpoint, ...args])).toMatchObject({ exitCode: 0 });
 }
 
 export function spawn(cwd: string, [program = '', ...args]: readonly string[]): Child {
