@@ -66,7 +66,7 @@ admin_users = ann
 /** PostgreSQL's request for a password in clear text. The answer has a type, a length, the password and a NUL. */
 const PASSWORD_REQUEST = Buffer.from('520000000800000003', 'hex');
 
-/** By the table's column "place". The rows of systemd need a booted host, and are in debian/units.test.ts. */
+/** By the table's column "place". The rows of systemd need a booted host, and are in nightly/peers/debian/units.test.ts. */
 const TRIALS: Readonly<Record<string, PasswordTrial>> = {
   '`proxy_set_header`': async (text, password) =>
     password ===

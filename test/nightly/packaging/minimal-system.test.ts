@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { Container, canRunContainers, initOf } from '../../e2e/executable/container.ts';
+import { ENTRYPOINT_GUIDE, shownFile } from '../../e2e/how-to/entrypoint-page.ts';
+import { Reader } from '../../e2e/how-to/reader.ts';
+import { Page } from '../../e2e/operations/lan.ts';
 import { BUILD_TIMEOUT_MS } from '../../support/builds.ts';
 import { eventually, scratch, writeFiles } from '../../support/daemon.ts';
-import { ENTRYPOINT_GUIDE, shownFile } from '../how-to/entrypoint-page.ts';
-import { Reader } from '../how-to/reader.ts';
-import { Page } from '../operations/lan.ts';
-import { Container, canRunContainers, initOf } from './container.ts';
 
 const NGINX_PAGE = readFileSync('docs/how-to/nginx.md', 'utf8');
 const HEALTH = 'confetd ctl endpoint health --dial-timeout 30s --command-timeout 30s';

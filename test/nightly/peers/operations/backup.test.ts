@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.ts';
-import { canEnterMachine } from '../../support/new-machine.ts';
-import { etcdVersion, peers } from '../../support/peers.ts';
-import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.ts';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from '../../../e2e/operations/lan.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { canEnterMachine } from '../../../support/new-machine.ts';
+import { etcdVersion, peers } from '../../../support/peers.ts';
 
 const page = new Page('how-to/recover.md');
 const HOSTS = ['a', 'b', 'c'];

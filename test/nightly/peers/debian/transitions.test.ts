@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.ts';
-import { eventually } from '../../support/daemon.ts';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../../support/booted-host.ts';
+import { eventually } from '../../../support/daemon.ts';
 
 const SITE = '/etc/nginx/conf.d/site.conf';
 

@@ -1,10 +1,10 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { fencesOf } from '../../e2e/docs/resource-page.ts';
 import { Child, type Result, run } from '../../support/child.ts';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.ts';
 import { NPM_PATH } from '../../support/programs.ts';
-import { fencesOf } from '../docs/resource-page.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 /** Absent from a clean checkout. Packing must build whatever it needs. */

@@ -1,5 +1,7 @@
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { addReadmeExample, expectServed } from '../../../e2e/debian/readme-example.ts';
+import { Page } from '../../../e2e/operations/lan.ts';
 import {
   BootedHost,
   canBootHosts,
@@ -7,11 +9,9 @@ import {
   type HostOptions,
   Network,
   SUITES,
-} from '../../support/booted-host.ts';
-import { eventually } from '../../support/daemon.ts';
-import { peer } from '../../support/peers.ts';
-import { Page } from '../operations/lan.ts';
-import { addReadmeExample, expectServed } from './readme-example.ts';
+} from '../../../support/booted-host.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 const clusters = new Page('how-to/cluster.md');
 const installation = new Page('how-to/install.md');

@@ -2,8 +2,6 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, directoryWith, scratch, writeFiles } from '../../support/daemon.ts';
-import { peer } from '../../support/peers.ts';
 import {
   CHROMIUM,
   expectAccessible,
@@ -11,8 +9,10 @@ import {
   openPage,
   POLL_OPTIONS,
   useBrowser,
-} from './browser.ts';
-import { callGateway, put } from './fleet.ts';
+} from '../../../e2e/ui/browser.ts';
+import { callGateway, put } from '../../../e2e/ui/fleet.ts';
+import { Daemon, directoryWith, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 useBrowser();
 

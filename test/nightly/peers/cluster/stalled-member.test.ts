@@ -2,14 +2,21 @@
 
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { KVService, MaintenanceService } from '../../../src/proto/generated/etcd_rpc.ts';
-import { SEGMENT_BYTES } from '../../../src/store/wal/index.ts';
-import { put } from '../../compat/etcd/rpc.ts';
-import { CLUSTER_KIND, Cluster } from '../../support/cluster.ts';
-import { Daemon, eventually, runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.ts';
-import { FaultyDisk, hasCompiler } from '../../support/faulty-disk.ts';
-import { exportedProblems } from '../../support/metrics.ts';
-import { channelTo, unary } from '../../support/unary.ts';
+import { KVService, MaintenanceService } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { SEGMENT_BYTES } from '../../../../src/store/wal/index.ts';
+import { put } from '../../../compat/etcd/rpc.ts';
+import { CLUSTER_KIND, Cluster } from '../../../support/cluster.ts';
+import {
+  Daemon,
+  eventually,
+  runConfetctl,
+  scratch,
+  waitForFile,
+  writeFiles,
+} from '../../../support/daemon.ts';
+import { FaultyDisk, hasCompiler } from '../../../support/faulty-disk.ts';
+import { exportedProblems } from '../../../support/metrics.ts';
+import { channelTo, unary } from '../../../support/unary.ts';
 
 const FULL = /the disk of \S+ is full, or its quota is exceeded/;
 const HANGS = /a write to the disk of \S+ has hung/;

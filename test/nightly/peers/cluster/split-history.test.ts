@@ -3,12 +3,12 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
-import { put } from '../../compat/etcd/rpc.ts';
-import { killChildren } from '../../support/child.ts';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.ts';
-import type { ClusterMember } from '../../support/cluster-member.ts';
-import { eventually, runConfetctl, scratch, spawnConfetctl, writeFiles } from '../../support/daemon.ts';
+import { KVService } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { put } from '../../../compat/etcd/rpc.ts';
+import { killChildren } from '../../../support/child.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../../support/cluster.ts';
+import type { ClusterMember } from '../../../support/cluster-member.ts';
+import { eventually, runConfetctl, scratch, spawnConfetctl, writeFiles } from '../../../support/daemon.ts';
 
 const timeout = CLUSTER_TEST_TIMEOUT_MS;
 const SLOWLY = { timeoutMs: 30_000 };

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
-import type { ClusterMember } from '../../support/cluster-member.ts';
-import { eventually, runConfetctl } from '../../support/daemon.ts';
-import { peers } from '../../support/peers.ts';
-import { PatroniNode } from './patroni-node.ts';
+import { PatroniNode } from '../../../compat/clients/patroni-node.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../../support/cluster.ts';
+import type { ClusterMember } from '../../../support/cluster-member.ts';
+import { eventually, runConfetctl } from '../../../support/daemon.ts';
+import { peers } from '../../../support/peers.ts';
 
 const USER = { username: 'patroni', password: 'secret' };
 

@@ -3,9 +3,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { run } from '../../support/child.ts';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
-import { CONFETCTL, inShell } from '../../support/programs.ts';
 import {
   CHROMIUM,
   expectAccessible,
@@ -14,8 +11,11 @@ import {
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from './browser.ts';
-import { callGateway, put } from './fleet.ts';
+} from '../../../e2e/ui/browser.ts';
+import { callGateway, put } from '../../../e2e/ui/fleet.ts';
+import { run } from '../../../support/child.ts';
+import { Daemon, scratch, writeFiles } from '../../../support/daemon.ts';
+import { CONFETCTL, inShell } from '../../../support/programs.ts';
 
 useBrowser();
 

@@ -3,10 +3,7 @@
 import { chmodSync, mkdirSync } from 'node:fs';
 import type { Page, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Child } from '../../support/child.ts';
-import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.ts';
-import { peer } from '../../support/peers.ts';
-import { NGINX, resourceFiles } from '../services/proxies.ts';
+import { NGINX, resourceFiles } from '../../../e2e/services/proxies.ts';
 import {
   CHROMIUM,
   expectAccessible,
@@ -15,8 +12,11 @@ import {
   openSignedIn,
   POLL_OPTIONS,
   useBrowser,
-} from './browser.ts';
-import { callGateway, put } from './fleet.ts';
+} from '../../../e2e/ui/browser.ts';
+import { callGateway, put } from '../../../e2e/ui/fleet.ts';
+import type { Child } from '../../../support/child.ts';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.ts';
+import { peer } from '../../../support/peers.ts';
 
 useBrowser();
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { askHaproxy } from '../../support/ask-haproxy.ts';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../support/booted-host.ts';
-import { expectPasswordsArrive, formsOf } from '../how-to/password-forms.ts';
+import { expectPasswordsArrive, formsOf } from '../../../e2e/how-to/password-forms.ts';
+import { askHaproxy } from '../../../support/ask-haproxy.ts';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS } from '../../../support/booted-host.ts';
 
 /** Exits at once on a bad file. The unit isn't enabled, which must not prevent a rollback. */
 const APP_UNIT = `[Service]

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.ts';
-import { canEnterMachine } from '../../support/new-machine.ts';
-import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.ts';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from '../../../e2e/operations/lan.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { canEnterMachine } from '../../../support/new-machine.ts';
 
 const page = new Page('how-to/recover.md');
 const HOSTS = ['a', 'b', 'c'];

@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { KVService } from '../../../src/proto/generated/etcd_rpc.ts';
-import { putOp } from '../../../src/proto/index.ts';
-import { put, Rpc } from '../../compat/etcd/rpc.ts';
-import { Daemon } from '../../support/daemon.ts';
-import { DISK_FULL } from '../../support/messages.ts';
-import { fillDisk, smallDisk } from '../../support/small-disk.ts';
+import { KVService } from '../../../../src/proto/generated/etcd_rpc.ts';
+import { putOp } from '../../../../src/proto/index.ts';
+import { put, Rpc } from '../../../compat/etcd/rpc.ts';
+import { Daemon } from '../../../support/daemon.ts';
+import { DISK_FULL } from '../../../support/messages.ts';
+import { fillDisk, smallDisk } from '../../../support/small-disk.ts';
 
 const QUOTA_BYTES = 16 * 2 ** 20;
 const disk = smallDisk(300);

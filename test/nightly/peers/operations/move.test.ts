@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { eventually, scratch } from '../../support/daemon.ts';
-import { canEnterMachine } from '../../support/new-machine.ts';
-import { peers } from '../../support/peers.ts';
-import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.ts';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from '../../../e2e/operations/lan.ts';
+import { eventually, scratch } from '../../../support/daemon.ts';
+import { canEnterMachine } from '../../../support/new-machine.ts';
+import { peers } from '../../../support/peers.ts';
 
 const page = new Page('how-to/external-etcd.md');
 const MEMBERS = ['a', 'b', 'c'];
