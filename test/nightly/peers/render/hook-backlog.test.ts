@@ -4,9 +4,9 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.ts';
-import { claimPort, Daemon, directoryWith, eventually, spawnConfetd } from '../../support/daemon.ts';
-import { eachEtcd, type StoreKind } from '../../support/stores.ts';
+import { confetctl } from '../../../support/confetctl.ts';
+import { claimPort, Daemon, directoryWith, eventually, spawnConfetd } from '../../../support/daemon.ts';
+import { eachEtcd, type StoreKind } from '../../../support/stores.ts';
 
 const TIMEOUT_MS = 180_000;
 const KEYS_PER_REVISION = 100;

@@ -2,7 +2,8 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Child } from '../../support/child.ts';
+import { Backend, Balancer } from '../../../e2e/fleet/balancers.ts';
+import type { Child } from '../../../support/child.ts';
 import {
   claimPort,
   Daemon,
@@ -13,10 +14,9 @@ import {
   spawnConfetd,
   waitForFile,
   writeFiles,
-} from '../../support/daemon.ts';
-import { startEtcd } from '../../support/etcd.ts';
-import { peer, peers } from '../../support/peers.ts';
-import { Backend, Balancer } from './balancers.ts';
+} from '../../../support/daemon.ts';
+import { startEtcd } from '../../../support/etcd.ts';
+import { peer, peers } from '../../../support/peers.ts';
 
 type StoreKind = 'confetd' | 'etcd';
 

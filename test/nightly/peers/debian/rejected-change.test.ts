@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.ts';
-import { eventually } from '../../support/daemon.ts';
-import { KEPT_UNTIL_START, ROLLED_BACK } from '../../support/messages.ts';
-import { lastLineOf, rejectedBy } from '../../support/reasons.ts';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../../support/booted-host.ts';
+import { eventually } from '../../../support/daemon.ts';
+import { KEPT_UNTIL_START, ROLLED_BACK } from '../../../support/messages.ts';
+import { lastLineOf, rejectedBy } from '../../../support/reasons.ts';
 
 const HAPROXY = '/etc/haproxy/haproxy.cfg';
 const SITE = '/etc/nginx/conf.d/site.conf';

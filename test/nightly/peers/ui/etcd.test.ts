@@ -1,10 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confetctl } from '../../support/confetctl.ts';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.ts';
-import { EtcdCluster } from '../../support/etcd-cluster.ts';
-import { eachEtcd } from '../../support/stores.ts';
-import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.ts';
+import {
+  CHROMIUM,
+  LONG_TIMEOUT_FLAGS,
+  openSignedIn,
+  POLL_OPTIONS,
+  useBrowser,
+} from '../../../e2e/ui/browser.ts';
+import { confetctl } from '../../../support/confetctl.ts';
+import { Daemon, scratch, writeFiles } from '../../../support/daemon.ts';
+import { EtcdCluster } from '../../../support/etcd-cluster.ts';
+import { eachEtcd } from '../../../support/stores.ts';
 
 useBrowser();
 

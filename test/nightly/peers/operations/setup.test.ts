@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canEnterMachine } from '../../support/new-machine.ts';
-import { peer } from '../../support/peers.ts';
-import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.ts';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from '../../../e2e/operations/lan.ts';
+import { canEnterMachine } from '../../../support/new-machine.ts';
+import { peer } from '../../../support/peers.ts';
 
 const MEMBERS = ['a', 'b', 'c'];
 

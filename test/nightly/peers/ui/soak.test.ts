@@ -1,10 +1,10 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.ts';
-import { Daemon, scratch } from '../../support/daemon.ts';
-import { reportedFile } from '../../support/file-status.ts';
-import { CHROMIUM, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.ts';
-import { callGateway, put, writeReports } from './fleet.ts';
+import { RESERVED_DIRECTORY } from '../../../../src/lib/keyspace.ts';
+import { CHROMIUM, openSignedIn, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.ts';
+import { callGateway, put, writeReports } from '../../../e2e/ui/fleet.ts';
+import { Daemon, scratch } from '../../../support/daemon.ts';
+import { reportedFile } from '../../../support/file-status.ts';
 
 useBrowser();
 

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.ts';
-import { confetctl } from '../../support/confetctl.ts';
-import { scratch, writeFiles } from '../../support/daemon.ts';
-import { allUpToDate } from '../../support/messages.ts';
-import { checkFailed } from '../../support/reasons.ts';
-import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.ts';
+import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from '../../../e2e/ui/browser.ts';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../../support/cluster.ts';
+import { confetctl } from '../../../support/confetctl.ts';
+import { scratch, writeFiles } from '../../../support/daemon.ts';
+import { allUpToDate } from '../../../support/messages.ts';
+import { checkFailed } from '../../../support/reasons.ts';
 
 useBrowser();
 
