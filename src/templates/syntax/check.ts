@@ -42,7 +42,7 @@ export function checkValues(
       `${before.slice(-CONTEXT_LENGTH)}\0${after.slice(0, CONTEXT_LENGTH)}${nextValue}`,
     );
   };
-  const values: { readonly at: number; readonly offset: number; place?: Place }[] = [];
+  const values: { readonly at: number; readonly offset: number; place?: Place; start?: number }[] = [];
   let skeleton = '';
   const texts = parts.map((part, at) => {
     if (typeof part === 'string') skeleton += part;
@@ -56,16 +56,18 @@ export function checkValues(
   if (!['lines', 'none'].includes(syntax.name) && skeleton.includes('\r') && !skeleton.includes('\n'))
     for (const value of values) value.place = AFTER_LONE_CR;
   else if (values.length > 0)
-    grammar.lex(skeleton, (end, place) => {
-      for (let value = values[next]; value !== undefined && value.offset < end; value = values[++next])
+    grammar.lex(skeleton, (end, place, start) => {
+      for (let value = values[next]; value !== undefined && value.offset < end; value = values[++next]) {
         value.place = place;
+        value.start = start ?? value.offset;
+      }
     });
 
   // A key may hold a whole file.
   const isWholeFile = allowsSnippets && /^[\s\0]*$/.test(skeleton) && !/\0[ \t]+\0/.test(skeleton);
   const refusals: Refusal[] = [];
   let [lineStart, lineEnd] = [0, -1];
-  for (const { at, offset, place = CODE } of values) {
+  for (const { at, offset, place = CODE, start = offset } of values) {
     const mark = parts[at] as Mark;
     if (mark.kind === 'raw') continue;
     if (offset > lineEnd) {
@@ -75,7 +77,8 @@ export function checkValues(
     }
     const before = skeleton.slice(Math.max(lineStart, offset - CONTEXT_LENGTH), offset);
     const after = skeleton.slice(offset + 1, Math.min(lineEnd, offset + CONTEXT_LENGTH));
-    const spot = { text: mark.text, before, after, indent: mark.indent };
+    const statement = skeleton.slice(start, Math.min(offset, start + CONTEXT_LENGTH));
+    const spot = { text: mark.text, before, after, statement, indent: mark.indent };
     const isStatement =
       (isWholeFile || place.takesStatements === true) &&
       /^[ \t]*\0*[ \t]*$/.test(before + after) &&

@@ -19,10 +19,11 @@ import {
 
 /** nginx leaves any other backslash as it is, so regular expressions pass. */
 const DECODED = /\\(?=["'\\trn]|$)/;
-/** The directives that expand variables, and in which nginx rejects a `$` without a name. */
-const EXPANDS = /^(?:add_header|add_trailer|\w+_set_header|\w+_param|return|set)$/;
+/** The start of a directive that expands variables, and in which nginx rejects a `$` without a name. */
+const EXPANDS = /^(?:add_header|add_trailer|\w+_set_header|\w+_param|return|set)\s/;
 /** nginx has no escape for `$`. */
-const variable: Test = ({ text, after }) => /\$(?=[\w{\0])/.exec(text + after.charAt(0))?.[0];
+const variable: Test = ({ text, statement = '', after }) =>
+  text.includes('$') && EXPANDS.test(statement) ? '$' : /\$(?=[\w{\0])/.exec(text + after.charAt(0))?.[0];
 const ESCAPES: Readonly<Record<string, string>> = { '\t': 't', '\r': 'r', '\n': 'n' };
 const UNWRITABLE = /[^\t\n\r\x20-\x7e\x80-\uffff]/;
 
@@ -92,27 +93,13 @@ const OUTSIDE_LUA: Partial<Record<NginxToken['kind'], Place>> = {
 const [FIRST_WORD, FIRST_PART] = [ARGUMENT, PART].map((place) => ({ ...place, takesStatements: true }));
 const ONLY_VALUES = /\0+[ \t\r]*\n/y;
 
-/** The same places in a directive of {@link EXPANDS}. */
-const EXPANDING = new Map([DOUBLE, SINGLE, PART, ARGUMENT].map((place) => [place, withoutDollar(place)]));
-
-function withoutDollar({ refuses, cannotHold = [], encoders = {}, ifQuoted, ...rest }: Place): Place {
-  const tightened = (tests: readonly Test[]): Test[] => [...tests, /\$/];
-  return {
-    ...rest,
-    refuses: tightened(refuses),
-    cannotHold: tightened(cannotHold),
-    encoders: Object.fromEntries(Object.entries(encoders).map(([name, tests]) => [name, tightened(tests)])),
-    ...(ifQuoted && { ifQuoted: withoutDollar(ifQuoted) }),
-  };
-}
-
 function lex(output: string, assign: Assign): void {
   const text = `${output}\n`;
   let directive: string | undefined;
-  const inDirective = (place: Place): Place =>
-    (EXPANDS.test(directive ?? '') && EXPANDING.get(place)) || place;
+  let directiveStart = 0;
   for (let token = nginxToken(text, 0); token.kind !== 'end'; token = nginxToken(text, token.end)) {
     const { kind, start, end } = token;
+    if (directive === undefined) directiveStart = start;
     if (kind === '{' && embeddedLanguage(directive ?? '') !== undefined) {
       for (token of luaTokens(text, end)) {
         assign(token.start, LUA);
@@ -121,13 +108,13 @@ function lex(output: string, assign: Assign): void {
     }
     if (kind === ';' || kind === '{' || kind === '}') directive = undefined;
     else if (kind !== 'word') {
-      assign(end, inDirective(OUTSIDE_LUA[kind] ?? CODE));
+      assign(end, OUTSIDE_LUA[kind] ?? CODE, directiveStart);
       if (kind !== 'comment') directive ??= '';
     } else {
       const word = text.slice(start, end);
       const isWhole = word === '\0' || word === '\0)';
       const first = directive === undefined ? (isWhole ? FIRST_WORD : FIRST_PART) : undefined;
-      assign(end, first ?? inDirective(isWhole ? ARGUMENT : PART));
+      assign(end, first ?? (isWhole ? ARGUMENT : PART), directiveStart);
       // Values that end the line on which no directive has begun may be whole directives.
       ONLY_VALUES.lastIndex = start;
       if (directive === undefined && !ONLY_VALUES.test(text)) directive = word;

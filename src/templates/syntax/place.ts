@@ -6,6 +6,8 @@ export interface Spot {
   readonly text: string;
   readonly before: string;
   readonly after: string;
+  /** How the value's statement begins, which may be on an earlier line. Empty unless the lexer knows it. */
+  readonly statement?: string;
   /** The number of spaces that `indent` has put after each line break of the text. */
   readonly indent: number;
 }
@@ -33,8 +35,8 @@ export interface Place {
   readonly takesStatements?: boolean;
 }
 
-/** Gives a place to the values before the offset `end` that have none yet. */
-export type Assign = (end: number, place: Place) => void;
+/** Gives a place to the values before the offset `end` that have none yet, and the offset of their statement. */
+export type Assign = (end: number, place: Place, statementStart?: number) => void;
 
 export interface Grammar {
   /** Matches texts that mean themselves in every place. Output that has only such values isn't lexed. */
@@ -69,7 +71,7 @@ export const CODE: Place = { name: 'in this place', refuses: [/[^\w./:-]|--/] };
 /** A line break would begin another header of a request or response, even if the file has it as an escape. */
 export function breaksHeader(lineBreak: Test = BREAK): Test {
   return (spot) =>
-    /[_.-]headers?\b|\b(?:hdr|redirect|rewrite|return 30\d)\b/.test(spot.before)
+    /[_.-]headers?\b|\b(?:hdr|redirect|rewrite|return 30\d)\b/.test(`${spot.statement ?? ''} ${spot.before}`)
       ? findSyntax([lineBreak], spot)
       : undefined;
 }

@@ -139,6 +139,8 @@ const ESCAPED: readonly (readonly [Syntax | FileSyntax, string, string, string])
   [ENV, 'A={{shquote V}}', "it's", REFUSED],
   ['nginx', 'add_header A {{escape V}};', '5$', REFUSED],
   ['nginx', 'add_header A\n  {{escape V}};', '5$', REFUSED],
+  ['nginx', 'add_header A\n  "{{escape V}}";', 'a\r\nB: c', REFUSED],
+  ['nginx', 'return 302\n  {{escape V}};', 'a\r\nB: c', REFUSED],
   ['nginx', 'add_header A\n  "a; {{V}}";', '5$', REFUSED],
   ['nginx', 'add_header A\n  {{quote V}};', '5$', REFUSED],
   ['nginx', 'add_header A b;\nlocation ~ {{V}} {}', 'a$', 'add_header A b;\nlocation ~ a$ {}'],
