@@ -12,9 +12,12 @@ export const wholeValue: FindSecrets = (value) => (value === '' ? [] : [value]);
 /** For `NAME` or `NAME:PASSWORD`. */
 export const passwordOfLogin: FindSecrets = (value) => wholeValue(/:(.*)/s.exec(value)?.[1] ?? '');
 
-/** For addresses such as `redis://NAME:PASSWORD@HOST`, with or without a scheme. Returns each password also decoded. */
+/**
+ * For addresses such as `redis://NAME:PASSWORD@HOST`, with or without a scheme. As in `withoutUserinfo`, a password ends
+ * at the last `@`, even if it has a `/` that makes the URL invalid. Returns each password also decoded.
+ */
 export const passwordsOfUrls: FindSecrets = (value) =>
-  [...value.matchAll(/:([^\s/,]+?)@[^\s/@,]*(?=[\s/,]|$)/g)].flatMap(([, password = '']) => {
+  [...value.matchAll(/:(?!\/\/)([^\s,]+)@/g)].flatMap(([, password = '']) => {
     const decoded = attempt(() => decodeURIComponent(password));
     return decoded === undefined ? [password] : [password, decoded];
   });

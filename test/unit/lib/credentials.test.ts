@@ -33,6 +33,15 @@ test.each([
   expect(maskCredentials(`got ${MARKER}.`)).toBe(`got [${name}].`);
 });
 
+test.each(['ab/cd+efgh=', '/abcdefgh', 'ab@cd/efgh', 'ab:cd/efgh'])(
+  'the password %s of an address is withheld and masked, although it should have been encoded',
+  (password) => {
+    protect('--backend redis', { CONFETD_NODE: `redis://a:6379/1,redis://app:${password}@b:6379/1` });
+    expect(uninheritedNames()).toContain('CONFETD_NODE');
+    expect(maskCredentials(`a:6379/1 got ${password}.`)).toBe('a:6379/1 got [CONFETD_NODE].');
+  },
+);
+
 test.each([
   ['--backend env', 'VAULT_TOKEN', MARKER],
   ['--backend etcdv3', 'CONFD_PASSWORD', MARKER],
