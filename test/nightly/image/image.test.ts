@@ -71,7 +71,9 @@ describe('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
       expect(stderr).toContain('confetd-admin');
     }
     expect(await host.sh('docker stop one >/dev/null; docker wait one')).toBe('0\n');
-    expect(await host.logs('one')).not.toMatch(/"level":"(warn|error)"/);
+    const warnings = (await host.logs('one')).match(/"level":"(?:warn|error)".*/g) ?? [];
+    expect(warnings).not.toEqual([]);
+    for (const warning of warnings) expect(warning).toMatch(/refused a request: .* nobody isn't one/);
   });
 
   test('runs under a user ID that has no account, with group 0', async () => {
