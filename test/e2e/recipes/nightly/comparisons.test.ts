@@ -117,7 +117,7 @@ test.skipIf(peer('varnishd') === undefined)(
       'main.vcl': 'vcl 4.1;\ninclude "./site.vcl";\nsub vcl_recv { return (pass); }\n',
       'site.vcl': site(backendPort),
     });
-    const put = await manage('varnish', directory, ['site.vcl', 'token'], {
+    const put = await manage('varnish', directory, ['site.vcl', 'banner'], {
       settings: { config, pid_file: `${directory}/pid`, varnishadm: `varnishadm -n ${directory}/run` },
       start: [
         'varnishd',
@@ -130,7 +130,7 @@ test.skipIf(peer('varnishd') === undefined)(
     await expectServing();
     expect(await put('site.vcl', site(9))).toEqual(failsWith('sick backends: web'));
     expect(await put('site.vcl', site(9, 'was sick before'))).toEqual(PASSES);
-    expect(await put('token', 'secret')).toEqual(failsWith("isn't among the sources"));
+    expect(await put('banner', 'hello')).toEqual(failsWith("isn't among the sources"));
   },
 );
 
