@@ -2,10 +2,10 @@ import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { defer, isOutOfSpace } from '../../../../lib/index.ts';
 import type { TableName } from '../backend.ts';
-import { checkBatchNumbers, numberBatch } from './batch-numbers.ts';
 import { checkSchema, connect, createTables, DATABASE_FILE, readSchema, rollBack } from './database.ts';
 import type { Connection } from './driver.ts';
 import { ResultCode, resultCode, SqliteError } from './errors.ts';
+import { checkHeader, numberBatch } from './file-header.ts';
 import { decodeSlice, type Slice } from './row-format.ts';
 import { copyDatabase, type Steps, verifyDatabase } from './scan.ts';
 import { TableWriter } from './table-writer.ts';
@@ -43,7 +43,7 @@ export class SqliteWriter {
   }
 
   #open(mayCreate: boolean): void {
-    checkBatchNumbers(`${this.#directory}/${DATABASE_FILE}`);
+    checkHeader(`${this.#directory}/${DATABASE_FILE}`);
     const connection = connect(this.#directory, 'rwc');
     this.#openConnection = connection;
     // An automatic checkpoint would hide its errors, such as a failed sync.

@@ -131,10 +131,8 @@ async function openWithEach(bits: (bytes: Buffer) => readonly Bit[]): Promise<nu
     for (const name of readdirSync(directory)) rmSync(join(directory, name));
     writeFileSync(path, damaged);
     const place = `bit ${bit} of byte ${at % PAGE_BYTES} in page ${1 + Math.floor(at / PAGE_BYTES)}`;
-    // SQLite takes some changes to the file's header for another format, or for a file that may only be read.
-    const refusal = at < FILE_HEADER_BYTES ? /^can't open|is damaged/ : ADVICE;
     const backend = await open({ startThread: inThisThread }).catch((error) => {
-      expect(error.message, place).toMatch(refusal);
+      expect(error.message, place).toMatch(ADVICE);
     });
     if (backend === undefined) {
       refusals++;

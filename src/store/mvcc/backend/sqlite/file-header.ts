@@ -1,4 +1,6 @@
 /*
+ * Finds the faults in the database's header that SQLite doesn't report as damage.
+ *
  * SQLite applies any valid write-ahead log to the database beside it. If the two were copied at different moments, the
  * result is a state that never existed, although each of its rows is intact. So each batch stores two numbers in the
  * database's header, on page 1:
@@ -17,8 +19,14 @@ import { defer } from '../../../../lib/index.ts';
 import type { Connection } from './driver.ts';
 import { CorruptionError } from './errors.ts';
 
+const WRITE_VERSION_AT = 18;
+const MAX_WRITE_VERSION = 2;
+const SCHEMA_FORMAT_AT = 47;
+const MAX_SCHEMA_FORMAT = 4;
 const USER_VERSION_AT = 60;
 const APPLICATION_ID_AT = 68;
+/** The part of the header that has these fields. */
+const HEADER_BYTES = APPLICATION_ID_AT + 4;
 const LOG_HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
 /** Says that the checksums read words as little-endian, like every processor on which confetd runs. */
@@ -33,14 +41,22 @@ export function numberBatch(connection: Connection, isLogEmpty: boolean): void {
 }
 
 /**
- * Checks that the write-ahead log continues the database at `path`. This process must not have the database open.
+ * Checks the format of the database at `path`, and that the write-ahead log continues it. This process must not have the
+ * database open.
  * @throws {@link CorruptionError}
  */
-export function checkBatchNumbers(path: string): void {
-  const logged = withFile(`${path}-wal`, lastCommittedHeader);
-  if (logged === undefined) return;
-  const header = Buffer.alloc(logged.length);
+export function checkHeader(path: string): void {
+  const header = Buffer.alloc(HEADER_BYTES);
   withFile(path, (file) => readSync(file, header));
+  const logged = withFile(`${path}-wal`, lastCommittedHeader);
+  const latest = logged ?? header;
+  // SQLite would take the file for one of a later version of itself, which it may not write or read.
+  if (
+    latest.readUInt8(WRITE_VERSION_AT) > MAX_WRITE_VERSION ||
+    latest.readUInt8(SCHEMA_FORMAT_AT) > MAX_SCHEMA_FORMAT
+  )
+    throw new CorruptionError('its header names an unknown format');
+  if (logged === undefined) return;
   const sinceLogBegan = (bytes: Buffer) =>
     (bytes.readInt32BE(USER_VERSION_AT) - logged.readInt32BE(APPLICATION_ID_AT)) >>> 0;
   if (sinceLogBegan(header) > sinceLogBegan(logged))
@@ -68,7 +84,7 @@ function lastCommittedHeader(file: number): Buffer | undefined {
     addToChecksum(checksum, page);
     if (!isChecksumAt(frame, 16)) break;
     const [pageNumber, isCommit] = [start.readUInt32BE(0), start.readUInt32BE(4) !== 0];
-    if (pageNumber === 1) written = Buffer.from(page.subarray(0, APPLICATION_ID_AT + 4));
+    if (pageNumber === 1) written = Buffer.from(page.subarray(0, HEADER_BYTES));
     if (isCommit) committed = written;
   }
   return committed;
