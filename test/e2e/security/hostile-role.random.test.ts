@@ -11,8 +11,8 @@ import { eachStore, type StoreKind } from '../../support/stores.ts';
 import { Backend, Balancer } from '../fleet/balancers.ts';
 import { HostileClient } from './hostile-client.ts';
 
-const TEST_TIMEOUT_MS = 300_000;
 const ROUNDS = NIGHTLY ? 3 : 1;
+const TEST_TIMEOUT_MS = ROUNDS * 300_000;
 /** A renderer that needs more than this crashes. */
 const HEAP_MB = 256;
 /** For the whole process, which may include the store. */
