@@ -81,7 +81,7 @@ export class Server {
   }
 
   /** Starts or restarts the server. Returns the milliseconds until a linearizable read succeeds. */
-  async run(): Promise<number> {
+  async run(timeoutMs = START_TIMEOUT_MS): Promise<number> {
     const began = performance.now();
     const client = `http://${this.endpoint}`;
     const peer = this.peerUrl;
@@ -113,7 +113,7 @@ export class Server {
     for (;;) {
       if (child.pid === undefined) throw new Error(`${command} can't be started`);
       if (this.#hasExited) throw new Error(`${this.kind} exited immediately:\n${this.#output.slice(-4_000)}`);
-      if (performance.now() - began > START_TIMEOUT_MS) {
+      if (performance.now() - began > timeoutMs) {
         throw new Error(`${this.kind} doesn't serve:\n${this.#output.slice(-4_000)}`);
       }
       if (await this.#serves()) return performance.now() - began;

@@ -80,7 +80,7 @@ async function load(leader: Server, { keys, keysPerTransaction }: Size): Promise
 /** Starts the follower. Resolves once it has applied everything that the leader had at that time. */
 async function rejoin(leader: Server, follower: Server): Promise<void> {
   const { raftIndex: goal } = await fetchStatus(leader);
-  const started = follower.run();
+  const started = follower.run(CATCH_UP_TIMEOUT_MS);
   const caughtUp = async (): Promise<void> => {
     for (
       const deadline = performance.now() + CATCH_UP_TIMEOUT_MS;
