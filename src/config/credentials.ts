@@ -19,7 +19,8 @@ const FLAG_SECRETS = {
   'secret-id': wholeValue,
   'user-id': wholeValue,
   node: passwordsOfUrls,
-  backend: passwordsOfUrls,
+  // In a command, a space ends an address.
+  backend: (value) => (value.startsWith('command=') ? value.split(/\s/) : [value]).flatMap(passwordsOfUrls),
   discovery: passwordsOfUrls,
   'discovery-proxy': passwordsOfUrls,
   'discovery-password': wholeValue,
@@ -62,7 +63,7 @@ export function findCredentials(
   const found = [
     ...Object.entries(ofFlags).map(([flag, find]) => ({
       name: `--${flag}`,
-      secrets: find(String(values[flag] ?? '')),
+      secrets: [values[flag] ?? ''].flat().map(String).flatMap(find),
     })),
     ...ofBackends.map(([name, find]) => ({ name, secrets: find(env[name] ?? '') })),
     ...credentialsInVariables(variables, env, ofFlags),

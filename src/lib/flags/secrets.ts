@@ -14,10 +14,10 @@ export const passwordOfLogin: FindSecrets = (value) => wholeValue(/:(.*)/s.exec(
 
 /**
  * For addresses such as `redis://NAME:PASSWORD@HOST`, with or without a scheme. As in `withoutUserinfo`, a password ends
- * at the last `@`, even if it has a `/` that makes the URL invalid. Returns each password also decoded.
+ * at the last `@`, even if it has a space or a `/` that should have been encoded. Returns each password also decoded.
  */
 export const passwordsOfUrls: FindSecrets = (value) =>
-  [...value.matchAll(/:(?!\/\/)([^\s,]+)@/g)].flatMap(([, password = '']) => {
+  [...value.matchAll(/:(?!\/\/)([^,]+)@/g)].flatMap(([, password = '']) => {
     const decoded = attempt(() => decodeURIComponent(password));
     return decoded === undefined ? [password] : [password, decoded];
   });

@@ -26,6 +26,7 @@ test.each([
   ['--backend consul', 'CONSUL_HTTP_ADDR', `https://app:${MARKER}@consul:8501`],
   ['--backend redis', 'CONFD_CLIENT_KEY', MARKER],
   ['--backend redis', 'CONFETD_NODE', `a:6379,redis://:${MARKER}@b:6379/1`],
+  ['--onetime', 'CONFETD_BACKEND', `command=curl https://app:${MARKER}@a/keys -H From:me@b`],
   ['--onetime', 'CONFETD_BACKEND', `redis=redis://app:${MARKER.replace('-', '%2D')}@b`],
 ])('with %s, %s is withheld and masked', (args, name, value) => {
   protect(args, { [name]: value });
@@ -33,7 +34,7 @@ test.each([
   expect(maskCredentials(`got ${MARKER}.`)).toBe(`got [${name}].`);
 });
 
-test.each(['ab/cd+efgh=', '/abcdefgh', 'ab@cd/efgh', 'ab:cd/efgh'])(
+test.each(['ab/cd+efgh=', '/abcdefgh', 'ab@cd/efgh', 'ab:cd/efgh', 'ab cd@ef gh'])(
   'the password %s of an address is withheld and masked, although it should have been encoded',
   (password) => {
     protect('--backend redis', { CONFETD_NODE: `redis://a:6379/1,redis://app:${password}@b:6379/1` });
@@ -48,6 +49,7 @@ test.each([
   ['--backend etcdv3', 'ETCDCTL_USER', `app:${MARKER}`],
   ['--backend etcdv3', 'CONFETD_USERNAME', MARKER],
   ['--backend redis', 'CONFETD_NODE', `redis://${MARKER}:6379`],
+  ['--onetime', 'CONFETD_BACKEND', 'command=curl https://a:8443/keys --user me@b'],
   ['--backend embedded', 'ETCD_AUTH_TOKEN', 'jwt,pub-key=/key.pem'],
 ])("with %s, %s=%s isn't confetd's credential", (args, name, value) => {
   protect(args, { [name]: value });
