@@ -44,7 +44,7 @@ export class MountTable {
 
   /**
    * Reads the table, and forgets the cached links. That takes 0.2 ms, so while there are lookups, a timer does it ahead of
-   * them. An idle process has no timer.
+   * them. Without lookups, the timer stops.
    */
   #refresh(): void {
     this.#freshness = 'fresh';
