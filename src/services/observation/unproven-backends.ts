@@ -51,6 +51,9 @@ export class UnprovenBackends {
   /**
    * Adds the backends that a change has put at risk, and returns them. One without a server that was up counts only if it
    * is still listed and has renewed servers, so that a second wrong check doesn't pass for the correction of the first.
+   *
+   * If a file's previous content is unknown, as after an edit while confetd was stopped, all its servers count as renewed.
+   * A change that replaces the edit then fails for a listed backend, even if it alters no check.
    */
   onChanged(
     { files, keys = [], revision = 0, since = revision }: ServiceChange,

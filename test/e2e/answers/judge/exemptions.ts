@@ -42,11 +42,6 @@ export const EXEMPTIONS = {
     page: 'reference/states.md',
     says: 'After a restart, confetd only knows the keys that exist, so the suggestion misses a deletion',
   },
-  /** An earlier change has taken the backend down, and confetd was stopped during the edit. */
-  'replacing an edit may have altered the checks': {
-    page: 'reference/waits.md',
-    says: "it can't tell whether that change has altered the checks",
-  },
   "drain can't observe nginx": {
     page: 'reference/waits.md',
     says: "A load balancer that confetd can't observe fails the drain",

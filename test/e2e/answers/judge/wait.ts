@@ -120,15 +120,8 @@ function* judgeFailure(
       (one === target && evidence.possibly(one, 'not included'));
     if (evidence.targets.some(isHidden)) yield "drain can't observe nginx";
     else yield wrong('false alarm', "the drain can't observe a load balancer whose files are all there");
-  } else if (!problems.some((problem) => mayFail(question, problem, evidence, harms))) {
-    const replacesEditOfDownBackend =
-      target !== undefined &&
-      evidence.has(target, 'before', 'edited') &&
-      evidence.certainly(target, 'wrong health check') &&
-      problems.some((problem) => problem.target === target && problem.code === 'BackendDown');
-    if (replacesEditOfDownBackend) yield 'replacing an edit may have altered the checks';
-    else yield wrong('false alarm', 'the command fails, but names no problem that would make it fail');
-  }
+  } else if (!problems.some((problem) => mayFail(question, problem, evidence, harms)))
+    yield wrong('false alarm', 'the command fails, but names no problem that would make it fail');
 
   // No value of `text` is ever at fault.
   const blamesText = ({ code, advice: [first = []] }: PrintedProblem): boolean =>
