@@ -5,6 +5,7 @@
 // - If its service has rejected it, it stays as it is, unless the change only works together with it. The daemon does the
 //   same: see `reconcile/rules/retries.ts`.
 
+import { fails } from '../../grading/index.ts';
 import { withDeadline, withTimeout } from '../../lib/io/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import { discard, type ManagedFile, sharingGroups, unredacted } from '../desired/index.ts';
@@ -87,13 +88,24 @@ export async function checkChange(
       const behind = findBehind();
       const outcomes = new Map(behind.map((file) => [file, file.isDirty ? undefined : file.finished]));
       const pending = await renderOthers(behind.filter(isPending));
-      const own = [...changed.map(({ after }) => after), ...pending];
-      const verdicts = await checkBatch(own, run, context, async () =>
-        (await renderOthers(behind.filter((file) => !isPending(file)))).filter(differsFromDisk),
-      );
-      for (const dest of verdicts.keys()) if (!dests.has(dest)) verdicts.delete(dest);
-      if (request.purpose === 'wait')
-        await markOldFailures(verdicts, changed, pending, scenario, context, run);
+      const check = async (part: readonly PredictedFile[]): Promise<Verdicts> => {
+        const own = part.map(({ after }) => after);
+        const verdicts = await checkBatch([...own, ...pending], run, context, async () =>
+          (await renderOthers(behind.filter((file) => !isPending(file)))).filter(differsFromDisk),
+        );
+        const reported = new Set(own.map(({ resource }) => resource.dest));
+        for (const dest of verdicts.keys()) if (!reported.has(dest)) verdicts.delete(dest);
+        if (request.purpose === 'wait')
+          await markOldFailures(verdicts, part, pending, scenario, context, run);
+        return verdicts;
+      };
+      const verdicts = await check(changed);
+      // A file that fails without the change fails a shared command for all files, which would excuse the others.
+      const working = changed.filter(({ current }) => current?.reason === undefined);
+      const isExcused = ({ after }: PredictedFile) =>
+        verdicts.get(after.resource.dest)?.problems.some((one) => one.isOld && fails(one, 'check'));
+      if (working.length < changed.length && working.some(isExcused))
+        for (const [dest, verdict] of await check(working)) verdicts.set(dest, verdict);
       // The daemon may have had somebody else's bad file in place for a moment, or be about to reject it.
       const wasBusy = [...behind, ...findBehind()].some(
         (file) => file.isDirty || outcomes.get(file) !== file.finished,
@@ -156,7 +168,8 @@ async function checkBatch(
     const verdict = verdicts.get(cause.dest);
     if (verdict === undefined || !hasFailed(verdict)) continue;
     for (const { resource } of own)
-      if (changesetOf(resource) === changesetOf(cause)) verdicts.set(resource.dest, verdict);
+      if (changesetOf(resource) === changesetOf(cause) && !hasFailed(verdicts.get(resource.dest)))
+        verdicts.set(resource.dest, verdict);
   }
   return verdicts;
 }

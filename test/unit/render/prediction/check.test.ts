@@ -8,6 +8,7 @@ import type { PredictionRequest } from '../../../../src/proto/index.ts';
 import type { Resource } from '../../../../src/render/confdir/types.ts';
 import { DryRun } from '../../../../src/render/preview/dry-run.ts';
 import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.ts';
+import type { ConfigurationInspector } from '../../../../src/services/service.ts';
 import { NO_FINDINGS } from '../../../support/configuration-inspector.ts';
 import { type ManualSource, Rig, resource, sourceOf } from '../scenarios/support/rig.ts';
 import { SPEC } from '../scenarios/support/simulated-service.ts';
@@ -302,6 +303,22 @@ test('a wait refuses a failed check only if that passes without the change', asy
   expect(await setUp([{ ...WEB, checkCmd: 'sudo' }]).refused({ '/web/a': '2' })).toEqual([]);
 });
 
+test('a file that already fails a shared command excuses no other file that the change breaks', async () => {
+  const sandbox: Sandbox = async (files, commands) => {
+    const ok = !files.some(({ content }) => content?.includes('bad'));
+    const exit = { type: 'exited', code: ok ? 0 : 1 } as const;
+    return commands.map(() => ({ type: 'ran', ok, exit, output: '', durationMs: 1 }));
+  };
+  const shared = [WEB, DB].map((one) => ({ ...one, checkCmd: undefined, verifyCmd: 'check' }));
+  const { refused, start, rig } = setUp(shared, { sandbox });
+  await storeRejected(await start(), { '/db': 'bad' });
+  const refusedFiles = async (change: Record<string, string>) =>
+    (await rig.refusals(change)).map(({ dest }) => dest);
+  expect(await refusedFiles({ '/db': 'repaired', '/web/a': 'bad' })).toEqual(['/out/web']);
+  expect(await refusedFiles({ '/db': 'still bad', '/web/a': 'bad' })).toEqual(['/out/web']);
+  expect(await refused({ '/db': 'still bad', '/web/a': '2' })).toEqual([]);
+});
+
 test("a check that can't run refuses no strict wait", async () => {
   const sandbox: Sandbox = async (_files, commands) =>
     commands.map(() => ({ type: 'skipped', reason: 'no' }));
@@ -395,19 +412,29 @@ test.each([
   },
 );
 
+const PORT_80_IN_USE: ConfigurationInspector = {
+  ...NO_FINDINGS,
+  checkContext: () => Promise.reject(new Error('there is no check_user')),
+  predict: async (files) => ({
+    rejections: new Map(
+      files.flatMap(({ dest, after }) => (after?.includes('80') ? [[dest, 'in use']] : [])),
+    ),
+  }),
+};
+
 test("a check that fails without the change doesn't excuse a taken port", async () => {
   const { refused, rig, start } = setUp([{ ...WEB, checkCmd: 'sudo', reloadCmd: undefined, service: SPEC }]);
   await start();
-  rig.service.configuration = {
-    ...NO_FINDINGS,
-    checkContext: () => Promise.reject(new Error('there is no check_user')),
-    predict: async (files) => ({
-      rejections: new Map(
-        files.flatMap(({ dest, after }) => (after?.includes('80') ? [[dest, 'in use']] : [])),
-      ),
-    }),
-  };
+  rig.service.configuration = PORT_80_IN_USE;
   expect(await refused({ '/web/a': '2' })).toEqual([]);
+  expect(await refused({ '/web/a': '80' })).toEqual(['ServiceConflict']);
+});
+
+test("a rejected file of a [[group]] doesn't hide the change's own problem", async () => {
+  const grouped = [WEB, DB].map((one) => ({ ...one, groupName: 'g', reloadCmd: undefined, service: SPEC }));
+  const { refused, rig, start } = setUp(grouped);
+  await storeRejected(await start(), { '/db': 'bad' });
+  rig.service.configuration = PORT_80_IN_USE;
   expect(await refused({ '/web/a': '80' })).toEqual(['ServiceConflict']);
 });
 
