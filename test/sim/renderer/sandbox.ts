@@ -11,8 +11,9 @@ export function simulatedSandbox(world: World, process: Process): Sandbox {
     const { program } = world.file(dests[0] ?? '');
     if (program === undefined || program.fault === 'failing') return false;
     if (String(command).startsWith('check')) return !dests.some((dest) => hasDefect(textOf(dest), '!check'));
-    const read = program.kind === 'none' ? dests : program.files(dests).map(({ dest }) => dest);
-    return program.verifies(read.map(textOf));
+    // Lone files have nothing to do with each other, so their command judges each one by itself.
+    if (program.kind === 'none') return dests.every((dest) => program.verifies([textOf(dest)]));
+    return program.verifies(program.files(dests).map(({ dest }) => textOf(dest)));
   }
 
   return async (files, commands, signal) => {

@@ -74,6 +74,11 @@ export class PredictionCheck {
     const description = await this.#describe(daemon, values);
     const behind = earlier.filter(({ status }) => stateName(status) !== 'up_to_date');
     const after = JSON.stringify(statuses());
+    // A prediction looks at the disk, so the daemon then knows of a file that its retry has put in place.
+    const isRetryInPlace = behind.some(({ dest }) => {
+      const { text, loaded } = this.#world.file(dest);
+      return text !== loaded;
+    });
     // Each write and each command of the daemon is in the trace.
     this.#world.check(
       'a prediction changes nothing',
@@ -81,7 +86,7 @@ export class PredictionCheck {
       after === before ? 'the daemon has done something' : `the status was ${before}, and is ${after}`,
       {
         'a retry or a resync may run meanwhile':
-          clock.monotonicMs() > askedAtMs && (behind.length > 0 || host.intervalMs > 0),
+          isRetryInPlace || (clock.monotonicMs() > askedAtMs && (behind.length > 0 || host.intervalMs > 0)),
       },
     );
     const effects = description.files.map(({ dest, effect }) => `${dest} ${effect}`);
@@ -122,13 +127,22 @@ export class PredictionCheck {
       return blocked.program === program && program?.verifies([earlier]) === false;
     };
 
+    // A prediction names all reasons, whereas the daemon gives up at a conflict, before it verifies the files.
+    const isCutShort = (refusal: Problem): boolean =>
+      refusal.code === 'VerifyFailed' &&
+      problems.some(
+        (one) =>
+          agrees(one, { ...refusal, code: 'ServiceConflict' }) &&
+          refusals.some((other) => agrees(other, one)),
+      );
+
     for (const refusal of refusals)
       world.check(
         'a refused change fails its wait for that reason',
         // A group that another file blocks doesn't get as far as its checks.
         problems.some(
           (one) => agrees(one, refusal) || (one.dest === refusal.dest && one.code === 'GroupBlocked'),
-        ),
+        ) || isCutShort(refusal),
         detail,
       );
     for (const problem of foreseeable) {
@@ -152,8 +166,10 @@ export class PredictionCheck {
     const listed = description.files.find((one) => one.dest === dest && WRITES.includes(one.effect));
     const predicted = listed === undefined ? texts.get(file) : /^\+(?!\+)(.*)$/m.exec(listed.diff ?? '')?.[1];
     // A change that fails may leave any of its files as it was.
+    // One that isn't listed stays as it is too, although a retry may have had another text in place for the moment.
     const isKept =
-      !hasSucceeded && (text === texts.get(file) || (behind.has(file) && text === loaded.get(file)));
+      (!hasSucceeded || listed === undefined) &&
+      (text === texts.get(file) || (behind.has(file) && text === loaded.get(file)));
     this.#world.check(
       'a file gets its predicted content',
       text === predicted || isKept,
