@@ -38,7 +38,6 @@ export interface FileTransactionDeps {
   readonly keepsStage: boolean;
   /** Whether an edit is copied only if it was made during the change, or is an emergency edit. */
   readonly dropsEarlierEdits?: boolean | undefined;
-  readonly isDaemon: boolean;
 }
 
 /**
@@ -126,8 +125,8 @@ export class FileTransaction {
       this.#entries.set(dest, entryOf(change, this.#copies.get(dest)));
       this.#copies.delete(dest);
     }
-    // After a crash, a daemon would keep its own write as an emergency edit, because the file differs from its record.
-    const mayPassForEdit = this.#deps.isDaemon && changes.some(({ file }) => file.record.value.applied);
+    // After a crash, the next daemon would keep this write as an emergency edit, because the file differs from its record.
+    const mayPassForEdit = changes.some(({ file }) => file.record.value.applied);
     if (!mayPassForEdit && !changes.some(needsJournal)) return;
     this.#journal = { group: this.#group, entries: [...this.#entries.values()] };
     await this.#deps.journals.save(this.#journal);

@@ -29,9 +29,8 @@ export interface EmergencyEditDeps {
  * Decides whether other content in one file is an emergency edit, which acts as a pause until the file's keys change.
  * `reconcile/steps/keep-edit.ts` records the beginning and the end of such an edit.
  *
- * Two known cases are misjudged. If a one-shot writes a file without commands, and is killed before it records that, the
- * next daemon takes the file for an edit, provided that the keys have changed since. And an edit is overwritten if the
- * daemon couldn't record it, because its default state directory was full or read-only.
+ * One known case is misjudged: an edit is overwritten if the daemon couldn't record it, because its default state
+ * directory was full or read-only.
  */
 export class EmergencyEdit {
   /** What the keys gave while the edit was last kept. A drain needs it to recognize a server that the edit has removed. */

@@ -165,7 +165,7 @@ export class ProblemCheck {
     file: ManagedFile,
     { askedAtMs, hasTimedOut }: CheckedQuestion,
   ): Exemptions {
-    const { causes, destinations, diskFaults, host } = this.#world;
+    const { causes, destinations, diskFaults } = this.#world;
     // The file that holds up a group may have left it.
     const files = OF_GROUP.includes(code) ? destinations : [file];
     return {
@@ -179,9 +179,6 @@ export class ProblemCheck {
         (code === 'ServiceCrashed' || code === 'Unverified') && file.service?.seemsToLoop(askedAtMs) === true,
       'a file stays unverified until its own next reload':
         code === 'Unverified' && causes.has('earlier lack of proof', file, askedAtMs),
-      // A shutdown ends a wait, and leaves an interrupted change to the next process.
-      'confetd was stopped meanwhile':
-        code === 'Modified' && hasTimedOut === true && host.daemon === undefined,
     };
   }
 
