@@ -130,12 +130,20 @@ export class Templates {
     return { ...failure, template: fallback, digest: this.#kept.get(id)?.digest };
   }
 
-  /** The files of these templates, or of all, that have changed since {@link usable} was last called for them. */
-  async changedFiles(ids: Iterable<string> = this.#attempted.keys()): Promise<ReadonlySet<string>> {
+  /**
+   * The files of these templates, or of all, that have changed since {@link usable} was last called for them. One that
+   * couldn't be examined, either then or now, may or may not have changed. `ignoresErrors` leaves those out.
+   */
+  async changedFiles(
+    ids: Iterable<string> = this.#attempted.keys(),
+    { ignoresErrors = false } = {},
+  ): Promise<ReadonlySet<string>> {
     const changed = new Set<string>();
     for (const id of ids)
-      for (const [file, version] of this.#attempted.get(id) ?? [])
-        if ((await this.#deps.files.version(file)) !== version) changed.add(file);
+      for (const [file, before] of this.#attempted.get(id) ?? []) {
+        const now = await this.#deps.files.version(file);
+        if (now !== before && !(ignoresErrors && [before, now].includes('unknown'))) changed.add(file);
+      }
     return changed;
   }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { Prng } from '../../../../../src/store/raft/prng.ts';
 import { Rig, resource, sourceOf } from '../support/rig.ts';
 
 async function started(): Promise<Rig> {
@@ -20,6 +21,36 @@ describe('a change of a template that no watcher has reported', () => {
     const revision = await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('new 2');
     expect((await rig.wait(revision, 1)).files).toHaveLength(1);
+  });
+
+  test('is used once the template can be examined again', async () => {
+    const rig = await started();
+    const version = rig.files.version.bind(rig.files);
+    rig.files.version = async (path) => (path.endsWith('.hbs') ? 'unknown' : version(path));
+    await rig.advance(5_000);
+    await rig.put({ '/a': '2' });
+    rig.files.version = version;
+    await rig.template('x', 'new $/a').advance(5_000);
+    await rig.put({ '/a': '3' });
+    expect(rig.out('x')).toBe('new 3');
+  });
+
+  test("isn't assumed again and again while half of all looks at the templates fail", async () => {
+    const names = Array.from({ length: 12 }, (_, index) => `t${index}`);
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
+    for (const name of names) rig.template(name, '$/a');
+    await rig.start(...names.map((name) => resource(name)));
+    await rig.advance(5_000);
+    rig.events.length = 0;
+    const loads = (): number => rig.events.filter(({ type }) => type === 'configuration').length;
+    const version = rig.files.version.bind(rig.files);
+    const prng = new Prng(1);
+    // The errors end at last, so that a loop would end too.
+    const fails = (path: string): boolean => path.endsWith('.hbs') && loads() < 100 && prng.float() < 0.5;
+    rig.files.version = async (path) => (fails(path) ? 'unknown' : version(path));
+    await rig.put({ '/a': '2' });
+    expect(names.map((name) => rig.out(name))).toEqual(names.map(() => '2'));
+    expect(loads()).toBeLessThanOrEqual(names.length);
   });
 
   test('is used at the next resync', async () => {
