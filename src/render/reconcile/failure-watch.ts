@@ -10,7 +10,7 @@ import {
 } from '../../services/index.ts';
 import type { Resolver } from '../../templates/index.ts';
 import type { ManagedFile } from '../desired/index.ts';
-import type { ObserveDeps } from '../disk/index.ts';
+import { fingerprintOf, type ObserveDeps, readDestination } from '../disk/index.ts';
 import { byChangeset, destsOf, isEdited } from '../model/index.ts';
 import type { Batch, BatchFailure } from './batch.ts';
 import type { GroupFiles } from './group-files.ts';
@@ -172,8 +172,16 @@ export class FailureWatch {
     // The service may reach a managed file through a link.
     for (const [path, sha256] of read ?? [])
       if (isOther(path)) versions.set(path, rendered.has(sha256) ? 'rendered' : sha256);
-    for (const path of [...named, ...(read === undefined ? await this.#likelyRead(files) : [])])
-      if (isOther(path)) versions.set(path, await disk.files.version(path).catch(() => 'unknown'));
+    const versionOf = (path: string): Promise<string> => disk.files.version(path).catch(() => 'unknown');
+    for (const path of named) if (isOther(path)) versions.set(path, await versionOf(path));
+    // Another reload group may swap a neighbor and roll it back. If that counted, two such groups could make each other
+    // retry for ever.
+    for (const path of read === undefined ? await this.#likelyRead(files) : [])
+      if (isOther(path))
+        versions.set(
+          path,
+          await readDestination(path, disk.files).then(fingerprintOf, () => versionOf(path)),
+        );
     for (const { dest } of files) versions.delete(dest);
     return hash('sha256', [...versions].map(String).sort().join('\n'));
   }
