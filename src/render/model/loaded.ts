@@ -26,6 +26,16 @@ export type Loaded =
   | { readonly is: 'Unknown' }
   | Outdated;
 
+/** Names a generation. `ofService` is what the service's processes show, and `reloadedAt` the end of confetd's last reload. */
+export function generationOf(ofService: string | undefined, reloadedAt: number): string {
+  return `${ofService ?? ''}@${reloadedAt}`;
+}
+
+/** The `reloadedAt` of the generation in which a file is known to be loaded; NaN if there is none. */
+export function reloadedAtOf(loaded: Loaded | undefined): number {
+  return Number.parseFloat(loaded?.is === 'Known' ? (loaded.generation.split('@').at(-1) ?? '') : '');
+}
+
 /** confetd has changed the file, or an operator has asked for a reload, and no reload has succeeded since. */
 export interface Outdated {
   readonly is: 'Outdated';

@@ -2,7 +2,7 @@ import { substituteDest } from '../../lib/subprocess/index.ts';
 import type { Probe } from '../../services/index.ts';
 import type { Resource } from '../confdir/index.ts';
 import { type ManagedFile, reloaderOf } from '../desired/index.ts';
-import type { FileRecord } from '../model/index.ts';
+import { type FileRecord, reloadedAtOf } from '../model/index.ts';
 
 /** The files of a service share a reload group, and so do those of a `[[group]]` and those with one reload command. */
 export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): string {
@@ -110,8 +110,10 @@ export class GroupFiles {
   /** Must be called after the record of a file has changed. */
   refresh(file: ManagedFile, wallMs: number): void {
     for (const [files, isMember] of this.#subsets) files[isMember(file) ? 'add' : 'delete'](file);
+    const { reload, loaded } = file.record.value;
+    // The last reload may have been for a file that has left the group, so that only the generations of the others show it.
+    const times = [this.#reloadedAt, reload?.at ?? Number.NEGATIVE_INFINITY, reloadedAtOf(loaded)];
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
-    const times = [this.#reloadedAt, file.record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));
   }
 
