@@ -122,8 +122,7 @@ export class LivenessCheck {
     this.#world.exempt('a problem needs an operator');
     if (left.some((file) => left.some((other) => other !== file && this.#isBrokenEdit(other, file))))
       this.#world.exempt('an edit that stays holds up another file');
-    for (const { dest } of left.filter((file) => ['Modified', 'NotPruned'].includes(codeOf(file))))
-      await host.operate(`accept ${dest}`, (session) => session.accept(dest));
+    await this.#accept(left.filter(awaitsAcceptance));
     await host.retry(undefined);
     for (const service of services) service.startByHand();
     const invariant = 'an operator can get everything applied';
@@ -138,6 +137,11 @@ export class LivenessCheck {
     for (const program of new Set(ignored.map(({ dest }) => this.#world.file(dest).program)))
       program?.restartByHand();
     await this.#converge(invariant, RECOVERY_MS);
+  }
+
+  async #accept(files: readonly ResourceStatus[]): Promise<void> {
+    for (const { dest } of files)
+      await this.#world.host.operate(`accept ${dest}`, (session) => session.accept(dest));
   }
 
   /** See conf.d.md: an edited file stays when its item is deleted. If no program can load it, its author has to remove it. */
@@ -234,7 +238,15 @@ export class LivenessCheck {
       checks.predictions.compare(prediction, response);
     }
     const undone = Object.fromEntries([...changed].map((key) => [key, keys.value(key, revision)]));
-    await this.#change('a change is applied', undone);
+    // See "Files that are left behind" in conf.d.md. Somebody else's file stays when its item is deleted again, unless
+    // confetd has replaced it meanwhile.
+    const isLeftBehind = (status: ResourceStatus): boolean => {
+      const { key, isForeign } = this.#world.file(status.dest);
+      return codeOf(status) === 'NotPruned' && isForeign && changed.has(key) && undone[key] === undefined;
+    };
+    const left = await this.#change('a change is applied', undone, isLeftBehind);
+    if (left.length > 0) this.#world.exempt('the file of a deleted item may stay');
+    await this.#accept(left);
   }
 
   /** One file can't be applied, and another one of the same program changes. Only a `[[group]]` relates files. */
@@ -585,16 +597,22 @@ export class LivenessCheck {
     }
   }
 
-  async #change(invariant: Invariant, values: Readonly<Record<string, string | undefined>>): Promise<void> {
+  /** Returns the files that are only excused. */
+  async #change(
+    invariant: Invariant,
+    values: Readonly<Record<string, string | undefined>>,
+    isExcused?: (file: ResourceStatus) => boolean,
+  ): Promise<readonly ResourceStatus[]> {
     const { keys, checks } = this.#world;
     const daemon = await this.#daemon();
     const prediction = await checks.predictions.ask(daemon, values);
     checks.rates.onStimulus();
-    const [response] = await Promise.all([
+    const [response, left] = await Promise.all([
       checks.waits.wait(daemon, keys.put(values)),
-      this.#converge(invariant, CHANGE_MS),
+      this.#converge(invariant, CHANGE_MS, isExcused),
     ]);
     checks.predictions.compare(prediction, response);
+    return left;
   }
 
   /** Waits until each file is up to date and loaded, or excused. Returns those that are only excused. */
@@ -654,6 +672,12 @@ export class LivenessCheck {
     while (host.daemon?.session.renderer.status().filesKnown !== true) await sleep(clock, 1_000);
     return host.daemon;
   }
+}
+
+/** Beside a crash of its service, the file's own reason is listed as a warning. */
+function awaitsAcceptance({ status }: ResourceStatus): boolean {
+  const reasons = [status?.reason, ...(status?.warnings ?? [])];
+  return reasons.some((reason) => reason?.code === 'Modified' || reason?.code === 'NotPruned');
 }
 
 function isGrouped({ treatment }: ManagedFile): boolean {
