@@ -30,6 +30,8 @@ export class ReloadCheck {
   #pauseCount = 0;
   /** Services that have rejected their last reload. They may have loaded the files all the same. */
   readonly #rejections = new Map<string, 'rejected' | 'restored'>();
+  /** When a file of each of those services was last restored. */
+  readonly #restoredAtMs = new Map<string, number>();
   readonly #endedAtMs = new Map<Program, number>();
 
   constructor(world: World) {
@@ -114,9 +116,9 @@ export class ReloadCheck {
     const isExcused = this.#excused.has(program) || this.#makingUp.has(program);
     // Keys may come to match an edit by hand.
     const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
-    const doubtful = files.filter(
-      (file) => this.#doubtful.has(file) && (named.length === 0 || named.includes(file.dest)),
-    );
+    const doubtful = files
+      .filter((file) => this.#doubtful.has(file) || this.#world.checks.services.hasOutdatedVerdict(file))
+      .filter((file) => named.length === 0 || named.includes(file.dest));
     this.#world.check('a reload has a cause', differs, `${program.name} already has all of its files`, {
       'an edit of conf.d is taking effect': isMoving,
       'a restart, a failure or an operator may cause a reload': isExcused,
@@ -172,14 +174,16 @@ export class ReloadCheck {
   }
 
   #checkRollback(name: string, isRollback: boolean): void {
-    const { destinations } = this.#world;
+    const { destinations, causes, clock } = this.#world;
     const state = this.#rejections.get(name);
     if (state === undefined) return;
     this.#rejections.delete(name);
+    if (isRollback) this.#restoredAtMs.set(name, clock.monotonicMs());
+    // A pause may begin before the rollback is complete. Once it has ended, the reload is shared with the next change.
     const isPaused = this.#world
       .program(name)
       .files()
-      .some((file) => this.#mayBePaused(file));
+      .some((file) => causes.has('pause', file, this.#restoredAtMs.get(name) ?? clock.monotonicMs()));
     const isMoving = destinations.some((file) => file.isMoving);
     if (isRollback && !isPaused && !isMoving) this.#rejections.set(name, 'restored');
     if (isRollback || state !== 'restored') return;

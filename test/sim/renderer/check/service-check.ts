@@ -31,8 +31,8 @@ export class ServiceCheck {
   readonly #safe = new Set<string>();
   /** The services that confetd has stopped for a restart, and that nobody has started since. */
   readonly #restarting = new Set<SimulatedService>();
-  /** The files whose last result has reported another process on their service's port. */
-  readonly #withSecondInstance = new Set<ManagedFile>();
+  /** The files whose last result has reported another process on their service's port, and when it did. */
+  readonly #withSecondInstance = new Map<ManagedFile, number>();
 
   constructor(world: World) {
     this.#world = world;
@@ -167,6 +167,14 @@ export class ServiceCheck {
     };
   }
 
+  /** Whether the file's last result has reported a second instance beside a main process that has been replaced since. */
+  hasOutdatedVerdict(file: ManagedFile): boolean {
+    const reportedAtMs = this.#withSecondInstance.get(file);
+    return (
+      reportedAtMs !== undefined && file.service !== undefined && file.service.stateSinceMs > reportedAtMs
+    );
+  }
+
   /** A system call of the service layer is about to fail. */
   onShortage(): void {
     const { checks, services } = this.#world;
@@ -243,7 +251,8 @@ export class ServiceCheck {
         file.isRestartRequired ||= cause === 'settings' || cause === 'comparison';
         if (status === 'active') file.activatedAtMs = beganAtMs;
         const isNamed = named.includes(file.dest);
-        if (isNamed) this.#withSecondInstance[cause === 'holder' ? 'add' : 'delete'](file);
+        if (isNamed) this.#withSecondInstance.delete(file);
+        if (isNamed && cause === 'holder') this.#withSecondInstance.set(file, clock.monotonicMs());
         // A result for other files leaves the earlier verdict in place. The checks of statuses and waits verify that.
         const staysFailed = !isNamed && (file.isRestartRequired || this.#withSecondInstance.has(file));
         // If the result reports the instance, it needn't do so for another file that doesn't match its keys anyway.
