@@ -1,4 +1,6 @@
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { expect } from 'vitest';
+import { eventually } from '../../support/daemon.ts';
 
 interface Process {
   readonly pid: number;
@@ -58,6 +60,13 @@ export function killDaemon(directory: string): void {
     for (const pid of pids) signal(pid, 'SIGSTOP');
     for (const pid of pids.toReversed()) signal(pid, 'SIGKILL');
   }
+}
+
+/** Kills a daemon, and waits until init has reaped it: PostgreSQL doesn't start while its predecessor is a zombie. */
+export async function crashDaemon(directory: string): Promise<void> {
+  const pids = daemonPids(directory);
+  killDaemon(directory);
+  await eventually(async () => expect(pids.filter((pid) => existsSync(`/proc/${pid}`))).toEqual([]));
 }
 
 /** Sends a signal to a process, unless it has already exited. */

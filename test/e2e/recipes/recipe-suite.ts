@@ -8,7 +8,7 @@ import { ANY, reasonPattern } from '../../support/reasons.ts';
 import { expectFasterThan } from '../../support/timing.ts';
 import { occupyPort } from './occupy-port.ts';
 import { longestOutage } from './outage.ts';
-import { daemonPids, killDaemon, mainPid, signal } from './processes.ts';
+import { crashDaemon, daemonPids, killDaemon, mainPid, signal } from './processes.ts';
 import type { BadChange, ConfigParameters, RealService, Setup } from './real-service.ts';
 
 const NOT_RUNNING = reasonPattern({ code: 'NotRunning', service: ANY, detail: ANY });
@@ -163,7 +163,7 @@ ${commands}`,
     });
 
     test('is restarted with the new file if it was killed', async () => {
-      killDaemon(directory);
+      await crashDaemon(directory);
       if (service.keepsPidFile) expect(await confetd.confetctl('retry', file)).toMatchObject({ code: 0 });
       await expectApplied(nextConfig());
     });

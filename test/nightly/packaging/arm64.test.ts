@@ -48,7 +48,10 @@ describe('arm64', { timeout: BUILD_TIMEOUT_MS }, () => {
       `confetd --confdir . --render-timeout 5m --data-dir data --listen-peer-urls unix://peer \\
         --listen-client-urls unix://client --advertise-client-urls unix://client >&2 &
       trap 'kill $!; wait' EXIT
-      confetd ctl --endpoints unix://client --dial-timeout 5m --command-timeout 5m put --wait --timeout 5m /a 1 >&2
+      ctl() { confetd ctl --endpoints unix://client --dial-timeout 5m --command-timeout 5m "$@" --timeout 5m >&2; }
+      # An emulated renderer can take longer to start than the check of a change may take.
+      ctl wait --local
+      ctl put --wait /a 1
       cat reloaded`,
     );
     expect(output).toBe('1');

@@ -5,7 +5,7 @@ import { Child, run } from '../../../support/child.ts';
 import { Daemon, eventually, scratch, writeFiles } from '../../../support/daemon.ts';
 import { peer } from '../../../support/peers.ts';
 import { asUser } from '../as-user.ts';
-import { killDaemon } from '../processes.ts';
+import { crashDaemon, killDaemon } from '../processes.ts';
 import { describeRecipe } from '../recipe-suite.ts';
 
 describeRecipe({
@@ -162,8 +162,8 @@ describe.skipIf(peer('postgres') === undefined)('a PostgreSQL that is in use', (
 
   test('is started after a crash', async () => {
     const { directory, sql, put } = await serverInUse();
-    killDaemon(directory);
-    expect(await put('work_mem = 5MB')).toMatchObject({ code: 0 });
+    await crashDaemon(directory);
+    expect(await put('work_mem = 5MB')).toMatchObject({ code: 0, stderr: '' });
     expect(await sql('show work_mem')).toBe('5MB');
   });
 });
