@@ -57,6 +57,8 @@ export class ManagedFile implements Destination {
   mayLackReloads: boolean;
   /** When its treatment was last changed, or may have taken effect. */
   movedAtMs = Number.NEGATIVE_INFINITY;
+  /** The program whose `[[group]]` it has been in. */
+  #formerGroup: string | undefined;
   readonly #world: World;
 
   constructor(world: World, { dest, name, key, isItem }: Destination, confd: Confd) {
@@ -88,6 +90,14 @@ export class ManagedFile implements Destination {
     const { process, hasState } = this.#world.host;
     if (!this.isItem || process === undefined || this.writtenAtMs > process.startedAtMs) return false;
     return !hasState || process.unreadable.has(STATE_DIRECTORY);
+  }
+
+  /** It has left conf.d, and another file may have its place in a `[[group]]`. That is the same as an edit of its `dest`. */
+  get mayHaveSuccessor(): boolean {
+    return (
+      this.treatment === undefined &&
+      this.#world.confd.files.some(({ program, isGrouped }) => isGrouped && program === this.#formerGroup)
+    );
   }
 
   /** `isHidden`: nothing shows confetd that this has happened. */
@@ -125,6 +135,7 @@ export class ManagedFile implements Destination {
     // Nobody expects a new program to be reloaded for a file that hasn't changed.
     this.mayLackReloads ||= !hasReloads(after);
     if (this.mayLackReloads || this.isUnproven) this.load(this.text);
+    if (before?.file.isGrouped === true) this.#formerGroup = before.program.name;
     this.treatment = after;
     this.isMoving = true;
     this.movedAtMs = this.#world.clock.monotonicMs();

@@ -50,7 +50,7 @@ const PROBLEMS: Partial<Record<ReasonCode, Truth>> = {
   RolloutPaused: ({ was }) => was('paused rollout'),
   KeysMissing: ({ was, world, file }) => was('missing key') || world.listsOfTemplates.has(file.name),
   Modified: ({ file, fineAtMs }) => file.isForeign || file.editedAtMs >= fineAtMs,
-  NotPruned: ({ was, file }) => file.isItem && was('missing key'),
+  NotPruned: ({ was, file }) => (file.isItem && was('missing key')) || file.mayHaveSuccessor,
   SourceChanged: ({ was }) => was('restore'),
   ConfigInvalid: ({ world, file }) =>
     !world.host.hasState && file.treatment?.file.settings.includes('backup = 2') === true,
