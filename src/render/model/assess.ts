@@ -39,7 +39,10 @@ export interface FileFacts {
   readonly matchedRevision: number;
   /** Whether only a `reload_cmd` loads the file. As in confd, that command may move or rewrite it. */
   readonly hasReloadCmd: boolean;
-  /** The revision for which this process has last written the file, if the service has loaded that content. */
+  /**
+   * Set if a reload by this process has begun with the applied content, and has succeeded: the revision for which the
+   * process has last written the file, or 0 if it hasn't.
+   */
   readonly loadedRevision: number | undefined;
   /** Set for all files of a reload group that is in a loop, but only those that wait for it report it. */
   readonly loop: ReloadLoop | undefined;
@@ -245,13 +248,13 @@ export function isLeftover(reason: Reason | undefined): boolean {
 }
 
 function reasonOfFile(file: FileFacts, question: FileQuestion): Reason | undefined {
-  const { record, result, disk, load, hasReloadCmd } = file;
+  const { record, result, disk, load } = file;
   // Such a file matches no revision, but it can't hide a change from a service that doesn't include it.
   if (result.is === 'Behind' && isLeftover(result.reason) && 'revision' in question)
     return record.isExcluded ? undefined : result.reason;
   const difference = 'edit' in disk ? disk.edit : undefined;
   const edit = disk.is === 'Swapped' ? undefined : difference;
-  const editBeforeLoad = hasReloadCmd || isKeptEditAfterLoad(edit, file, question) ? undefined : edit;
+  const editBeforeLoad = isHarmlessEdit(edit, file, question) ? undefined : edit;
   if (question.about === 'present') return presentReason(file, difference);
   if (question.about === 'run')
     return presentReason(file, result.is === 'Behind' ? difference : editBeforeLoad);
@@ -274,17 +277,20 @@ function reasonOfFile(file: FileFacts, question: FileQuestion): Reason | undefin
   return isCounted ? present : (load.failure ?? edit);
 }
 
-/** Whether an edit stays, and has come after the service had loaded the caller's own change. */
-function isKeptEditAfterLoad(
+/** Whether an edit has come after the load of the caller's own change, and either stays or may be the `reload_cmd`'s. */
+function isHarmlessEdit(
   edit: Reason | undefined,
-  { loadedRevision }: FileFacts,
+  { hasReloadCmd, loadedRevision }: FileFacts,
   question: FileQuestion,
 ): boolean {
-  if (edit?.code !== 'Modified' || edit.awaitsRepair === true || loadedRevision === undefined) return false;
+  const stays = edit?.code === 'Modified' && edit.awaitsRepair !== true;
+  if (loadedRevision === undefined || !(stays || hasReloadCmd)) return false;
   if (question.about !== 'change') return question.about === 'run';
   // A command that has changed nothing asks about no revision, or about all of them if it can't name its keys.
   const { since, revision } = question;
-  return since > 1 && since <= Math.min(revision, loadedRevision);
+  const isRepetition = since > revision || (since <= 1 && revision > 1);
+  // A hook whose source has no revisions asks about the newest one, which may be later than the file's.
+  return !isRepetition && (hasReloadCmd || since <= loadedRevision);
 }
 
 /** Undefined only if the file is as desired, on disk, and known to be loaded. */

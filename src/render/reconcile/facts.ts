@@ -19,6 +19,7 @@ export type FactOptions = Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>;
 export function factsOfFile(file: ManagedFile, schedule: Schedule, options: FactOptions): FileFacts {
   const { resource } = file;
   const record = file.record.value;
+  const isLoaded = file.loadedSha256 !== undefined && file.loadedSha256 === record.applied?.sha256;
   return {
     dest: resource.dest,
     record,
@@ -28,7 +29,7 @@ export function factsOfFile(file: ManagedFile, schedule: Schedule, options: Fact
     load: loadState(file.reloadFailure, schedule.dueReload),
     matchedRevision: file.matchedRevision,
     hasReloadCmd: resource.service === undefined && resource.reloadCmd !== undefined,
-    loadedRevision: file.loadedSha256 === record.applied?.sha256 ? file.written?.revision : undefined,
+    loadedRevision: isLoaded ? (file.written?.revision ?? 0) : undefined,
     loop: schedule.loop,
     warnings: [...file.warnings, ...warningsOfChecks(file, options)],
   };

@@ -37,7 +37,7 @@ interface Selection
  * This host's answer to a wait.
  *
  * The answer misses three cases. It doesn't warn of a stopped service if a later change has already removed the file.
- * A `reload_cmd` that exits with 0 is a success, also for `after_files`, even if somebody has edited the file meanwhile.
+ * An edit since the start of a `reload_cmd` passes for the command's own, also for `after_files`, unless the change is repeated.
  * With `on_drift = "report"`, an edit just after a supervised program was started or signalled passes for the program's own.
  */
 export function responseOf(

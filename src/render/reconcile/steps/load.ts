@@ -309,8 +309,9 @@ async function observedReload(
       updates.push({ dest, type: 'Loaded', file, generation, mayTouch: !isService });
       if (!isNamed) continue;
       // Programs such as Redis Sentinel write to their file as they start, before their restart has ended.
-      const isRead = result.status !== 'stopped' && hasRead(file, reloader.spec?.isSupervised === true);
-      managed.onLoaded(isRead ? sha256 : undefined);
+      // A `reload_cmd` may move or rewrite it too.
+      const mayRewrite = !isService || reloader.spec?.isSupervised === true;
+      managed.onLoaded(result.status !== 'stopped' && hasRead(file, mayRewrite) ? sha256 : undefined);
     }
     // A stopped service reads all files when it starts.
     if (!isRuntimeUpdate || result.status === 'stopped') updates.push(...inclusion.onLoaded(included));

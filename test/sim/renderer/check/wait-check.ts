@@ -167,6 +167,7 @@ export class WaitCheck {
     const isNew = (content: Text): boolean => file.revisionsOf(content, revision).length > 0;
     const isEdited = file.editedAtMs >= question.askedAtMs;
     const hasWarning = codes.some((code) => NOT_LOADED.includes(code));
+    const isOwnChange = kind === 'revision' || kind === 'keys';
     const mayBeInPlace = isEdited || isNew(text);
     this.#world.check(
       kind === 'all files' ? 'a successful wait for all files is true' : 'a successful wait is true',
@@ -176,7 +177,7 @@ export class WaitCheck {
         ...exemptions,
         'a reload_cmd succeeds whatever becomes of the file':
           service === undefined &&
-          (isEdited || (file.isForeign && kind !== 'all files' && revision < this.#world.keys.revision)),
+          (isEdited || (file.isForeign && isOwnChange && revision < this.#world.keys.revision)),
         'the file was edited meanwhile': isEdited && [...file.everLoaded].some(isNew),
         'a service that is down has no removed file':
           text === undefined && isNew(text) && service !== undefined && service.state !== 'running',

@@ -79,3 +79,36 @@ describe('an edit during the reload', () => {
     expect([rig.out('x'), rig.service.reloads - reloads]).toEqual(['3 and an ID', 2]);
   });
 });
+
+describe('a file with a reload_cmd', () => {
+  const COMMAND: Partial<Resource> = { service: undefined, reloadCmd: 'reload' };
+
+  test.each<[string, (revision: number) => WaitOptions]>([
+    ['a repeated change', (revision) => ({ since: revision + 1 })],
+    ['a repeated change of too many keys to name', () => ({ since: 1, keys: [] })],
+  ])('fails a wait for %s if it has been edited', async (_what, optionsFor) => {
+    const rig = await started({}, COMMAND);
+    const revision = await rig.put({ '/a': '2' });
+    edit(rig);
+    expect(await problemsOf(rig, revision, optionsFor(revision))).toEqual(['Modified']);
+  });
+
+  test('fails the wait for its change if it is edited before the command runs', async () => {
+    const rig = await started({}, COMMAND);
+    rig.files.fail = (step) => {
+      if (step === 'sync directory' && rig.out('x') === '2') edit(rig);
+      return undefined;
+    };
+    expect(await problemsOf(rig, await rig.put({ '/a': '2' }))).toEqual(['Modified']);
+  });
+
+  test('may be rewritten by that command, also if the same value is put again', async () => {
+    const rig = await started({}, COMMAND);
+    rig.onRun = () => {
+      edit(rig);
+      return 0;
+    };
+    for (const value of ['2', '2']) expect(await problemsOf(rig, await rig.put({ '/a': value }))).toEqual([]);
+    expect(rig.out('x')).toBe('2 and an ID');
+  });
+});
