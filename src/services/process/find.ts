@@ -195,7 +195,7 @@ interface PidFile {
   readonly isAmbiguous?: boolean;
 }
 
-async function readPidFile(spec: ServiceSpec, os: OperatingSystem): Promise<PidFile> {
+async function readPidFile(spec: ServiceSpec, os: OperatingSystem, isRepetition = false): Promise<PidFile> {
   const { pidFile: path } = spec;
   if (path === undefined) return { problem: 'it has no PID file', stale: false };
   try {
@@ -229,8 +229,11 @@ async function readPidFile(spec: ServiceSpec, os: OperatingSystem): Promise<PidF
     const problem = `the PID file ${path} names process ${pid}, ${detail}`;
     const unmatched = { pid, writtenMs: file.changedMs };
     if (named !== undefined) return { problem, stale, unmatched };
+    const now = await os.files.read(path);
     // A service that has stopped cleanly since the file was read has removed it, and hasn't crashed.
-    if ((await os.files.read(path))?.text !== file.text) return { problem, stale: false };
+    if (now === undefined) return { problem, stale: false };
+    // One that has been started again has written another PID, and may run or have crashed again.
+    if (now.text !== file.text && !isRepetition) return await readPidFile(spec, os, true);
     // The rest of this process group will be terminated before the service is started, so the file's owner must own it.
     const survivors = (await os.processes.all()).filter(({ group }) => group === pid);
     return (await isOwnedByFileOwner(survivors)) ? { problem, stale, unmatched, exitedPid: pid } : foreign;

@@ -212,6 +212,20 @@ describe("a service that isn't running", () => {
     });
   });
 
+  test.each([
+    ['crashed', 'another process that has exited', (): string => '4712'],
+    ['running', 'a new process', (): string => String(host.start('web').pid)],
+    ['stopped', 'nothing', (): string => ''],
+  ])('is %s if its PID file comes to name %s during the look', async (state, _what, text) => {
+    host.texts.set(PID_FILE, '4711');
+    const findProcess = host.processes.find.bind(host.processes);
+    host.processes.find = (pid) => {
+      if (pid === 4711) host.texts.set(PID_FILE, text());
+      return findProcess(pid);
+    };
+    expect(await find()).toMatchObject({ state });
+  });
+
   test('was stopped if there is no PID file, or one from before the last boot', async () => {
     expect(await find()).toMatchObject({
       state: 'stopped',
