@@ -76,6 +76,7 @@ export async function waitForFiles(
     storedAt: storedAt || since,
   };
   const remainingMs = (): number => Math.max(1, deadlineMs - clock.monotonicMs());
+  const askAgain = (): WaitRequest => ({ ...request, timeoutMs: remainingMs(), hasArrived: true });
   const awaitFiles = async (): Promise<RenderWaitResponse> => {
     const first = await progress.wait(request);
     if (first.timedOut || stopping.aborted) return first;
@@ -88,7 +89,7 @@ export async function waitForFiles(
     );
     await otherWork;
     if (stopping.aborted || (mayDiffer === false && !options.includesEarlier)) return first;
-    return await progress.wait({ ...request, timeoutMs: remainingMs() });
+    return await progress.wait(askAgain());
   };
   const applied = await awaitFiles().finally(() => done.abort());
   if (!parts.policy.runsCommands || applied.timedOut) return applied;
@@ -107,7 +108,7 @@ export async function waitForFiles(
   // The answer is taken from the same look as what is still awaited.
   await controller.look(files, 'cached', { deadlineMs: endMs });
   const awaited = await awaitBackends(files, questionOf(request, new Set(keys.map(cleanKey))), endMs, parts);
-  const judged = await progress.wait({ ...request, timeoutMs: remainingMs(), examine: async () => true });
+  const judged = await progress.wait({ ...askAgain(), examine: async () => true });
   return { ...judged, notices: [...notUp, ...awaited.map(encodeAwaited), ...judged.notices] };
 }
 

@@ -51,6 +51,8 @@ export interface WaitOptions {
 export interface WaitRequest extends WaitOptions {
   readonly revision: number;
   readonly timeoutMs: number;
+  /** An earlier step of the same wait has seen its revision arrive, so a source that is lost by now doesn't delay it. */
+  readonly hasArrived?: boolean;
   /** See `Question`. */
   readonly storedAt?: number | undefined;
   /** Selects the files whose problems are mentioned although the change doesn't concern them. */
@@ -136,7 +138,7 @@ export class Waits {
       };
       const waiter: Waiter = {
         request,
-        hasArrived: false,
+        hasArrived: request.hasArrived === true,
         concern: undefined,
         open: [],
         examined: new Set(),

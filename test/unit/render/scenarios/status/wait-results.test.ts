@@ -170,3 +170,13 @@ test('a file that has failed on an earlier change fails no wait while its retry 
   expect(rig.status('x').state).toBe('failed');
   expect(await answer).toMatchObject({ timedOut: false, problems: [], files: [{ dest: '/out/y' }] });
 });
+
+test("a wait that looks again at a failure doesn't need the source once its revision has arrived", async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+  await rig.start(resource('x', { checkCmd: 'check' }));
+  rig.onRun = () => 1;
+  const revision = await rig.put({ '/a': 'bad' });
+  const answer = rig.wait(revision, 1_000, { keys: ['/a'], since: revision + 1 });
+  rig.source.lose('the connection was closed');
+  expect(await answer).toMatchObject({ timedOut: false, problems: [{ subject: '/out/x' }] });
+});
