@@ -40,6 +40,9 @@ export class InclusionTracker {
   readonly #lookedFor = new WeakMap<ManagedFile, string | undefined>();
   /** The generation of the service in which each file was last examined. Repeated questions then read nothing. */
   #knownIn = new WeakMap<ManagedFile, string>();
+  /** Looks are numbered as they begin. One that ends late must not replace what a later one has found about a file. */
+  readonly #lastLook = new WeakMap<ManagedFile, number>();
+  #looks = 0;
   /** The files that the service's driver has found to be uncompiled scripts. */
   readonly #scripts = new WeakSet<ManagedFile>();
   readonly #roles: KnownRoles = new WeakMap();
@@ -119,15 +122,21 @@ export class InclusionTracker {
    */
   async look(files: readonly ManagedFile[], isStillValid: () => boolean): Promise<boolean> {
     const { generation } = this.#service;
+    const number = ++this.#looks;
     const applied = files.filter(({ record }) => record.value.applied !== undefined);
     // Which certificate is served changes only with a reload.
     const outdated = this.outdated(applied);
     const [uses, shadowed] = [await this.#findUses(applied), await this.#findShadowed(outdated)];
     const relinked = await this.#findRelinked(outdated);
     if (!isStillValid()) return false;
-    for (const file of applied) this.#knownIn.set(file, generation);
-    this.#setUses(applied, uses);
-    this.#setShadowed(outdated, shadowed);
+    const isNewest = (file: ManagedFile): boolean => (this.#lastLook.get(file) ?? 0) <= number;
+    const examined = applied.filter(isNewest);
+    for (const file of examined) {
+      this.#lastLook.set(file, number);
+      this.#knownIn.set(file, generation);
+    }
+    this.#setUses(examined, uses);
+    this.#setShadowed(outdated.filter(isNewest), shadowed);
     this.#deps.records.write(relinked.map((dest) => ({ dest, type: 'Outdated' })));
     return relinked.length > 0;
   }

@@ -275,10 +275,8 @@ async function observedReload(
   if (!isRolledBack || !reload.isService) batch.reloads = [...batch.reloads, reload];
   if (reload.isInterrupted) return activated;
 
-  // Whatever the result is, earlier looks may have found the service in the middle of a restart.
   const { isRuntimeUpdate, isService, at, result } = reload;
-  const generation = await service.readGeneration(reloader, isRuntimeUpdate ? undefined : at);
-  const updates = files.map(
+  const results = files.map(
     ({ file, dest, revision, sha256, restoreOnFailure, isUnreadable }): RecordUpdate => ({
       dest,
       type: 'Reloaded',
@@ -294,6 +292,11 @@ async function observedReload(
       ),
     }),
   );
+  // The looks that follow may hang, and until then the status would show the result of the previous reload.
+  records.write(results);
+  // Whatever the result is, earlier looks may have found the service in the middle of a restart.
+  const generation = await service.readGeneration(reloader, isRuntimeUpdate ? undefined : at);
+  const updates: RecordUpdate[] = [];
   if (!hasFailed) {
     await refreshAll(observed, disk);
     // If somebody else's reload has come between the plan and a runtime update, it isn't known what the service has.

@@ -1,5 +1,5 @@
 // What confetd says about a service comes from its latest look: nothing hides a problem, and none outlasts its cause.
-import { describe, expect, test, vi } from 'vitest';
+import { assert, describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.ts';
 import { renderOnce } from '../../../../../src/render/once.ts';
 import type { Probe } from '../../../../../src/services/types.ts';
@@ -359,6 +359,34 @@ describe("a file that the service didn't include", () => {
     expect([rig.service.running, codesOf(rig, 'x')]).toEqual([{ x: '1', y: '2' }, []]);
   });
 
+  test("isn't excluded again by a slow look from before the link, which delays no wait either", async () => {
+    const { rig, link } = await excluded();
+    const { configuration } = rig.service;
+    assert(configuration !== undefined);
+    const findUses = configuration.findUses.bind(configuration);
+    const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    configuration.findUses = async (files) => {
+      configuration.findUses = findUses;
+      const uses = await findUses(files);
+      reached.resolve();
+      await released.promise;
+      return uses;
+    };
+    rig.service.restart();
+    const slow = rig.renderer.wait(1, 60_000, { includesEarlier: true });
+    await reached.promise;
+    link();
+    const waiting = waitFor(rig, '/a');
+    // Each look gives the service one second.
+    await vi.waitFor(() => {
+      rig.clock.advance(1_000);
+      expect(rig.service.running).toEqual({ x: '1', y: '1' });
+    });
+    expect((await waiting).codes).toEqual([]);
+    released.resolve();
+    expect([(await slow).notices, codesOf(rig, 'x')]).toEqual([[], []]);
+  });
+
   test('is loaded by a repeated change of its own keys, but not of other keys', async () => {
     const { rig, link } = await excluded();
     link();
@@ -542,4 +570,27 @@ test.each([
   );
   expect(errors.filter((message) => pattern.test(message))).toHaveLength(count);
   expect(errors.slice(count)).toEqual(['/out/y: for the same reason as /out/x']);
+});
+
+test('a reload with a proof ends the doubt of an earlier one, even if the disk hangs afterwards', async () => {
+  const rig = await started();
+  rig.service.status = 'shows nothing';
+  await rig.put({ '/a': '2' });
+  expect(codesOf(rig, 'x')).toEqual(['Unverified']);
+  rig.service.status = 'runs';
+  const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const version = rig.files.version.bind(rig.files);
+  rig.service.onTaken = () => {
+    rig.files.version = async (path) => {
+      reached.resolve();
+      await released.promise;
+      return version(path);
+    };
+  };
+  rig.source.put({ '/a': '3' });
+  await reached.promise;
+  expect(codesOf(rig, 'x')).toEqual(['Applying']);
+  released.resolve();
+  await rig.renderer.idle();
+  expect(codesOf(rig, 'x')).toEqual([]);
 });
