@@ -14,7 +14,7 @@ import {
   withoutSetId,
 } from './files.ts';
 import { isPem } from './is-pem.ts';
-import { fingerprintOf, type Observed, sha256 } from './observe.ts';
+import { fingerprintOf, isDiskFault, type Observed, sha256 } from './observe.ts';
 import { type StagingPlace, StaleFiles } from './stale-files.ts';
 
 /** Where a file is, and how it is replaced. */
@@ -274,19 +274,22 @@ export class FileWriter {
   /**
    * Cleans up after interrupted processes: removes their staged files, and undoes a swap that no journal has finished.
    * `applied` is the digest in the file's record. Returns whether the service may have loaded something else than what is
-   * in place now. The destination must be locked. Never fails.
+   * in place now. The destination must be locked. Fails only if the file system hangs or is broken, and has to be repeated
+   * then: the file in place may belong to an unfinished change.
    */
   async recover(resource: Resource, applied: string | undefined): Promise<boolean> {
     const { files } = this.#deps;
     const { dest, stageDir, inPlace } = resource;
     // Observing the file reports a missing or inaccessible directory.
-    const path = await files.resolve(dest).catch(() => undefined);
+    const path = await files.resolve(dest).catch(rethrowDiskFault);
     if (path === undefined) return false;
     let wasInterrupted = false;
+    const undo = async (copy: string): Promise<void> => {
+      if (await this.#undo({ dest, path, stageDir, inPlace, copy }, applied)) wasInterrupted = true;
+    };
     for (const directory of new Set([stageDir, this.#copyDirectory ?? stageDir])) {
       await this.removeStale({ dest, path, stageDir: directory });
-      for (const copy of await this.#stale.takeCopies(placeOf(path, directory)).catch(() => []))
-        if (await this.#undo({ dest, path, stageDir, inPlace, copy }, applied)) wasInterrupted = true;
+      await this.#stale.takeCopies(placeOf(path, directory), undo).catch(rethrowDiskFault);
     }
     return wasInterrupted;
   }
@@ -304,9 +307,11 @@ export class FileWriter {
   ): Promise<boolean> {
     const { stateDirectory, log } = this.#deps;
     const { dest, path, copy } = entry;
-    const warn = (error: unknown): void =>
+    const giveUp = (error: unknown): void => {
+      rethrowDiskFault(error);
       log.warn({ dest, path: copy }, `an interrupted change of ${dest} can't be undone: ${messageOf(error)}`);
-    const [found, file] = (await Promise.all([this.#read(copy), this.#read(path)]).catch(warn)) ?? [];
+    };
+    const [found, file] = (await Promise.all([this.#read(copy), this.#read(path)]).catch(giveUp)) ?? [];
     if (found === undefined) return false;
     const saved = isEncoded(copy, entry) ? { ...found, content: decodeCopy(found.content) } : found;
     // In a directory like /tmp, any account can create a file of that name.
@@ -327,7 +332,7 @@ export class FileWriter {
         else await this.remove(path);
         await this.sync(path);
       } catch (error) {
-        warn(error);
+        giveUp(error);
         return true;
       }
       log.warn({ dest }, `a change of ${dest} was interrupted: the file has been restored`);
@@ -462,6 +467,10 @@ export class FileWriter {
     }
     throw invalid(`is on another file system or mount than ${dest}: choose a directory on the same one`);
   }
+}
+
+function rethrowDiskFault(error: unknown): undefined {
+  if (isDiskFault(error)) throw error;
 }
 
 /** Where a file is staged: by default next to the destination, so that relative includes work and the swap is a rename. */

@@ -90,11 +90,16 @@ async function realPath(resource: Resource, files: RenderFiles, isReadOnly: bool
   }
 }
 
+/** Whether an error says that the file system hangs or is broken. */
+export function isDiskFault(error: unknown): boolean {
+  return ['ETIMEDOUT', 'EIO', 'ESTALE'].includes(systemCode(error) ?? '');
+}
+
 /** Adds the position in conf.d to an error of a destination, such as a loop of links or a missing permission. */
 function unreadable({ dest, position }: Resource, path: string, error: unknown): unknown {
+  // That has nothing to do with conf.d.
+  if (isDiskFault(error)) return error;
   const code = systemCode(error);
-  // The file system hangs or is broken, which has nothing to do with conf.d.
-  if (code === 'ETIMEDOUT' || code === 'EIO' || code === 'ESTALE') return error;
   // A resource from the command line has no line.
   const place = position.line === 0 ? dest : `${position.file}:${position.line}: dest ${dest}`;
   if (code !== 'EISDIR') return new ConfetdError('config', `${place}: ${messageOf(error)}`, { cause: error });

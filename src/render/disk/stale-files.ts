@@ -49,15 +49,21 @@ export class StaleFiles {
     return stale;
   }
 
-  /** Returns the paths of a destination's copies of previous versions, only once. */
-  async takeCopies({ directory, beginning }: StagingPlace): Promise<readonly string[]> {
+  /** Passes each of a destination's copies of previous versions to `take`. Only if that fails does a later call pass it again. */
+  async takeCopies(
+    { directory, beginning }: StagingPlace,
+    take: (path: string) => Promise<void>,
+  ): Promise<void> {
     const { copies } = await this.#listingOf(directory);
     const paths = copies.get(beginning) ?? [];
+    for (const path of [...paths]) {
+      await take(path);
+      paths.shift();
+    }
     copies.delete(beginning);
-    return paths;
   }
 
-  /** Whether `takeCopies` would return one. */
+  /** Whether `takeCopies` would find one. */
   async hasCopy({ directory, beginning }: StagingPlace): Promise<boolean> {
     return (await this.#listingOf(directory)).copies.has(beginning);
   }

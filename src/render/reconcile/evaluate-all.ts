@@ -52,7 +52,7 @@ export interface Evaluated {
 }
 
 /**
- * Locks a file. The first call also undoes a change of it that an earlier process has left without a journal, and finds
+ * Locks a file. The first call that succeeds also undoes a change of it that an earlier process has left without a journal, and finds
  * the mark of a due reload.
  */
 export async function takeOver(
@@ -61,7 +61,11 @@ export async function takeOver(
 ): Promise<void> {
   await locks.lock(file.dest);
   if (!file.takeover.begin()) return;
-  const wasInterrupted = await writer.recover(file.resource, file.record.value.applied?.sha256);
+  const { applied } = file.record.value;
+  const wasInterrupted = await writer.recover(file.resource, applied?.sha256).catch((error: unknown) => {
+    file.takeover.onFailed();
+    throw error;
+  });
   // The recovery of a journal may have run the reload already.
   const isMarkedDue = policy.runsCommands && writer.reloadMarks.has(file.dest) && !file.loadedSha256;
   if (wasInterrupted || isMarkedDue) file.takeover.onReloadDue();

@@ -12,9 +12,13 @@ export class Takeover {
     return this.#wasMarked;
   }
 
-  /** Returns true only once. That caller cleans up. */
+  /** Returns true only once, unless {@link onFailed} follows. That caller cleans up. */
   begin(): boolean {
     return this.#advance('due');
+  }
+
+  onFailed(): void {
+    this.#state = 'due';
   }
 
   /** A reload was marked as due, or an interrupted change was undone that the service may have loaded. */

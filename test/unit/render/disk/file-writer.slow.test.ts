@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.ts';
 import { renderOnce } from '../../../../src/render/once.ts';
 import { MemoryFiles, type Survivors, systemError } from '../scenarios/support/memory-files.ts';
@@ -217,6 +217,11 @@ describe('a one-shot run without a state directory', () => {
     });
   });
 
+  function failStep(files: MemoryFiles, failing: string, beginning: string): void {
+    files.fail = (step, path) =>
+      step === failing && path.startsWith(beginning) ? systemError('EIO', path) : undefined;
+  }
+
   async function killedAfterSwap(): Promise<MemoryFiles> {
     const files = host('old');
     files.fail = (step) => {
@@ -255,6 +260,63 @@ describe('a one-shot run without a state directory', () => {
       'fix',
       ['/out/x'],
     ]);
+  });
+
+  test.each([
+    ['read', 'read', '/out/.x.'],
+    ['restored', 'rename', '/out/x'],
+  ])("reloads no group in two versions if one of its copies can't be %s", async (_what, failing, path) => {
+    const group = { ...SETTINGS, groupName: 'pair' };
+    const loaded: string[] = [];
+    const runGroup = (files: MemoryFiles): Promise<unknown> => {
+      const rig = new Rig({ files, source: sourceOf({ '/a': 'new' }) });
+      rig.template('x', '$/a').template('y', '$/a');
+      rig.onRun = (command) => {
+        if (command === 'reload') loaded.push(`${rig.out('x')} ${rig.out('y')}`);
+        // Any further change is rolled back.
+        return command === 'verify' && rig.out('y') === 'new' ? 1 : 0;
+      };
+      const { signal } = new AbortController();
+      const settings = { templates: '/c/templates', stateDirectory: undefined, signal };
+      const result = renderOnce([resource('x', group), resource('y', group)], rig.source, rig.deps, settings);
+      return Promise.race([result.then(({ ok }) => ok), files.crashed]);
+    };
+    const killed = host('old');
+    killed.put('/out/y', 'old');
+    killed.fail = (step) => {
+      if (step === 'run') killed.crashAt = 0;
+      return undefined;
+    };
+    await runGroup(killed);
+    const broken = killed.reboot('all');
+    failStep(broken, failing, path);
+    expect([await runGroup(broken), loaded]).toEqual([false, []]);
+    await runGroup(broken.reboot('all'));
+    expect(loaded).toEqual(['old old']);
+  });
+
+  test("doesn't take an interrupted change for applied if its copy can't be found or read", async () => {
+    const killed = host('old');
+    killed.fail = (step) => {
+      if (step === 'run') killed.crashAt = 0;
+      return undefined;
+    };
+    await run(killed, 'new');
+    const files = killed.reboot('all');
+    const list = vi.spyOn(files, 'list').mockRejectedValue(systemError('EIO', '/out'));
+    expect(await run(files, 'new')).toBe(false);
+    list.mockRestore();
+    failStep(files, 'read', '/out/.x.');
+    expect(await run(files, 'new')).toBe(false);
+
+    // A daemon tries again.
+    const rig = new Rig({ files, source: sourceOf({ '/a': 'new' }), stateDirectory: undefined });
+    await rig.start(resource('x', SETTINGS));
+    expect([rig.status('x').state, rig.commands]).toEqual(['failed', []]);
+    files.fail = () => undefined;
+    await rig.advance(2_000);
+    expect([rig.status('x').state, rig.commands]).toEqual(['up_to_date', ['verify', 'reload']]);
+    expect(files.paths('/out')).toEqual(['/out/x']);
   });
 
   test('reloads nothing for a copy that it may not read', async () => {

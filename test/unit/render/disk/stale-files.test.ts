@@ -14,7 +14,10 @@ test('removes only the staged files of the destination whose process has ended, 
   for (const path of [...stale, ...copies, ...others]) files.put(path, '');
   const found = new StaleFiles(files);
   expect(await found.remove(A)).toEqual(stale);
-  expect([await found.takeCopies(A), await found.takeCopies(A)]).toEqual([copies, []]);
+  const take = vi.fn(async (_path: string) => {});
+  await found.takeCopies(A, take);
+  await found.takeCopies(A, take);
+  expect(take.mock.calls).toEqual([copies]);
   expect(files.paths('/out')).toEqual([...copies, ...others]);
 });
 
