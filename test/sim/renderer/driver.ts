@@ -87,7 +87,7 @@ export function simulatedDriver(
       const { logFile = '' } = spec;
       const strategy = createProofStrategy(spec, host, inspector);
       return {
-        seesWorkers: strategy.seesWorkers,
+        ...strategy,
         isReloading: ({ pid }) => host.processes.defers(pid, 'SIGHUP'),
         async captureBaseline(main, signal, change) {
           if (service.fault === 'blind') throw new Error('there is no proof');

@@ -51,6 +51,7 @@ export class ServiceCheck {
       prepare: (...args) => call('prepare', () => service.prepare(...args)),
       process: monitor && {
         repeatProbes: (...args) => call('repeatProbes', () => monitor.repeatProbes(...args)),
+        loadedAt: (role) => call('loadedAt', async () => monitor.loadedAt?.(role)),
         runsSupervised: async () => false,
         whyNotStopped: (...args) => call('whyNotStopped', () => monitor.whyNotStopped(...args)),
         recheck: (...args) => call('recheck', () => monitor.recheck(...args)),
