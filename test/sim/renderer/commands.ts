@@ -54,7 +54,11 @@ export function commandRunner(world: World, process: Process): RunCommand {
       if (!ok) world.causes.note(kind === 'reload' ? 'failed reload' : 'failed check', concerned);
       if (!ok && kind !== 'reload') world.checks.reloads.onCheckFailed(named);
       end?.(ok);
-      if (kind === 'verify') world.checks.files.onVerificationEnd(program?.files(named) ?? []);
+      if (kind === 'verify') {
+        world.checks.files.onVerificationEnd(program?.files(named) ?? []);
+        const batch = named.map((dest) => world.file(dest));
+        for (const file of batch) file.verifiedWith = batch;
+      }
       return { ok, exit, output: ok ? '' : 'invalid', durationMs: world.clock.monotonicMs() - beganMs };
     });
   };

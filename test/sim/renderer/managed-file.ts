@@ -37,6 +37,8 @@ export class ManagedFile implements Destination {
   hungAtMs = Number.NEGATIVE_INFINITY;
   /** The version of its template that confetd has last run for it, and the process that did. */
   lastRender: { readonly version: number; readonly process: Process | undefined } | undefined;
+  /** The files that confetd has last verified together with it. conf.d may have separated them since. */
+  verifiedWith: readonly ManagedFile[] = [];
   /** What its program runs with. */
   loaded: Text;
   /** What confetd may take for loaded instead, because of a limit in guarantees.md or known-limits.md. */

@@ -61,7 +61,7 @@ const PROBLEMS: Partial<Record<ReasonCode, Truth>> = {
   WriteFailed: ({ hasDiskFailed, was, file, fineAtMs }) =>
     hasDiskFailed ||
     was('shortage') ||
-    file.program?.files().some(({ editedAtMs }) => editedAtMs >= fineAtMs) === true,
+    [...(file.program?.files() ?? []), ...file.verifiedWith].some(({ editedAtMs }) => editedAtMs >= fineAtMs),
   StateFailed: ({ hasDiskFailed }) => hasDiskFailed,
   ReloadFailed: ({ was }) => was('failed reload'),
   ReloadInterrupted: ({ was }) => was('exit'),
