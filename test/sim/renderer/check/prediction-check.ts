@@ -127,22 +127,25 @@ export class PredictionCheck {
       return blocked.program === program && program?.verifies([earlier]) === false;
     };
 
-    // A prediction names all reasons, whereas the daemon gives up at a conflict, before it verifies the files.
+    // A prediction names all reasons. The daemon gives up at a conflict, and at a group that another file blocks, before
+    // it runs the check that would fail for this file and for the others of its program.
     const isCutShort = (refusal: Problem): boolean =>
-      refusal.code === 'VerifyFailed' &&
-      problems.some(
-        (one) =>
-          agrees(one, { ...refusal, code: 'ServiceConflict' }) &&
-          refusals.some((other) => agrees(other, one)),
-      );
+      refusals.some(
+        (other) =>
+          agrees(other, refusal) &&
+          problems.some(({ dest, code }) => dest === other.dest && code === 'GroupBlocked'),
+      ) ||
+      (refusal.code === 'VerifyFailed' &&
+        problems.some(
+          (one) =>
+            agrees(one, { ...refusal, code: 'ServiceConflict' }) &&
+            refusals.some((other) => agrees(other, one)),
+        ));
 
     for (const refusal of refusals)
       world.check(
         'a refused change fails its wait for that reason',
-        // A group that another file blocks doesn't get as far as its checks.
-        problems.some(
-          (one) => agrees(one, refusal) || (one.dest === refusal.dest && one.code === 'GroupBlocked'),
-        ) || isCutShort(refusal),
+        problems.some((one) => agrees(one, refusal)) || isCutShort(refusal),
         detail,
       );
     for (const problem of foreseeable) {

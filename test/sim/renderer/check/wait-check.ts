@@ -99,7 +99,9 @@ export class WaitCheck {
     if (kind !== 'all files') this.#checkUnrelated(wait, response, applied);
     const isSuccess = this.isSuccess(response, strict);
     if (isSuccess) world.count(`successful ${strict ? 'strict ' : ''}waits (${kind})`);
-    const question = { ...wait.question, isFresh: !timedOut, hasTimedOut: timedOut };
+    // A shutdown ends a wait with what is known by then.
+    const isFresh = !timedOut && world.host.daemon === daemon;
+    const question = { ...wait.question, isFresh, hasTimedOut: timedOut };
     for (const file of world.destinations) {
       const codes = named.flatMap(({ subject, reason }) =>
         subject === file.dest ? (reason?.code ?? '') : [],
