@@ -25,8 +25,9 @@ const HOST_ERROR = new RegExp(
   'i',
 );
 
-/** Lines that don't say why files were rejected: notices, warnings, and the errors of requests in nginx and Apache. */
-const UNRELATED = /[[:](notice|info|warn|warning)\]|, client: |\[client |could not open error log/i;
+/** Lines that don't say why files were rejected: notices, warnings, and the errors of requests in nginx, Apache and PostgreSQL. */
+const UNRELATED =
+  /[[:](notice|info|warn|warning)\]|, client: |\[client |: +the database system is |could not open error log/i;
 
 /** The lines of a program's output or log that may say why it has failed. */
 export function errorLines(output: string): readonly string[] {

@@ -11,3 +11,9 @@ test('the last error is kept, however many lines follow it', () => {
 test("an error among the last lines isn't repeated", () => {
   expect(lastLinesWithError('a\nFATAL: the reason\nb')).toBe('a\nFATAL: the reason\nb');
 });
+
+test("a client that PostgreSQL turns away during its start doesn't hide why that has failed", () => {
+  const last = ['[11569] FATAL:  the database system is starting up', ...AFTER.slice(1)];
+  const output = ['[11568] FATAL:  the reason', ...last].join('\n');
+  expect(lastLinesWithError(output)).toBe(output);
+});
