@@ -1,7 +1,7 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { renderOnce } from '../../../../../src/render/once.ts';
 import { Rig, resource, sourceOf } from '../support/rig.ts';
-import { started } from '../support/service-pair.ts';
+import { pair, started } from '../support/service-pair.ts';
 
 describe("a file that confetd has written, but not recorded, isn't taken for an edit", () => {
   test('after a one-shot was killed at any step', async () => {
@@ -45,5 +45,33 @@ describe("a file that confetd has written, but not recorded, isn't taken for an 
     expect(rig.out('x')).toBe('2');
     expect(await ownWait).toMatchObject({ timedOut: true, errors: [] });
     expect((await rig.wait(earlier, 1, { includesEarlier: true })).errors).toEqual([]);
+  });
+
+  test('while a slow disk delays the recovery of its journal', async () => {
+    const rig = await started();
+    const reloading = Promise.withResolvers<void>();
+    rig.service.during = () => {
+      reloading.resolve();
+      return new Promise(() => {});
+    };
+    const { source } = rig;
+    source.put({ '/a': '2', '/b': '2' });
+    await reloading.promise;
+
+    const next = new Rig({ source, files: rig.files.reboot('all') });
+    const recovering = Promise.withResolvers<void>();
+    const list = next.files.list.bind(next.files);
+    vi.spyOn(next.files, 'list').mockImplementation((directory) => {
+      if (directory !== '/out') return list(directory);
+      recovering.resolve();
+      return new Promise(() => {});
+    });
+    vi.spyOn(next.renderer, 'idle').mockReturnValue(recovering.promise);
+    await next
+      .template('x', '$/a')
+      .template('y', '$/b')
+      .start(...pair());
+    await next.renderer.look('all');
+    expect([next.out('x'), next.status('x').state, next.status('x').warning]).toEqual(['2', 'pending', '']);
   });
 });
