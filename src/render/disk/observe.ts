@@ -97,7 +97,7 @@ export function isDiskFault(error: unknown): boolean {
 
 /** Adds the position in conf.d to an error of a destination, such as a loop of links or a missing permission. */
 function unreadable({ dest, position }: Resource, path: string, error: unknown): unknown {
-  // That has nothing to do with conf.d.
+  // A file system that hangs or is broken has nothing to do with conf.d.
   if (isDiskFault(error)) return error;
   const code = systemCode(error);
   // A resource from the command line has no line.

@@ -52,8 +52,8 @@ export interface Evaluated {
 }
 
 /**
- * Locks a file. The first call that succeeds also undoes a change of it that an earlier process has left without a journal, and finds
- * the mark of a due reload.
+ * Locks a file. The first call that succeeds also undoes a change of it that an earlier process has left without a
+ * journal, and finds the mark of a due reload.
  */
 export async function takeOver(
   file: ManagedFile,

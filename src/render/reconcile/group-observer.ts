@@ -190,7 +190,7 @@ export class GroupObserver {
     );
     const excluded = unwritten.filter(({ isExcluded }) => isExcluded);
     const stale = unwritten.length === [...named].length ? unwritten : excluded;
-    // This holds up the group, so it must not queue behind a reading that hangs at another file.
+    // The group waits for this reading, which therefore must not queue behind one that hangs at another file.
     if (stale.length > 0 && (this.#isIdle || excluded.length > 0))
       await this.#group.whenIdle(() => this.#track(this.#recordInclusion(stale)));
   }

@@ -94,7 +94,7 @@ export class ManagedFile implements Destination {
     return !hasState || process.unreadable.has(STATE_DIRECTORY);
   }
 
-  /** It has left conf.d, and another file may have its place in a `[[group]]`. That is the same as an edit of its `dest`. */
+  /** Whether the file has left conf.d, and another may have its place in a `[[group]]`, as after an edit of its `dest`. */
   get mayHaveSuccessor(): boolean {
     return (
       this.treatment === undefined &&
