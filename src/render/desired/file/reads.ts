@@ -139,8 +139,12 @@ export class FileReads {
         this.hasRead(name) || (item !== undefined && inSubtrees([name], item));
       return names === undefined || [...names].some(concerns);
     }
-    // The file of a deleted item isn't rendered, so only that item concerns it.
-    if (resource.absent) return false;
+    // The file of a deleted item isn't rendered, but has its values until it is gone, which a pause or a guard can delay.
+    if (resource.absent) {
+      const applied = this.#appliedReadSet;
+      if (names === undefined) return applied !== undefined && resource.subtrees.some(hasKeyIn);
+      return [...indexed].some((name) => isInReadSet(applied, name));
+    }
     if (!isListed && this.#hasUnfollowedKeys) return true;
     // An earlier change may make the file read other keys, which only its render will show.
     const awaitsRender = this.#isStale && pendingRevision <= revision;

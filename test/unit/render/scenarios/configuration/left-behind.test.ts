@@ -4,6 +4,7 @@ import type { Resource } from '../../../../../src/render/confdir/types.ts';
 import type { RenderOptions } from '../../../../../src/render/model/options.ts';
 import { renderOnce } from '../../../../../src/render/once.ts';
 import { parseValid } from '../../../../support/definitions.ts';
+import { systemError } from '../support/memory-files.ts';
 import { Rig, sourceOf } from '../support/rig.ts';
 import { SPEC } from '../support/simulated-service.ts';
 
@@ -217,3 +218,29 @@ describe('a one-shot', () => {
     }
   });
 });
+
+test.each(['Paused', 'WriteFailed'])(
+  'the file of a deleted item that is kept as %s fails the waits for a shared key, until it is removed',
+  async (code) => {
+    let rig = await newRig()
+      .template('web', '~port $/a')
+      .start(...items());
+    if (code === 'Paused') await rig.renderer.controls.pause('/out/a', 0);
+    else
+      rig.files.fail = (step, path) =>
+        step === 'remove' && path === '/out/a' ? systemError('EPERM', path) : undefined;
+    await rig.put({ '/s/a/port': null });
+    for (const value of ['2', '3']) {
+      expect(problems(rig)).toEqual([`/out/a ${code}`]);
+      expect(await failing(rig, { '/a': value })).toEqual(['/out/a']);
+      expect(await failing(rig, { '/b': value })).toEqual([]);
+      expect(rig.out('a')).toBe('1 1');
+      rig = await restarted(rig, items());
+    }
+    if (code === 'Paused') await rig.renderer.controls.resume(undefined);
+    rig.files.fail = () => undefined;
+    await rig.advance(60_000);
+    expect(await failing(rig, { '/a': '4' })).toEqual([]);
+    expect(rig.out('a')).toBeUndefined();
+  },
+);
