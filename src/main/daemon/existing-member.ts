@@ -157,17 +157,19 @@ export function settingsConflicts(
 }
 
 /**
- * Gives the only member of a cluster the peer URLs of its settings, so that other members can be added. No peer relies
- * on the previous URLs, and unlike `member update`, this needs no password.
+ * Runs before {@link settingsConflicts}, and acts if the settings have other peer URLs than the member's data.
+ * - The only member of a cluster gets those URLs, so that other members can be added. No peer relies on the previous
+ *   ones, and unlike `member update`, this needs no password.
+ * - Any other member catches up with its cluster, because it may have been down during its `member update`. If that
+ *   times out, the conflict is reported.
  */
 export async function adoptPeerUrls(config: Config, member: Member): Promise<void> {
-  const [self, ...others] = member.storedCluster().members;
-  if (self?.id !== member.identity.memberId || others.length > 0) return;
-  if (advertisesOtherUrls(config, self.peerUrls))
-    await member.membership.update({
-      ID: self.id,
-      peerURLs: [...config.flags['initial-advertise-peer-urls']],
-    });
+  const { members } = member.storedCluster();
+  const self = members.find(({ id }) => id === member.identity.memberId);
+  if (self === undefined || !advertisesOtherUrls(config, self.peerUrls)) return;
+  const peerURLs = [...config.flags['initial-advertise-peer-urls']];
+  if (members.length === 1) await member.membership.update({ ID: self.id, peerURLs });
+  else await member.linearizable().catch(() => {});
 }
 
 function advertisesOtherUrls(

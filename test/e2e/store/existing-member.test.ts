@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../../support/cluster.ts';
 import { confdir } from '../../support/confd-directory.ts';
-import { Daemon, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
+import { claimPort, Daemon, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.ts';
 import { PROXY_IGNORED } from '../../support/messages.ts';
 
 const PROXY = ['--proxy=on', '--initial-cluster=b=http://127.0.0.1:1'];
@@ -96,6 +97,31 @@ test('a host that joins a cluster with the ID of its unused store runs no hook f
   });
   expect(await joined.confetctl('put', '--wait', '/a', '4')).toMatchObject({ code: 0 });
   expect(readFileSync(join(cwd, 'events'), 'utf8').match(/"value":"\d"/g)).toEqual(['"value":"4"']);
+});
+
+test('a member that was down while its new peer URL was recorded reports no conflict', async () => {
+  let moved: readonly string[] = [];
+  const cluster = await Cluster.start({ kind: 'confetd', args: () => moved });
+  onTestFinished(() => cluster.close());
+  const member = cluster.member('m3');
+  const others = cluster.others(member);
+  await member.ready();
+  const id = (await cluster.idOf(member, member)).toString(16);
+  const url = `http://127.0.0.1:${await claimPort()}`;
+  moved = [`--listen-peer-urls=${url}`, `--initial-advertise-peer-urls=${url}`];
+  const logOfRestart = async (): Promise<string> => {
+    const child = member.start('existing');
+    await child.printed('serving clients', WAIT_MS);
+    await member.stop();
+    return child.output;
+  };
+  await member.stop();
+  expect(await logOfRestart()).toContain(`--initial-advertise-peer-urls ${url} has no effect`);
+
+  await cluster.waitForStableLeader(others);
+  const updated = await cluster.etcdctl(['member', 'update', id, `--peer-urls=${url}`], others);
+  expect(updated).toMatchObject({ code: 0 });
+  expect(await logOfRestart()).not.toContain('has no effect');
 });
 
 test('a daemon with another backend reports a member with data, but not an unused one', async () => {
